@@ -1,0 +1,40 @@
+"""The visibility policy."""
+
+from __future__ import annotations
+
+import pytest
+
+from zkbridge.mirror.tree import Tree
+from zkbridge.model.hidden import Hidden
+from zkbridge.model.visibility import Access, Visibility
+from zkbridge.model.znode import Znode
+
+
+@pytest.fixture
+def visibility() -> Visibility:
+    tree = Tree()
+    tree.apply({"/": Znode(), "/vault": Znode(locked=True), "/vault/opened": Znode(), "/reused": Znode(czxid=20)})
+    return Visibility(Hidden(["/hidden"], ["/keys"]), tree)
+
+
+@pytest.mark.parametrize(
+    ("path", "expected"),
+    [
+        ("/hidden/child", Access.HIDDEN),
+        ("/hidden-sibling", Access.READABLE),
+        ("/keys/child", Access.REDACTED),
+        ("/vault", Access.PROTECTED),
+        ("/vault/child", Access.UNLISTED),
+        ("/vault/child/grandchild", Access.UNLISTED),
+        ("/vault/opened/child", Access.READABLE),
+    ],
+)
+def test_access_combines_configuration_and_acls(visibility: Visibility, path: str, expected: Access) -> None:
+    assert visibility.access(path) is expected
+
+
+def test_protection_outlives_the_znode(visibility: Visibility) -> None:
+    protected_until = {"/reused": 19}
+    assert visibility.access("/reused", 10, protected_until) is Access.PROTECTED
+    assert visibility.access("/reused/child", 10, protected_until) is Access.UNLISTED
+    assert visibility.access("/reused/child", 21, protected_until) is Access.READABLE

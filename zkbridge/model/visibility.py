@@ -1,0 +1,118 @@
+"""The visibility policy: what viewers may learn about a znode. Pure.
+
+Every read path asks `Visibility`. The answer combines the cluster's configuration (`zkbridge.model.hidden`) with what
+ZooKeeper's ACLs allow Zooscope's own credentials to do. ZooKeeper uses one permission, READ, for both getData and
+getChildren, so an unreadable znode also conceals the names of its descendants. The learner, the tracing proxy and the
+servers' watch lists bypass ACLs, and the history remembers what used to be readable, so all of them need this check.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from enum import Enum, auto
+from types import MappingProxyType
+from typing import Protocol
+
+from zkbridge.model.hidden import Hidden
+from zkbridge.model.znode import Znode, parent_of
+from zkbridge.protocol.base import Path
+from zkbridge.protocol.editing import Ace
+
+CURRENT_ZXID = 1 << 63
+"""Higher than any zxid: refers to the znode that is at a path now."""
+
+_NO_PATHS: Mapping[Path, int] = MappingProxyType({})
+
+
+class Access(Enum):
+    """How much of a znode may be shown."""
+
+    HIDDEN = auto()
+    """Nothing: the configuration hides it."""
+    UNLISTED = auto()
+    """Nothing: Zooscope's credentials cannot list one of its ancestors."""
+    PROTECTED = auto()
+    """Its name and Stat, but neither its data nor its ACL: Zooscope's credentials cannot read it."""
+    REDACTED = auto()
+    """Everything except its data: the configuration redacts it."""
+    READABLE = auto()
+
+    @property
+    def shows_name(self) -> bool:
+        return self not in (Access.HIDDEN, Access.UNLISTED)
+
+    @property
+    def shows_acl(self) -> bool:
+        return self in (Access.REDACTED, Access.READABLE)
+
+    @property
+    def shows_data(self) -> bool:
+        """Also applies to anything derived from the data, such as the name of a member."""
+        return self is Access.READABLE
+
+
+class MirroredTree(Protocol):
+    """The part of `zkbridge.mirror.tree.Tree` that the policy needs."""
+
+    def get(self, path: Path) -> Znode | None: ...
+
+    @property
+    def locked(self) -> Collection[Path]: ...
+
+
+class Visibility:
+    """Decide what may be shown of a znode. Paths are relative to the chroot."""
+
+    def __init__(self, configured: Hidden, tree: MirroredTree) -> None:
+        self.configured = configured
+        self._tree = tree
+
+    def access(self, path: Path, zxid: int = CURRENT_ZXID, protected_until: Mapping[Path, int] = _NO_PATHS) -> Access:
+        """Return how much of a znode may be shown now.
+
+        Args:
+            zxid: For a recorded change, its zxid. A different znode may be at the path by now.
+            protected_until: For a recorded change, the paths whose znode was unreadable when it was last seen, each
+                with the last zxid before the path was reused. Deleting a znode must not lift its protection.
+        """
+        if self.configured.hides(path):
+            return Access.HIDDEN
+        if self.unlistable_ancestor(path, zxid, protected_until) is not None:
+            return Access.UNLISTED
+        if self._is_protected(path, zxid, protected_until):
+            return Access.PROTECTED
+        return Access.REDACTED if self.configured.redacts(path) else Access.READABLE
+
+    def unlistable_ancestor(
+        self, path: Path, zxid: int = CURRENT_ZXID, protected_until: Mapping[Path, int] = _NO_PATHS
+    ) -> Path | None:
+        """Return the nearest ancestor whose ACL conceals the name of ``path``, or None."""
+        if not self._tree.locked and not protected_until:
+            return None
+        child = path
+        for ancestor in ancestors(path):
+            # The mirror holds a child of an unreadable znode only if a user has opened it by its full path.
+            if self._is_protected(ancestor, zxid, protected_until) and self._tree.get(child) is None:
+                return ancestor
+            child = ancestor
+        return None
+
+    def _is_protected(self, path: Path, zxid: int, protected_until: Mapping[Path, int]) -> bool:
+        if path in self._tree.locked:
+            return True
+        if zxid > protected_until.get(path, -1):
+            return False
+        znode = self._tree.get(path)
+        return znode is None or zxid < znode.czxid
+
+
+def is_world_readable(acl: Iterable[Ace]) -> bool:
+    """Return whether any client may read a znode with this ACL. Files that leave Zooscope require this."""
+    return any((ace.scheme, ace.id) == ("world", "anyone") and "r" in ace.perms for ace in acl)
+
+
+def ancestors(path: Path) -> Iterator[Path]:
+    """Yield the parent of ``path``, its parent, and so on up to the root."""
+    while path != "/":
+        path = parent_of(path)
+        yield path
