@@ -203,7 +203,16 @@ class Bridge:
         self._sought = asyncio.Event()
         monitoring = monitoring or Monitoring(name)
         facts = hidden.lab(self._lab.facts) if self._lab is not None else None
-        self._cluster_state = ClusterState(self._tree, self._log, name, facts, clock(), monitoring.rules)
+        self._cluster_state = ClusterState(
+            self._tree,
+            self._log,
+            name,
+            facts,
+            clock(),
+            monitoring.rules,
+            chroot=self._session.hosts.chroot,
+            has_hidden_paths=bool(hidden.hidden),
+        )
         # What a page is shown passes through all of these, from the cluster state to the stream.
         source = Redacted(self._cluster_state, hidden) if hidden.redacted else self._cluster_state
         self._previews = Previews(source, lambda path: self._want(path, self._previews.arrived))

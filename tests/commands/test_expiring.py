@@ -43,6 +43,8 @@ class CommandClient:
     def clock(self) -> float:
         return self.now
 
+    async def check_size(self, length: int) -> None: ...
+
     def need_live(self, *, reading: bool = False) -> None:
         if not self.live:
             raise Refused("no-quorum", "The ensemble takes no changes now.")
@@ -90,7 +92,7 @@ class Bench:
             outcome = left.pop(0) if left else None
             if isinstance(outcome, NotEnded):
                 raise outcome
-            before()
+            await before([])
             if isinstance(outcome, Exception):
                 raise outcome
             return Closed(f"{host}:{port}", 12.0)

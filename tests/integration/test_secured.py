@@ -6,6 +6,7 @@ import contextlib
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 from kazoo.security import make_digest_acl
@@ -157,12 +158,12 @@ async def test_another_session_is_ended_with_all_that_is_demanded(
         before = m.session.id
         with pytest.raises(NotEnded):
             # Nobody in particular: the server closes nothing for them.
-            await end(before, HOST, at, 6_000, clock, lambda: None, TlsContext(cluster.tls) if cluster.tls else None)
+            await end(before, HOST, at, 6_000, clock, AsyncMock(), TlsContext(cluster.tls) if cluster.tls else None)
         tls = TlsContext(cluster.tls) if cluster.tls else None
         for _ in range(5):
             # Its client, which is on the only server there is, may be back at any moment, and takes the session along.
             with contextlib.suppress(Unsure, NotEnded):
-                closed = await end(before, HOST, at, 6_000, clock, lambda: None, tls, Identity(cluster))
+                closed = await end(before, HOST, at, 6_000, clock, AsyncMock(), tls, Identity(cluster))
                 assert closed.server == f"{HOST}:{at}"
                 break
         await m.until("another session", lambda: m.mirror.live and m.session.id != before)

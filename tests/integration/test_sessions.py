@@ -8,6 +8,7 @@ import threading
 import time
 from collections.abc import AsyncIterator, Iterator
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 from kazoo.client import KazooClient
@@ -66,7 +67,7 @@ def clients(ensemble: RunningEnsemble, *servers: str) -> Iterator[list[Client]]:
 
 async def ended(ensemble: RunningEnsemble, session: int, server: str) -> Closed:
     member = ensemble.plan.members[int(server) - 1]
-    return await end(session, member.host, member.port, 6_000, clock, lambda: None)
+    return await end(session, member.host, member.port, 6_000, clock, AsyncMock())
 
 
 def test_a_password_is_what_a_server_hands_out(ensemble: RunningEnsemble) -> None:
@@ -113,7 +114,7 @@ async def test_what_is_no_session_ends_nothing(ensemble: RunningEnsemble) -> Non
 async def test_a_refusal_just_before_leaves_the_session_alone(ensemble: RunningEnsemble) -> None:
     member = ensemble.plan.members[1]
 
-    def refuse() -> None:
+    async def refuse(paths: list[str]) -> None:
         raise NotEnded("it cannot be written down")
 
     with clients(ensemble, "1") as (one,):

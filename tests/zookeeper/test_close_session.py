@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import struct
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
+from unittest.mock import AsyncMock
 
 import pytest
 from hypothesis import given
@@ -13,6 +14,7 @@ from hypothesis import strategies as st
 from tests.zookeeper.fakes import Handler, saying, serving, silent
 from zkbridge.zookeeper import close_session
 from zkbridge.zookeeper.close_session import Gone, NotEnded, Unsure, end, password
+from zkbridge.zookeeper.requests import text
 
 VECTORS = {
     0x100001757C70000: "6b256e741c42bd9dc119cb14c5a52b05",
@@ -60,6 +62,9 @@ class Server:
         grant = struct.pack("!iiqi", 0, self.timeout, self.session, 16) + bytes(16) + b"\0"
         writer.write(struct.pack("!i", len(grant)) + grant)
         await writer.drain()
+        for reply in (text("/"), struct.pack("!i", 1) + text("/lock")):  # sync, getEphemerals
+            frame = await reader.readexactly(struct.unpack("!i", await reader.readexactly(4))[0])
+            writer.write(struct.pack("!i4sqi", 16 + len(reply), frame[:4], 9, 0) + reply)
         frame = await reader.readexactly(struct.unpack("!i", await reader.readexactly(4))[0])
         xid, kind = struct.unpack_from("!ii", frame)
         assert kind == -11
@@ -74,7 +79,11 @@ class Server:
             await asyncio.sleep(60)
 
 
-async def ended(handler: Handler, before: Callable[[], None] = lambda: None) -> close_session.Closed:
+async def allow(paths: list[str]) -> None:
+    pass
+
+
+async def ended(handler: Handler, before: Callable[[list[str]], Awaitable[None]] = allow) -> close_session.Closed:
     async with serving(handler) as port:
         return await end(77, "127.0.0.1", port, 6_000, lambda: 0.0, before)
 
@@ -89,16 +98,18 @@ async def test_a_session_is_closed_once_it_is_granted() -> None:
     ("session", "lasts", "why"), [(77, 0, "already ended"), (0, 0, "already ended"), (78, 6_000, "another session")]
 )
 async def test_what_was_not_asked_for_is_left_alone(session: int, lasts: int, why: str) -> None:
-    server, noted = Server(session, lasts), []
+    server = Server(session, lasts)
+    before = AsyncMock()
     with pytest.raises(NotEnded, match=why):
-        await ended(server, lambda: noted.append("noted"))
-    assert server.closed == 0 and noted == []
+        await ended(server, before)
+    assert server.closed == 0 and not before.called
 
 
 async def test_without_a_note_nothing_is_closed() -> None:
     server = Server(77, 6_000)
 
-    def refuse() -> None:
+    async def refuse(paths: list[str]) -> None:
+        assert paths == ["/lock"]
         raise OSError("the disk is full")
 
     with pytest.raises(OSError, match="disk"):
@@ -125,12 +136,12 @@ async def test_a_server_that_hangs_or_lies_is_no_server(monkeypatch: pytest.Monk
         with pytest.raises(NotEnded):
             await ended(handler)
     with pytest.raises(NotEnded, match="cannot be reached"):
-        await end(77, "127.0.0.1", 1, 6_000, lambda: 0.0, lambda: None)
+        await end(77, "127.0.0.1", 1, 6_000, lambda: 0.0, allow)
 
 
 async def test_nobody_opens_a_session_by_ending_none() -> None:
     server = Server(5, 6_000)
     with pytest.raises(Gone):
         async with serving(server) as port:
-            await end(0, "127.0.0.1", port, 6_000, lambda: 0.0, lambda: None)
+            await end(0, "127.0.0.1", port, 6_000, lambda: 0.0, allow)
     assert server.asked == []

@@ -13,11 +13,13 @@ from contextvars import ContextVar
 from typing import Any
 
 from zkbridge.model.observations import spell_address
+from zkbridge.model.transaction_size import expanded_auth_bytes
+from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Ms, Refused
 from zkbridge.protocol.status import SERVED, Status
 from zkbridge.zookeeper.errors import CONNECTION_LOSS, OPERATION_TIMEOUT, REQUEST_TIMEOUT
 from zkbridge.zookeeper.limits import takes
-from zkbridge.zookeeper.requests import BEFORE, USUAL_REQUEST, Sent
+from zkbridge.zookeeper.requests import BEFORE, USUAL_REQUEST, Make, Multi, Sent, WhoAmI, WriteAcl, WriteData
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 from zkbridge.zookeeper.tls import TlsContext
 
@@ -29,6 +31,11 @@ MEASURE = 1.5
 
 SMALL_REQUEST = 65_536
 """Bytes that every server accepts, because the mirror sends requests of this size."""
+
+ASSUMED_AUTH_ENTRY_BYTES = 1_024
+"""The size assumed for an expanded ``auth`` ACL entry on ZooKeeper 3.6, which does not report identities."""
+
+QUOTA_ROOT = "/zookeeper/quota"
 
 Address = tuple[str, int]
 
@@ -69,6 +76,8 @@ class CommandClient:
         self._measured: tuple[int, frozenset[Address]] = (0, frozenset())
         self._taken = SMALL_REQUEST
         """Bytes of a request that all servers were found to take, in the epoch and by the servers that were asked."""
+        self._auth_entry_bytes = 0
+        self._auth_entry_epoch: int | None = None
 
     def on(self, session: Session) -> CommandClient:
         """A client that reads on another session with the same ensemble."""
@@ -123,6 +132,7 @@ class CommandClient:
     async def change(self, request: Sent) -> Answer:
         """Send a change, once. Raise `ZooKeeperError` if the ensemble refused it, and `Refused` if nothing was sent or
         the result is not known."""
+        _reject_quota_write(request)
         await self.need_room(request)
         self.need_live()
         server = self.session.server
@@ -148,9 +158,26 @@ class CommandClient:
         return answer
 
     async def need_room(self, request: Sent) -> None:
-        """Raise `Refused` if the request is too long for one of the servers, which would then close the connection. All
-        servers are asked, because the one that accepts a change sends it to the others."""
-        length = BEFORE + len(request.serialize())
+        """Raise `Refused` if the request, or the transaction it expands to, is too large for one of the servers."""
+        await self.check_size(BEFORE + len(request.serialize()) + await self._auth_expansion_bytes(request))
+
+    async def _auth_expansion_bytes(self, request: Sent) -> int:
+        acls = (operation.acl for operation in _operations(request) if isinstance(operation, Make | WriteAcl))
+        auth_entries = sum(entry.scheme == "auth" for acl in acls for entry in acl)
+        if not auth_entries:
+            return 0
+        if self._auth_entry_epoch != self.session.epoch:
+            self.need_live()
+            epoch = self.session.epoch
+            (reply,) = await self.read(WhoAmI())
+            self._auth_entry_bytes = (
+                expanded_auth_bytes(reply.value) if isinstance(reply, Answer) else ASSUMED_AUTH_ENTRY_BYTES
+            )
+            self._auth_entry_epoch = epoch
+        return auth_entries * self._auth_entry_bytes
+
+    async def check_size(self, length: int) -> None:
+        """Raise `Refused` if ``length`` bytes exceed ``jute.maxbuffer`` on any server, since each gets every change."""
         if length <= SMALL_REQUEST:
             return
         servers = frozenset({*self.session.hosts.servers, *self._servers()})
@@ -195,6 +222,24 @@ class CommandClient:
 
         self.session.send(request, done)
         return ended
+
+
+def _operations(request: Sent) -> Sequence[Sent]:
+    return request.ops if isinstance(request, Multi) else (request,)
+
+
+def _reject_quota_write(request: Sent) -> None:
+    """Servers parse quota znodes while they apply transactions, and malformed ones stop them (CVE-2026-100300).
+
+    The web process protects /zookeeper too, but it sees paths without the chroot.
+    """
+    for operation in _operations(request):
+        if isinstance(operation, Make | WriteData) and prefixes.covers(QUOTA_ROOT, operation.path):
+            raise Refused(
+                "protected",
+                f"Zooscope does not write under {QUOTA_ROOT}, because malformed quota data can stop the servers.",
+                "Use setquota and delquota in zkCli.sh.",
+            )
 
 
 def too_large(length: int, refusing: Sequence[str]) -> Refused:

@@ -16,11 +16,12 @@ from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.hidden import NOTHING, Hidden
 from zkbridge.model.observations import Member, hexadecimal, signed, spell_address
 from zkbridge.model.process_log import Record
+from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES, close_session_bytes
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Message, Refused
 from zkbridge.protocol.editing import Verdict
 from zkbridge.protocol.sessions import Ended, Expire, Lost, Parting, Preview, Session
-from zkbridge.topics.sessions import SessionTopics, since
+from zkbridge.topics.sessions import OWN_SESSION, SessionTopics, since, too_large_to_close
 from zkbridge.zookeeper.auth import Identity
 from zkbridge.zookeeper.close_session import Closed, Gone, NotEnded, Unsure, end
 from zkbridge.zookeeper.session import ZooKeeperError
@@ -81,6 +82,8 @@ class Expiring:
         owned = len(self._tree.owners.get(session, ()))
         self._under_way.add(session)
         try:
+            # Attaching disconnects the client, so reject what is already known to be too large before that.
+            await self._check_close_size(parting.close_bytes, is_lower_bound=parting.close_bytes_is_lower_bound)
             known = parting.session or Session(wanted.id)
             closed = await self._end(session, known.server, known.timeout, wanted.by)
         finally:
@@ -130,9 +133,9 @@ class Expiring:
             raise Refused("not-now", text, "Try again in a few seconds.") from None
 
     def _check(self, wanted: Expire, session: int, parting: Parting) -> None:
-        if session == self._asker.session.id or parting.refusal is not None:
-            text = parting.refusal.text if parting.refusal is not None else "This is Zooscope's own session."
-            raise Refused("not-now", text, "To end it, stop Zooscope.")
+        refusal = OWN_SESSION if session == self._asker.session.id else parting.refusal
+        if refusal is not None:
+            raise Refused(refusal.code, refusal.text, refusal.hint)
         if session in self._under_way:
             raise Refused("not-now", "Somebody else is ending this session right now.", "Check whether it is gone.")
         owned = self._tree.owners.get(session, ())
@@ -154,8 +157,20 @@ class Expiring:
                 "Check the session again, then decide.",
             )
 
+    async def _check_close_size(self, size_bytes: int, *, is_lower_bound: bool = False) -> None:
+        problem = too_large_to_close(size_bytes, is_lower_bound=is_lower_bound)
+        refusal = Refused(problem.code, problem.text, problem.hint)
+        if size_bytes > MAX_CLOSE_SESSION_BYTES:
+            raise refusal
+        try:
+            await self._asker.check_size(size_bytes)  # jute.maxbuffer may be below its default.
+        except Refused as error:
+            raise (refusal if error.problem.code == "too-large" else error) from None
+
     async def _end(self, session: int, on: str, lasts: int, by: str) -> Closed:
-        def before() -> None:
+        async def before(ephemeral_paths: list[str]) -> None:
+            # Unlike the mirror, the server's list includes unreadable znodes and those outside the chroot.
+            await self._check_close_size(close_session_bytes(ephemeral_paths))
             record = Record(
                 self._asker.clock(), "lab", "asked", action="session.expire", by=by, session=hexadecimal(session)
             )

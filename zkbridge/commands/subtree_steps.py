@@ -63,8 +63,10 @@ class SubtreeStepCommand:
 
     async def _singly(self, ops: Sequence[Op], requests: Sequence[Sent]) -> Applied:
         """All are sent at once; the ensemble takes a session's requests in their order."""
-        with suppress(Refused):  # a long one would be overtaken by others while servers are asked whether they take it
-            await self._asker.need_room(max(requests, key=lambda request: len(request.serialize())))
+        # A request that has to wait for its size check would be overtaken by later ones, so fill the caches first.
+        for request in requests:
+            with suppress(Refused):
+                await self._asker.need_room(request)
         ends = await asyncio.gather(*map(self._asker.change, requests), return_exceptions=True)
         done = lost = zxid = 0
         refused: list[Failed] = []

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from ipaddress import ip_address, ip_network
 from itertools import islice
@@ -9,10 +10,11 @@ from typing import Any, TypeVar
 
 import msgspec
 
-from zkbridge.commands.client import AFTER, Answer, CommandClient
+from zkbridge.commands.client import AFTER, SMALL_REQUEST, Answer, CommandClient
 from zkbridge.commands.errors import Change, FoundAfterwards, Identities, denied, explain, may_be_super, short
 from zkbridge.model.hidden import NOTHING, Hidden
 from zkbridge.model.observations import hexadecimal
+from zkbridge.model.transaction_size import close_session_bytes
 from zkbridge.model.znode import Znode, name_of, parent_of, sequence_of, told, unpack
 from zkbridge.protocol.base import Message, Path, Refused, Request
 from zkbridge.protocol.editing import HIDDEN, OPEN, Ace, Create, Delete, Done, Look, Mark, Read, SetAcl, SetData, Whole
@@ -24,6 +26,7 @@ from zkbridge.zookeeper.requests import (
     NO_AUTH,
     NO_NODE,
     PERMS,
+    GetEphemerals,
     Make,
     Multi,
     ReadAcl,
@@ -55,6 +58,7 @@ class Znodes:
 
     def __init__(self, asker: CommandClient, hidden: Hidden = NOTHING) -> None:
         self._asker, self._hidden = asker, hidden
+        self._ephemeral_lock = asyncio.Lock()
         hosts = asker.session.hosts
         self._absolute, self._relative = hosts.absolute, hosts.relative
         self.calls: dict[str, Handler] = {
@@ -71,6 +75,30 @@ class Znodes:
     async def create(self, params: Params) -> Done:
         wanted = read_params(params, Create)
         _check_new(wanted)
+        if wanted.kind != "ephemeral":
+            return await self._create(wanted)
+        async with self._ephemeral_lock:  # Concurrent requests must not share the same remaining capacity.
+            await self._check_ephemeral_capacity(wanted)
+            return await self._create(wanted)
+
+    async def _check_ephemeral_capacity(self, request: Create) -> None:
+        """Keep the bridge's own session safe to close. It closes without a check when the bridge exits or crashes."""
+        self._asker.need_live()
+        (reply,) = await self._asker.read(GetEphemerals())
+        if not isinstance(reply, Answer):
+            raise Refused(
+                "failed", f"The server did not list Zooscope's ephemeral znodes: {errors.name_of(reply.code)}."
+            )
+        new_path = self._absolute(request.path) + ("0" * 10 if request.sequential else "")
+        if close_session_bytes([*reply.value, new_path]) > SMALL_REQUEST:
+            raise Refused(
+                "too-large",
+                f"The paths of the ephemeral znodes in Zooscope's session would exceed {SMALL_REQUEST:,} bytes. They "
+                "are all deleted in one transaction, which must stay small enough for every server.",
+                "Delete some of them first, or create a persistent znode.",
+            )
+
+    async def _create(self, wanted: Create) -> Done:
         missing = await self._missing(wanted) if wanted.parents else []
         make = self._make(wanted.path, wanted)
         if missing:

@@ -150,6 +150,10 @@ class Parting(Message, frozen=True):
     """Why nobody can end it."""
     mark: str = ""
     """What Zooscope saw: the newest of its ephemeral znodes (of up to 5,000), and the groups that it leads."""
+    close_bytes: int = 0
+    """The size of the transaction that closes the session."""
+    close_bytes_is_lower_bound: bool = False
+    """Whether part of the tree is not visible, so that the session may own more ephemeral znodes."""
 
 
 class Preview(Request, frozen=True):

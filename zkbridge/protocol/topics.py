@@ -37,6 +37,10 @@ MAX_PATH = 16_000
 """Bytes of the longest path that is made, percent-encoded as an address has it: a longer one fits in none, so that
 nobody could read or delete it."""
 
+MAX_DEPTH = 500
+"""Levels in the path of a new znode. Servers write snapshots recursively, and cannot start once that overflows their
+stack (CVE-2026-115448). Measured on 3.8.0: 3,950 levels overflow the default stack, and 500 fit into 256 kB."""
+
 MAX_NAME = MAX_PATH + 4_000
 """Characters of the longest topic name: of such a path, with all else that a topic takes. A longer one is refused."""
 
@@ -109,6 +113,12 @@ def check_new(path: str) -> None:
     """Raise `BadTopic` unless a znode may be made at ``path``, as far as its spelling goes."""
     if len(path) <= MAX_PATH:
         check_path(path)
+        if (depth := path.count("/")) > MAX_DEPTH:
+            text = (
+                f"The path {path[:40]!r}… has {depth:,} levels, and the limit is {MAX_DEPTH}. "
+                "A very deep tree can prevent servers from writing snapshots and from restarting."
+            )
+            raise _bad("bad-path", text, "Choose a path with fewer levels.")
         # No character takes more than 9 bytes, and most paths are short.
         if 9 * len(path) <= MAX_PATH or len(quote(path, safe="")) <= MAX_PATH:
             return

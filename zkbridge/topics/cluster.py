@@ -78,6 +78,9 @@ class ClusterState:
         lab: LabFacts | None,
         now: Ms,
         rules: Mapping[str, Rule] = DEFAULTS,
+        *,
+        chroot: str = "",
+        has_hidden_paths: bool = False,
     ) -> None:
         self._tree, self._log, self._cluster, self._lab = tree, log, cluster, lab
         self._facts = SessionFacts("connecting", now)
@@ -113,7 +116,9 @@ class ClusterState:
             self.restart_plan.restarting,
         )
         self.marks = Marks(self._chronicle, self.alert_monitor.alerts)
-        self.session_topics = SessionTopics(tree, sessions, self._chronicle, self._finder, self._stamps)
+        self.session_topics = SessionTopics(
+            tree, sessions, self._chronicle, self._finder, self._stamps, chroot, has_hidden_paths
+        )
         self._lens = LensView(tree, self._chronicle, self._finder)
         self._stages = Stages(tree, self._chronicle, self._finder, lab, sessions, self._faults.state, self._lens)
         self._workload = WorkloadView(tree, self._chronicle, lab.registry if lab else "")

@@ -16,6 +16,7 @@ from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.observations import Probe, SessionFacts, SessionSeen, hexadecimal, signed
 from zkbridge.model.process_log import is_node
 from zkbridge.model.text import count
+from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES, close_session_bytes
 from zkbridge.protocol import topics
 from zkbridge.protocol.base import Ms, Problem
 from zkbridge.protocol.sessions import Cause, Departed, Loss, Parting, Place, Session, Sessions, Tells
@@ -380,6 +381,18 @@ OWN_SESSION = Problem(
 )
 
 
+def too_large_to_close(size_bytes: int, *, is_lower_bound: bool = False) -> Problem:
+    """Explain why a session is not expired, and how to end it safely."""
+    return Problem(
+        "too-large",
+        f"Expiring this session could take the ensemble down. Its closeSession transaction lists every ephemeral "
+        f"znode and would have {'at least ' if is_lower_bound else ''}{size_bytes:,} bytes. Servers may be unable to "
+        "replicate a transaction larger than jute.maxbuffer (1 MB by default), or to restart after it.",
+        "Delete its ephemeral znodes in batches first, then expire it. Do not stop its client before that: "
+        "a normal close or a timeout writes the same transaction.",
+    )
+
+
 class Row(msgspec.Struct, frozen=True):
     """A session, with the values for sorting and searching."""
 
@@ -418,7 +431,11 @@ class SessionTopics:
         chronicle: Chronicle,
         finder: Finder,
         stamps: Stamps,
+        chroot: str = "",
+        has_hidden_paths: bool = False,
     ) -> None:
+        self._chroot = chroot
+        self._has_hidden_paths = has_hidden_paths
         self._tree, self._session_registry, self._chronicle, self._finder = tree, session_registry, chronicle, finder
         self._stamps = stamps
         self._facts = SessionFacts("connecting", 0)
@@ -516,9 +533,13 @@ class SessionTopics:
         owned = self._tree.owners.get(session, ())
         row = self._row(known, len(owned), session_end.places(self._finder.all()).get(session, []))
         lost = session_end.losses(session, self._finder, self._chronicle.holder)
+        close_bytes = close_session_bytes(owned, self._chroot)
+        is_lower_bound = bool(self._chroot or self._has_hidden_paths or self._tree.locked)
         refusal = None
         if session == self._facts.session:
             refusal = OWN_SESSION
+        elif close_bytes > MAX_CLOSE_SESSION_BYTES:
+            refusal = too_large_to_close(close_bytes, is_lower_bound=is_lower_bound)
         return Parting(
             ident,
             True,
@@ -526,9 +547,11 @@ class SessionTopics:
             sorted(owned)[:ALL_OWNS],
             lost[:ALL_LOSSES],
             len(lost),
-            _warnings(len(owned), len(lost), row),
+            _warnings(len(owned), len(lost), row, is_lower_bound),
             refusal,
             mark(self._made(owned), lost),
+            close_bytes,
+            is_lower_bound,
         )
 
     def _made(self, owned: Collection[str]) -> Iterator[int]:
@@ -652,12 +675,14 @@ def _natural(text: str) -> list[tuple[int, int, str]]:
     return found
 
 
-def _warnings(owned: int, groups: int, row: Row) -> list[str]:
+def _warnings(owned: int, groups: int, row: Row, is_partial_view: bool) -> list[str]:
     found = []
     if owned:
         found.append(
             f"{count(owned, 'ephemeral znode')} {'is' if owned == 1 else 'are'} deleted at once, in one transaction."
         )
+    elif is_partial_view:
+        found.append("It owns no visible ephemeral znode. Part of the tree is not visible.")
     else:
         found.append("It owns no ephemeral znode, so the tree does not change.")
     if groups >= MANY:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import time
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import Any
 
 import msgspec
@@ -20,11 +20,11 @@ from zkbridge.protocol.base import Ms
 from zkbridge.zookeeper.auth import Denied, Identity, admitted
 from zkbridge.zookeeper.connection import LOST, Lost, WireConnection
 from zkbridge.zookeeper.errors import name_of
-from zkbridge.zookeeper.requests import CloseSession
+from zkbridge.zookeeper.requests import CloseSession, GetEphemerals, Sync
 from zkbridge.zookeeper.tls import TlsContext
 
 REACH = 1.5
-"""Seconds for each of three steps: to reach a server, to attach to the session, and to log in."""
+"""Seconds for each step: to reach a server, to attach to the session, to log in, and to list its ephemeral znodes."""
 
 CLOSE = 3.0
 """Seconds that the server has to confirm that the session is closed."""
@@ -70,14 +70,14 @@ async def end(
     port: int,
     lasts: int,
     clock: Callable[[], Ms],
-    before: Callable[[], None],
+    before: Callable[[list[str]], Awaitable[None]],
     tls: TlsContext | None = None,
     identity: Identity | None = None,
 ) -> Closed:
     """End ``session`` on one server. Raise `NotEnded`, `Gone` or `Unsure`.
 
-    ``lasts`` is the session's timeout in ms, which would otherwise change. ``before`` is called just before the session
-    is closed. If it raises, nothing is closed.
+    ``lasts`` is the session's timeout in ms, which would otherwise change. ``before`` receives the full paths of the
+    session's ephemeral znodes just before the session is closed. If it raises, nothing is closed.
     """
     if session == 0:
         raise Gone("no session has the id 0")  # with it a server would open a new one
@@ -88,7 +88,7 @@ async def end(
         await _attach(wire, session, lasts)
         if identity is not None:
             await _show(wire, host, identity)
-        before()
+        await before(await _list_ephemerals(wire))
         await _close(wire)
     finally:
         wire.abort("it was all that was wanted of it")
@@ -130,6 +130,25 @@ async def _show(wire: WireConnection, host: str, identity: Identity) -> None:
         raise NotEnded(str(denied)) from None
     except (Lost, TimeoutError):
         raise NotEnded("it closed the connection before the session could be closed") from None
+
+
+async def _list_ephemerals(wire: WireConnection) -> list[str]:
+    reply: asyncio.Future[tuple[Any, int]] = asyncio.get_running_loop().create_future()
+
+    def on_reply(value: Any, error: int) -> None:
+        if not reply.done():
+            reply.set_result((value, error))
+
+    # Without the sync, a lagging follower would omit the newest znodes.
+    wire.send_all([(Sync("/"), lambda value, error: None), (GetEphemerals(), on_reply)])
+    try:
+        async with asyncio.timeout(REACH):
+            paths, error = await reply
+    except TimeoutError:
+        raise NotEnded(f"it did not list the session's ephemeral znodes within {REACH:g} s") from None
+    if error:
+        raise NotEnded(f"it did not list the session's ephemeral znodes ({name_of(error)})")
+    return list(paths)
 
 
 async def _close(wire: WireConnection) -> None:

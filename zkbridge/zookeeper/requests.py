@@ -380,6 +380,19 @@ class WhoAmI(msgspec.Struct, frozen=True):
         return found
 
 
+class GetEphemerals(msgspec.Struct, frozen=True):
+    """List the full paths of this session's ephemeral znodes, regardless of ACLs and chroot. Requires ZooKeeper 3.6."""
+
+    type: ClassVar[int] = 103
+
+    def serialize(self) -> bytes:
+        return text("/")
+
+    def deserialize(self, body: bytes, offset: int) -> list[str]:
+        (count,) = _INT.unpack_from(body, offset)
+        return _read_names(body, offset + _INT.size, count)[0]
+
+
 def write_acl(acl: Sequence[Ace]) -> bytes:
     entries = (_INT.pack(bits(ace.perms)) + text(ace.scheme) + text(ace.id) for ace in acl)
     return _INT.pack(len(acl)) + b"".join(entries)

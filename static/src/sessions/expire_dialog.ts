@@ -98,7 +98,7 @@ export class ExpireDialog extends FormDialog {
   }
 
   private words(parting: Parting): TemplateResult {
-    const { session, owns = [], losses = [], groups = 0, warnings = [] } = parting;
+    const { session, owns = [], losses = [], groups = 0, warnings = [], close_bytes: closeBytes = 0, close_bytes_is_lower_bound: isLowerBound = false } = parting;
     const owned = session?.owned ?? owns.length;
     const where = [session?.client ? `client ${visible(session.client)}` : "", session?.server ? `on ${/^\d+$/.test(session.server) ? "server " : ""}${visible(session.server)}` : ""].filter(Boolean).join(", ");
     return html`<p class="dialog-about">${visible(this.id)}${where ? `, ${where}` : ""}</p>
@@ -106,7 +106,9 @@ export class ExpireDialog extends FormDialog {
       ${owned
         ? html`<h3 class="ss-sub">${plural(owned, "ephemeral znode")} ${owned === 1 ? "is" : "are"} deleted at once</h3>
             <ul class="ss-going">${owns.slice(0, NAMED).map((path) => html`<li>${glyph("ephemeral", sequence(path) !== null)}${znodePath(path)}</li>`)}${owned > NAMED ? html`<li class="more">and ${count(owned - Math.min(NAMED, owns.length))} more</li>` : nothing}</ul>`
-        : html`<p>It owns no ephemeral znodes, so the tree does not change.</p>`}
+        : html`<p>${isLowerBound ? "It owns no visible ephemeral znodes." : "It owns no ephemeral znodes, so the tree does not change."}</p>`}
+      ${owned ? html`<p>Transaction size: ${isLowerBound ? "at least " : ""}${count(closeBytes)} bytes.</p>` : nothing}
+      ${isLowerBound ? html`<p>Part of the tree is not visible, so it may own more. Zooscope checks the full size with the server before closing the session.</p>` : nothing}
       ${losses.length
         ? html`<h3 class="ss-sub">${groups === 1 ? "One group changes" : `${count(groups)} groups change`}</h3>
             <ul class="ss-losses">${losses.slice(0, NAMED).map((loss) => html`<li data-led=${loss.led ?? false}>${visible(loss.words ?? "")}</li>`)}${groups > NAMED ? html`<li class="more">and ${count(groups - NAMED)} more</li>` : nothing}</ul>`

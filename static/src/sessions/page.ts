@@ -208,7 +208,7 @@ function owns(view: View, { owns = [], session }: Parting): TemplateResult {
 
 function ending(view: FullView, session: Session, { refusal }: Parting): TemplateResult | typeof nothing {
   if (!view.may.has("session.expire")) return nothing;
-  if (refusal) return html`<p class="ss-note">${refusal.text}</p>`;
+  if (refusal) return html`<p class="ss-note">${refusal.text} ${refusal.hint ?? ""}</p>`;
   const cut = view.liveness.held;
   return html`<button type="button" class="ss-expire" ?disabled=${cut} @click=${() => view.znodes.open(new ExpireDialog(view.znodes, session.id))}>${icon("i-x")}Expire…</button>
     <p class="ss-note">${cut ? "Not possible while the page is offline." : "Ends the session at once, even if its client is connected."}</p>`;

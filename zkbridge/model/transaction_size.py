@@ -1,0 +1,47 @@
+"""Sizes of the transactions that a server builds itself, which can be larger than the request that causes them.
+
+A server checks requests against ``jute.maxbuffer``, but not the transactions it writes. It does check them when it
+reads them back from the leader or from its log, against ``jute.maxbuffer`` plus ``zookeeper.jute.maxbuffer.extrasize``
+(BinaryInputArchive.checkLength). An oversized transaction therefore drops the followers and prevents restarts.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+MAX_CLOSE_SESSION_BYTES = 1_048_575
+"""The default ``jute.maxbuffer``. Servers read twice as much by default, but the extra size can be as low as 1,024
+bytes, and clients cannot query it."""
+
+_LENGTH_PREFIX_BYTES = 4
+_TXN_HEADER_BYTES = 32
+_TXN_DIGEST_BYTES = 12
+_ACL_ENTRY_BYTES = 12  # Permissions and two length prefixes.
+_DIGEST_SUFFIX_BYTES = 45  # ":" and the Base64 of a 256-bit hash. The default, SHA-1, is shorter.
+
+
+def close_session_bytes(paths: Iterable[str], chroot: str = "") -> int:
+    """Return the size of the closeSession transaction, which lists every ephemeral znode since ZooKeeper 3.6.
+
+    Args:
+        paths: The session's ephemeral znodes. If some are missing, the result is a lower bound.
+        chroot: The prefix that the servers have in front of each path.
+    """
+    per_path_bytes = _LENGTH_PREFIX_BYTES + len(chroot.encode())
+    list_bytes = _LENGTH_PREFIX_BYTES + sum(per_path_bytes + len(path.encode()) for path in paths)
+    return _TXN_HEADER_BYTES + list_bytes + _TXN_DIGEST_BYTES
+
+
+def expanded_auth_bytes(identities: Iterable[tuple[str, str]]) -> int:
+    """Return an upper bound for the size of one ACL entry with the scheme ``auth`` in a transaction.
+
+    The server replaces the entry with one entry per identity of the session (PrepRequestProcessor.fixupACL).
+
+    Args:
+        identities: Scheme and name, as the whoAmI request returns them: digests without their hash.
+    """
+    return sum(
+        _ACL_ENTRY_BYTES + len(scheme) + len(name.encode()) + (_DIGEST_SUFFIX_BYTES if scheme == "digest" else 0)
+        for scheme, name in identities
+        if scheme != "ip"  # An address does not count as authenticated.
+    )
