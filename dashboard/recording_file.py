@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import base64
 import gzip
-import re
 from collections.abc import Callable, Iterator
 from importlib import metadata
 from pathlib import Path
@@ -50,10 +49,6 @@ class Head(msgspec.Struct, frozen=True, rename={"since": "from", "until": "to"})
     """As GET /api/history answers them, also those from before that made each znode what it was."""
 
 
-class NoRecording(Exception):
-    """A file that cannot be shown. The text says why, for people."""
-
-
 def page(dist: Path) -> tuple[str, str]:
     """What comes before the data, and after them. Raise `NotBuilt`."""
     try:
@@ -70,22 +65,6 @@ def line(body: bytes) -> str:
 
 def head_line(head: Head) -> str:
     return line(gzip.compress(msgspec.json.encode(head), mtime=0))
-
-
-def data_of(text: str) -> str:
-    """The lines of a file. Raise `NoRecording`."""
-    found = re.search(r'<script type="text/plain" id="recording">(.*?)</script>', text, re.DOTALL)
-    lines = found[1].split() if found is not None else []
-    try:
-        version = msgspec.json.decode(gzip.decompress(base64.b64decode(lines[0])))["version"]
-    except (IndexError, KeyError, TypeError, ValueError, EOFError, OSError):
-        raise NoRecording("This is no recording of Zooscope.") from None
-    if version != VERSION:
-        words = f"Zooscope {version} made this recording, and this is Zooscope {VERSION}."
-        raise NoRecording(f"{words} Open the file in a browser instead: it has its own page.")
-    if lines[-1] != END:
-        raise NoRecording("This recording is not complete. Download it again.")
-    return "\n".join(lines)
 
 
 def shown(overview: Overview, tree: RecordedTree) -> Overview:

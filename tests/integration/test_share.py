@@ -78,7 +78,7 @@ def test_a_file_has_only_what_everybody_may_read(ensemble: RunningEnsemble, tmp_
     (tmp_path / "other.html").write_text("<html></html>")
     command = [sys.executable, str(MANAGE), "replay"]
     wrong = subprocess.run([*command, tmp_path / "other.html"], capture_output=True, text=True, timeout=60 * SCALE)
-    assert wrong.returncode and "other.html: This is no recording of Zooscope." in wrong.stderr
+    assert wrong.returncode and "other.html: The file is not a Zooscope recording." in wrong.stderr
     replay = subprocess.Popen([*command, tmp_path / "lesson.html"], stdout=subprocess.PIPE, text=True)
     try:
         assert replay.stdout is not None

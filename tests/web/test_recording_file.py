@@ -1,4 +1,4 @@
-"""A file of the recording: what is in it, who gets it, and which files `replay` takes."""
+"""A file of the recording: what is in it, and who gets it."""
 
 from __future__ import annotations
 
@@ -13,7 +13,6 @@ import pytest
 
 from dashboard import recording_file
 from dashboard.models import AuditRow
-from dashboard.recording_file import NoRecording, data_of
 from tests.web.support import FakeHub, Person, problem
 from zkbridge.protocol.past_tree import RecordedTree
 from zkbridge.protocol.recording import Overview, RecordedMark, Stretch
@@ -62,7 +61,7 @@ async def test_a_file_has_this_time_and_nothing_that_names_a_closed_znode(record
     answer = await operator.browser.get("/api/recording/file?from=13&to=20")
     assert isinstance(answer.streaming_content, AsyncIterator)
     text = b"".join([part async for part in answer.streaming_content]).decode()
-    head, tree, stretch, end = data_of(text).split()
+    head, tree, stretch, end = text.partition(">")[2].removesuffix("</script>").split()
     assert answer["Zooscope-Left-Out"] == "1" and end == recording_file.END and unpacked(tree) == {"frames": []}
     assert [mark["group"] for mark in unpacked(head)["overview"]["marks"]] == ["/app"]
     assert stretch.startswith("13,20,") and unpacked(stretch)["frames"] == [
@@ -83,17 +82,3 @@ async def test_who_may_not_export_gets_none_and_a_long_time_is_refused(
     recorded.outcomes["recording.overview"] = msgspec.to_builtins(Overview(0, 36_000_000, [1], [], [], 300_000_000))
     refused = await operator.browser.get("/api/recording/file?from=0&to=36000000")
     assert problem(refused) == "too-large" and "About 60 minutes would fit." in refused.json()["problem"]["hint"]
-
-
-@pytest.mark.parametrize(
-    ("lines", "why"),
-    [
-        ([], "no recording"),
-        (["e30="], "no recording"),
-        ([recording_file.line(packed({"version": "9.9"})), "end"], "Zooscope 9.9 made this recording"),
-        ([recording_file.line(packed({"version": recording_file.VERSION}))], "not complete"),
-    ],
-)
-def test_other_files_are_refused_in_words(lines: list[str], why: str) -> None:
-    with pytest.raises(NoRecording, match=why):
-        data_of(PAGE.replace(recording_file.PLACE, "\n".join(lines)))

@@ -1,0 +1,137 @@
+"""Serve a recording file from an untrusted source (``zooscope replay``).
+
+A recording file is an HTML page with embedded data; `dashboard.recording_file` defines the format. Only the data is
+used. Every record is decoded, validated and encoded again, so no text from the file reaches the served page.
+"""
+
+from __future__ import annotations
+
+import base64
+import re
+import zlib
+from http import HTTPStatus
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from typing import Any
+
+import msgspec
+
+from dashboard import recording_file
+
+MAX_FILE_BYTES = 200_000_000
+MAX_DECOMPRESSED_RECORD_BYTES = 200_000_000
+MAX_DECOMPRESSED_TOTAL_BYTES = 2_000_000_000
+
+DATA_START_TAG = b'<script type="text/plain" id="recording">'
+DATA_END_TAG = b"</script>"
+
+SEGMENT_PATTERN = re.compile(rb"([0-9]{1,15}),([0-9]{1,15}),(.*)")
+
+# Any other name may point here through DNS rebinding. The port is not checked, because an SSH tunnel can change it.
+ALLOWED_HOST_PATTERN = re.compile(r"(127\.0\.0\.1|localhost|\[::1\])(:[0-9]+)?", re.IGNORECASE | re.ASCII)
+
+DAMAGED_MESSAGE = "The recording is damaged or was modified. Download it again."
+
+
+class InvalidRecording(Exception):
+    """The file cannot be replayed. The message is meant for the user."""
+
+
+# These types declare only a record's envelope. msgspec checks the syntax of everything else without allocating it,
+# whereas a full decode of a hostile record could take 25 times its size in memory.
+class _Header(msgspec.Struct):
+    version: str
+
+
+class _Frames(msgspec.Struct):
+    frames: msgspec.Raw
+
+
+def read_data(path: Path) -> str:
+    """Return the validated data of a recording file, to be embedded in the installed page.
+
+    Raises:
+        InvalidRecording: The file is not a complete recording of this version, or exceeds a size limit.
+        OSError: The file cannot be read.
+    """
+    with path.open("rb") as file:
+        content = file.read(MAX_FILE_BYTES + 1)
+    if len(content) > MAX_FILE_BYTES:
+        raise InvalidRecording(f"The file is larger than the limit of {MAX_FILE_BYTES // 1_000_000} MB.")
+    data = content.partition(DATA_START_TAG)[2].partition(DATA_END_TAG)[0]
+    lines = (match[0] for match in re.finditer(rb"\S+", data))
+    header_line = next(lines, None)
+    if header_line is None:
+        raise InvalidRecording("The file is not a Zooscope recording.")
+    if not data.rstrip().endswith(b"\n" + recording_file.END.encode()):
+        raise InvalidRecording("The recording is incomplete. Download it again.")
+
+    decoder = _RecordDecoder()
+    header, encoded_header = decoder.decode(header_line, _Header)
+    if header.version != recording_file.VERSION:
+        raise InvalidRecording(
+            f"The recording was made by Zooscope {header.version[:40]!r}, but this is {recording_file.VERSION!r}. "
+            "Replay it with the version that made it."
+        )
+    _, encoded_tree = decoder.decode(next(lines), _Frames)
+    output = [encoded_header, encoded_tree]
+    while match := SEGMENT_PATTERN.fullmatch(line := next(lines)):
+        _, encoded_segment = decoder.decode(match[3], _Frames)
+        output.append(f"{int(match[1])},{int(match[2])},{encoded_segment}")
+    if line != recording_file.END.encode() or next(lines, None) is not None:
+        raise InvalidRecording(DAMAGED_MESSAGE)
+    return "".join(output) + recording_file.END
+
+
+class _RecordDecoder:
+    """Decode the records of one file, which share a decompression budget."""
+
+    def __init__(self) -> None:
+        self._remaining_bytes = MAX_DECOMPRESSED_TOTAL_BYTES
+
+    def decode(self, line: bytes, record_type: type) -> tuple[Any, str]:
+        """Return the record in ``line`` (base64 of gzipped JSON), and a newly encoded line for it."""
+        try:
+            compressed = base64.b64decode(line, validate=True)
+            record = msgspec.json.decode(self._decompress(compressed), type=record_type)
+        except (ValueError, zlib.error, msgspec.DecodeError, RecursionError):
+            raise InvalidRecording(DAMAGED_MESSAGE) from None
+        return record, recording_file.line(compressed)
+
+    def _decompress(self, compressed: bytes) -> bytes:
+        limit_bytes = min(MAX_DECOMPRESSED_RECORD_BYTES, self._remaining_bytes)
+        decompressor = zlib.decompressobj(wbits=16 + zlib.MAX_WBITS)  # The offset selects the gzip format.
+        content = decompressor.decompress(compressed, limit_bytes + 1)
+        if len(content) > limit_bytes:
+            raise InvalidRecording("The recording is too large when decompressed. Save a shorter time range.")
+        if not decompressor.eof or decompressor.unused_data:
+            raise InvalidRecording(DAMAGED_MESSAGE)
+        self._remaining_bytes -= len(content)
+        return content
+
+
+def create_server(page: bytes, port: int) -> ThreadingHTTPServer:
+    """Create a server on the loopback interface that serves ``page`` at ``/``. Port 0 selects a free port."""
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_GET(self) -> None:  # noqa: N802
+            hosts = self.headers.get_all("Host", [])
+            if len(hosts) != 1 or not ALLOWED_HOST_PATTERN.fullmatch(hosts[0]):
+                self.send_error(HTTPStatus.BAD_REQUEST, "The Host header must be 127.0.0.1 or localhost")
+                return
+            if self.path != "/":
+                self.send_error(HTTPStatus.NOT_FOUND)
+                return
+            self.send_response(HTTPStatus.OK)
+            self.send_header("Content-Type", "text/html; charset=utf-8")
+            self.send_header("Content-Length", str(len(page)))
+            self.send_header("Cache-Control", "no-store")
+            # The page sets the rest of its policy in a <meta> element, where browsers ignore this directive.
+            self.send_header("Content-Security-Policy", "frame-ancestors 'none'")
+            self.end_headers()
+            self.wfile.write(page)
+
+        def log_message(self, *_: Any) -> None:
+            """Suppress the access log."""
+
+    return ThreadingHTTPServer(("127.0.0.1", port), Handler)
