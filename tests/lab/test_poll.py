@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from unittest.mock import AsyncMock, Mock
+
 import msgspec
 import pytest
 
+from zkbridge.lab import phones
 from zkbridge.lab.poll import Poll
 from zkbridge.protocol.base import Refused
 from zkbridge.protocol.phones import Answer, Ask, Close, Question
@@ -51,3 +54,34 @@ def test_no_field_of_an_open_question_could_tell_the_answer() -> None:
     poll = Poll()
     poll.ask(Ask("Which?", ["Yes", "No"], by="scenario"))
     assert set(msgspec.to_builtins(asked(poll))) == {"id", "text", "options", "people", "open", "by"}
+
+
+async def test_closed_class_accepts_votes_only_from_admitted_participants(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(phones, "ONCE", 0)
+    line = phones.Line(Mock(session=lambda: Mock(run=AsyncMock(), close=AsyncMock())))
+    question_id = line.poll.ask(Ask("Which?", ["Yes", "No"]))
+
+    def can_vote(login: str) -> bool:
+        try:
+            line.vote(Answer(login, question_id, "a"))
+        except Refused:
+            return False
+        return True
+
+    line.join("ann")
+    line.join("ben")
+    await line.phone("ben").leave("left")
+    assert can_vote("visitor")
+
+    line.is_open = False
+    assert can_vote("ann") and can_vote("ben")
+    assert not can_vote("visitor") and not can_vote("newcomer")
+
+    await line.end()
+    assert not can_vote("ann")
+
+    line.is_open = True
+    line.join("ann")
+    line.is_open = False
+    assert can_vote("ann") and not can_vote("ben")
+    await line.close()

@@ -419,10 +419,29 @@ class Line:
 
     # what people do
 
+    def can_participate(self, login: str) -> bool:
+        """Return whether ``login`` is allowed to join and vote.
+
+        An invite link yields any number of logins, so a closed class accepts only those that joined while it was open.
+        Ending the class revokes their admission.
+        """
+        if self.is_open:
+            return True
+        candidate = self._known.get(login)
+        return candidate is not None and (candidate.session is not None or candidate.phone.why != "sent-away")
+
+    def vote(self, answer: Answer) -> None:
+        """Record or change a vote. Raise `Refused` if it is not accepted."""
+        if not self.can_participate(answer.by):
+            message = "The class is closed, so only participants who have already joined can vote."
+            raise Refused("not-now", message, "Ask the lecturer to open the class.")
+        self.poll.answer(answer)
+        self.changed()
+
     def join(self, login: str) -> str:
         """Let the phone of ``login`` take part, and return its name. Raise `Refused`."""
         now, phone = clock(), self._known.get(login)
-        if not self.is_open and (phone is None or phone.phone.why == "sent-away"):
+        if not self.can_participate(login):
             raise Refused("not-now", "The class is closed, so no more phones can join.", "Ask the lecturer.")
         if phone is None or phone.session is None:
             if phone is not None and now - phone.asked < ONCE:
@@ -728,8 +747,7 @@ class Answers:
 
     async def _answer(self, params: dict[str, Any]) -> Message:
         answer = msgspec.convert(params, Answer)
-        self._line.poll.answer(answer)
-        self._line.changed()
+        self._line.vote(answer)
         return self._line.named(answer.by)
 
     async def _read(self, params: dict[str, Any]) -> Message:

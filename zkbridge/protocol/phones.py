@@ -132,7 +132,7 @@ class Named(Message, frozen=True):
 
 
 class Answer(Request, frozen=True):
-    """``phone.answer``: the login ``by`` chooses an option of a question. It needs no phone for that."""
+    """``phone.answer``: the login ``by`` chooses an option of a question. A closed class requires a phone."""
 
     by: str
     question: str
