@@ -4,6 +4,7 @@ Django would change the thread twice for each of its own middlewares, which cost
 the event loop, because they wait for nothing.
 """
 
+import logging
 from collections.abc import Awaitable, Callable
 from typing import Any
 
@@ -20,8 +21,10 @@ from django.utils.deprecation import MiddlewareMixin
 
 from dashboard import errors
 from dashboard.accounts import open_sockets, sign_on
-from dashboard.csrf import CsrfMiddleware
+from dashboard.csrf import SIGN_IN, CsrfMiddleware
 from dashboard.pages.health import ADDRESSES
+
+logger = logging.getLogger(__name__)
 
 Next = Callable[[HttpRequest], Awaitable[HttpResponseBase]]
 
@@ -118,8 +121,17 @@ def remote_user(get_response: Next) -> Next:
 
     async def middleware(request: HttpRequest) -> HttpResponseBase:
         before = request.session.session_key
-        await sync_to_async(sign_on.follow_proxy)(request)
-        open_sockets.ended(request, before)
+        try:
+            await sync_to_async(sign_on.follow_proxy)(request)
+        except errors.Refused as refusal:
+            logger.warning(
+                "Rejected the proxy identity %.150r: %s", sign_on.named(request.scope)[0], refusal.problem.text
+            )
+            # The owner of a local account must still be able to reach the password form through the proxy.
+            if request.path_info not in SIGN_IN:
+                return errors.answer(request, refusal.problem)
+        finally:
+            open_sockets.ended(request, before)
         return await get_response(request)
 
     return middleware

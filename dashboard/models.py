@@ -70,6 +70,18 @@ class ProvidedGroup(models.Model):
         constraints = [models.UniqueConstraint(fields=["user", "group"], name="a_group_is_provided_once")]
 
 
+class SsoAccount(models.Model):
+    """The single sign-on method that owns an account. Single sign-on cannot claim an account without this row."""
+
+    class Owner(models.TextChoices):
+        UNCLAIMED = "unclaimed"  # Released by an administrator; the next sign-in with this name claims it.
+        PROXY = "proxy"
+        OIDC = "oidc"
+
+    user = models.OneToOneField(settings.AUTH_USER_MODEL, models.CASCADE, primary_key=True)
+    owner = models.CharField(max_length=9, choices=Owner.choices)
+
+
 class Revision(models.Model):
     """One row that counts all changes of rights. See `dashboard.accounts.revision`."""
 

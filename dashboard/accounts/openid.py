@@ -32,6 +32,7 @@ from dashboard import csrf, errors
 from dashboard.accounts import login, open_sockets, sign_on
 from dashboard.addresses import customer
 from dashboard.errors import Refused, problem
+from dashboard.models import SsoAccount
 from dashboard.sharing import Full, Person, Turns
 
 turns = Turns(16, 400)
@@ -92,11 +93,9 @@ def _user(name: str) -> AbstractUser:
     if not sign_on.is_sound(name):
         words = "Your identity provider sends no name for you that Zooscope accepts."
         raise Refused(problem("not-permitted", words, "The name must be in the claim preferred_username."))
-    user, new = sign_on.user_named(name)
-    known = user.has_usable_password() or user.last_login is not None
-    if not new and (known or SocialAccount.objects.filter(user=user).exists()):
-        words = "Zooscope already has a user with your name, who logs in differently."
-        raise Refused(problem("not-permitted", words, "Ask an administrator of Zooscope."))
+    user = sign_on.claim_account(name, SsoAccount.Owner.OIDC)
+    if SocialAccount.objects.filter(user=user).exists():  # It is linked to another subject at the provider.
+        raise Refused(sign_on.NAME_CONFLICT)
     return user
 
 

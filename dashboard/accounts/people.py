@@ -6,6 +6,7 @@ All of this is allowed at the shell, because somebody with the database and the 
 """
 
 import re
+import unicodedata
 from collections.abc import Iterable, Iterator
 from typing import Any
 
@@ -20,7 +21,7 @@ from dashboard.accounts import api_tokens, audit_log
 from dashboard.accounts.audit_log import By
 from dashboard.accounts.permissions import ADMINS, NO_SEE_HIDDEN, ON_PATHS, OPERATORS, SEE_HIDDEN
 from dashboard.accounts.viewers import NAME, VIEWERS
-from dashboard.models import Grant, ProvidedGroup
+from dashboard.models import Grant, ProvidedGroup, SsoAccount
 from zkbridge.protocol.calls import PERMISSIONS, VIEW
 from zkbridge.protocol.topics import BadTopic, check_path
 
@@ -34,12 +35,23 @@ class CannotChange(ValueError):
     """Raised if a change is not possible. The text says why, and nothing was changed."""
 
 
+def fold_username(name: str) -> str:
+    """Return a form of ``name`` that ignores case, surrounding spaces and Unicode compatibility variants."""
+    return unicodedata.normalize("NFKC", unicodedata.normalize("NFKC", name).casefold()).strip()
+
+
+def resembles_other_username(name: str) -> bool:
+    """Return whether another account has a variant of ``name``, which the audit log's readers would mistake for it."""
+    other_names = get_user_model().objects.exclude(username=name).values_list("username", flat=True)
+    return fold_username(name) in map(fold_username, other_names)
+
+
 @transaction.atomic
 def add(name: str, password: str, role: str, by: By | str) -> AbstractUser:
     """Add a person with one of the roles."""
-    if get_user_model().objects.filter(username=name).exists():
+    if get_user_model().objects.filter(username=name).exists() or resembles_other_username(name):
         raise CannotChange(f"The name {name!r} is already in use.")
-    if OF_LINKS.fullmatch(name):
+    if OF_LINKS.fullmatch(fold_username(name)):
         raise CannotChange(f"{name!r} is reserved for people who come by a link. Choose another name.")
     user = get_user_model()(username=name)
     try:
@@ -60,10 +72,10 @@ def set_password(name: str, password: str | None, by: By | str) -> None:
     user = named(name)
     if password is None:
         user.set_unusable_password()
-        user.last_login = None  # so that the identity provider's person of this name can have it
+        SsoAccount.objects.update_or_create(user=user, defaults={"owner": SsoAccount.Owner.UNCLAIMED})
     else:
         _set_password(user, password)
-    user.save(update_fields=["password", "last_login"])
+    user.save(update_fields=["password"])
     audit_log.note(by, "people.password", name, {})
     end_sessions(user)
     api_tokens.revoke_all(user, by)

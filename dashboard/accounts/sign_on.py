@@ -21,14 +21,21 @@ from django.db import transaction
 from django.http import HttpRequest
 
 from dashboard.accounts import audit_log
-from dashboard.accounts.people import OF_LINKS, ROLES
-from dashboard.models import AuditRow, ProvidedGroup
+from dashboard.accounts.people import OF_LINKS, ROLES, fold_username, resembles_other_username
+from dashboard.errors import Refused, problem
+from dashboard.models import AuditRow, ProvidedGroup, SsoAccount
 
 BY = "single sign-on"
 """Who gives these roles, in the audit log."""
 
 ANYBODY = "*"
 """In ZOOSCOPE_ROLES: everybody whom the provider knows, whatever their groups."""
+
+NAME_CONFLICT = problem(
+    "not-permitted",
+    "Zooscope already has a user with your name, or a variant of it, who signs in differently.",
+    "Sign in with that account's password, or ask a Zooscope administrator to release it for single sign-on.",
+)
 
 logger = logging.getLogger(__name__)
 
@@ -43,13 +50,13 @@ def named(scope: Mapping[str, Any]) -> tuple[str, frozenset[str]]:
 
 
 class Backend(RemoteUserBackend):
-    """Finds the user whom a proxy names, and creates users who come for the first time."""
+    """Authenticate the user in a proxy's identity header, creating the account at the first sign-in."""
 
     def authenticate(self, request: HttpRequest, remote_user: str) -> AbstractUser | None:
         if not is_sound(remote_user):
-            logger.warning("A proxy names a person whose name Zooscope does not accept")
+            logger.warning("Rejected a proxy identity header: the username is invalid or reserved")
             return None
-        user, _ = user_named(remote_user)
+        user = claim_account(remote_user, SsoAccount.Owner.PROXY)
         return user if self.user_can_authenticate(user) else None
 
     def get_user(self, user_id: int) -> AbstractUser | None:
@@ -72,20 +79,36 @@ BY_OPENID = f"{__name__}.{ByOpenId.__name__}"
 def is_sound(name: str) -> bool:
     """Whether somebody can have this name. The names of people who came by a link are taken. A name with a U+FFFD was
     not in UTF-8, and other names look the same."""
-    return 0 < len(name) <= 150 and name.isprintable() and "\ufffd" not in name and not OF_LINKS.fullmatch(name)
+    is_reserved = OF_LINKS.fullmatch(fold_username(name))
+    return 0 < len(name) <= 150 and name.isprintable() and "\ufffd" not in name and not is_reserved
 
 
-def user_named(name: str) -> tuple[AbstractUser, bool]:
-    """The user with this name, and whether it is new. New users have no password here."""
-    user, new = get_user_model().objects.get_or_create(username=name, defaults={"password": make_password(None)})
-    if new:
+@transaction.atomic
+def claim_account(name: str, owner: SsoAccount.Owner) -> AbstractUser:
+    """Return the account ``name`` for a single sign-on method, creating it if necessary.
+
+    Users can choose their own names at many identity providers, so a matching name does not prove ownership.
+
+    Raises:
+        Refused: The account has a password or belongs to another sign-in method, or a variant of its name exists.
+    """
+    users = get_user_model().objects
+    user, created = users.get_or_create(username=name, defaults={"password": make_password(None)})
+    if created:
+        if resembles_other_username(name):
+            raise Refused(NAME_CONFLICT)
+        SsoAccount.objects.create(user=user, owner=owner)
         audit_log.note(BY, "people.add", name, {})
-    return user, new
+        return user
+    claimable = SsoAccount.objects.filter(user=user, owner__in=(owner, SsoAccount.Owner.UNCLAIMED))
+    if user.has_usable_password() or not claimable.update(owner=owner):
+        raise Refused(NAME_CONFLICT)
+    return user
 
 
 def follow_proxy(request: HttpRequest) -> None:
     """Log in whom the proxy names, with the roles of the groups that it names now, and log out whom it no longer names.
-    Raise `PermissionDenied` if this person may not log in."""
+    Raise `PermissionDenied` or `Refused` if the user is not allowed to sign in."""
     if request.session.get(BACKEND_SESSION_KEY, BACKEND) != BACKEND:
         return  # somebody who came by a link or with a password
     name, groups = named(getattr(request, "scope", {}))

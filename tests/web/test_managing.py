@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from dashboard.accounts import api_tokens, invitations, people, permissions, sign_on
 from dashboard.accounts.invitations import Role
 from dashboard.accounts.people import role_of
-from dashboard.models import ApiToken, AuditRow, Grant, Token
+from dashboard.models import ApiToken, AuditRow, Grant, SsoAccount, Token
 from tests.web.support import Browser, FakeHub, Person, problem, signed_in
 
 pytestmark = pytest.mark.usefixtures("quick")
@@ -139,7 +139,7 @@ async def test_nobody_gets_in_as_somebody_whose_role_comes_back(hub: FakeHub, an
     for act, given in (("role", {"name": "ann", "role": "viewer"}), ("withdraw", taken)):
         assert "take away only what you have" in (await do(clerk, act, **given)).text
     settings.REMOTE_USER, settings.ROLES = "X-User", {"zk-team": "admin"}
-    await sync_to_async(sign_on.user_named)("bob")  # has no role yet
+    await sync_to_async(sign_on.claim_account)("bob", SsoAccount.Owner.PROXY)  # has no role yet
     for act, given in (("password", {"name": "bob"}), ("add", {"name": "eve", "role": "viewer"})):
         assert "can with single sign-on" in (await do(clerk, act, password=PASSWORD, **given)).text
         assert (await do(ann, act, password=PASSWORD, **given)).status_code == 200
@@ -242,7 +242,7 @@ async def test_grants_of_a_group_stay_with_it(ann: Person) -> None:
 
 async def test_what_single_sign_on_decides_is_marked(ann: Person, settings: Any) -> None:
     settings.REMOTE_USER, settings.ROLES = "X-User", {"zk-team": "operator"}
-    bob, _ = await sync_to_async(sign_on.user_named)("bob")
+    bob = await sync_to_async(sign_on.claim_account)("bob", SsoAccount.Owner.PROXY)
     await sync_to_async(sign_on.give_roles)(bob, ["zk-team"])
     [_, found] = (await ann.browser.get("/api/people")).json()["people"]
     assert (found["role"], found["provided"], found["way"]) == ("operator", True, "company")

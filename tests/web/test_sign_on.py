@@ -20,11 +20,12 @@ from django.contrib.sessions.models import Session
 from django.core.asgi import get_asgi_application
 
 from dashboard import addresses, asgi
-from dashboard.accounts import invitations, people, permissions
+from dashboard.accounts import invitations, people, permissions, sign_on
 from dashboard.decoding.decoders import Decoders
+from dashboard.errors import Refused
 from dashboard.live import consumer
 from dashboard.live.hub import Hub
-from dashboard.models import AuditRow
+from dashboard.models import AuditRow, SsoAccount
 from tests.web.support import SCALE
 from zkbridge.protocol.clusters import Cluster
 
@@ -239,3 +240,37 @@ async def test_logging_out_says_that_the_company_still_knows_the_person(company:
     assert found, "the first page gives the session its token"
     status, text = await company.get("/leave", "POST", (b"x-csrftoken", found[1].encode()))
     assert status == 200 and 'href="/oauth2/sign_out"' in text
+
+
+@pytest.mark.parametrize("name", ["j\u00f6rg", "J\u00d6RG", "jo\u0308rg", "\uff4a\u00f6rg", "j\u00f6rg "])
+async def test_proxy_cannot_sign_in_as_local_account_or_variant(company: Company, name: str) -> None:
+    await sync_to_async(people.add)("j\u00f6rg", "a long passphrase", "admin", "a test")
+    company.named(name, STAFF)
+    status, text = await company.get()
+    assert status == 403 and "already has a user with your name" in text
+    assert await User.objects.acount() == 1
+    assert (await company.get("/login"))[0] == 200
+
+
+async def test_proxy_cannot_sign_in_as_passwordless_account_it_did_not_create(company: Company) -> None:
+    await sync_to_async(sign_on.claim_account)("from-oidc", SsoAccount.Owner.OIDC)
+    await User.objects.acreate_user("from-shell")
+    for name in ("from-oidc", "from-shell", "Operator"):
+        company.named(name, STAFF)
+        assert await company.role() == "not-permitted"
+
+
+async def test_released_account_is_claimed_by_one_sign_in_method(company: Company) -> None:
+    await sync_to_async(people.add)("ann", "a long passphrase", "operator", "a test")
+    await sync_to_async(people.set_password)("ann", None, "a test")
+    company.named("ann", STAFF)
+    assert await company.role() == "ann operator"
+    with pytest.raises(Refused):
+        await sync_to_async(sign_on.claim_account)("ann", SsoAccount.Owner.OIDC)
+
+
+async def test_proxy_loses_account_that_gets_a_password(company: Company) -> None:
+    company.named("ann", STAFF)
+    assert await company.role() == "ann viewer"
+    await sync_to_async(people.set_password)("ann", "a long passphrase", "a test")
+    assert await company.role() == "not-permitted"
