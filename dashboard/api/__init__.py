@@ -40,6 +40,7 @@ from dashboard.api import (
     znodes,
 )
 from dashboard.api.auth import joined
+from dashboard.api.parameters import reject_unknown_parameters
 from dashboard.api.schemas import BoundedParser, Described
 from dashboard.errors import Refused
 
@@ -52,6 +53,7 @@ api = Described(
     parser=BoundedParser(),
     auth=joined,
 )
+api.add_decorator(reject_unknown_parameters)
 api.add_router("/me", me.router)
 api.add_router("/nodes", nodes.router)
 api.add_router("/servers", servers.router)

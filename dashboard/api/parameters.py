@@ -1,0 +1,49 @@
+"""Rejects parameters that a mutating endpoint would otherwise ignore.
+
+Django Ninja drops query parameters that a view does not declare, and never reads the body of a view without one.
+Unknown fields in a JSON body are rejected by its schema (``extra="forbid"``), which a test checks for every endpoint.
+"""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Awaitable, Callable
+from typing import Any
+
+from django.conf import settings
+from django.http import HttpRequest
+
+from dashboard import errors
+from dashboard.api.auth import SAFE
+from dashboard.errors import Refused
+
+View = Callable[..., Awaitable[Any]]
+
+
+def reject_unknown_parameters(view: View) -> View:
+    """Decorate a view whose arguments are its path parameters, its query parameters and, optionally, ``body``."""
+
+    @functools.wraps(view)
+    async def checked_view(request: HttpRequest, **arguments: Any) -> Any:
+        if request.method not in SAFE:
+            assert request.resolver_match is not None
+            _check_query(request, [name for name in arguments if name not in ("body", *request.resolver_match.kwargs)])
+            takes_body = "body" in arguments or request.path_info in settings.UPLOADS
+            if not takes_body and request.body.strip() not in (b"", b"{}"):
+                raise _bad_request("This endpoint does not accept a body.", "/api/openapi.json lists its parameters.")
+        return await view(request, **arguments)
+
+    return checked_view
+
+
+def _check_query(request: HttpRequest, accepted: list[str]) -> None:
+    for name, values in request.GET.lists():
+        if name not in accepted:
+            hint = f"Accepted: {', '.join(accepted)}." if accepted else "This endpoint accepts no query parameters."
+            raise _bad_request(f"Unknown query parameter {name[:60]!r}.", hint)
+        if len(values) > 1:
+            raise _bad_request(f"The query parameter {name!r} is given more than once.", "Send it once.")
+
+
+def _bad_request(text: str, hint: str) -> Refused:
+    return Refused(errors.problem("bad-request", f"{text} Nothing was done.", hint))
