@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterable, Sequence
 from contextvars import ContextVar
+from functools import partial
 from typing import Any
 
 from zkbridge.model.observations import spell_address
@@ -195,19 +196,20 @@ class CommandClient:
         )
 
     async def _send_all(self, requests: Sequence[Sent]) -> list[Answer | ZooKeeperError]:
-        replies: list[Answer | ZooKeeperError] = []
         if not requests:
-            return replies
+            return []
+        # By position, because a MultiRead that is retried in parts ends after subsequent requests.
+        replies: dict[int, Answer | ZooKeeperError] = {}
         whole: asyncio.Future[None] = asyncio.get_running_loop().create_future()
 
-        def done(value: Any, error: int) -> None:
-            replies.append(ZooKeeperError(error) if error else Answer(value, self.session.zxid))
+        def done(index: int, value: Any, error: int) -> None:
+            replies[index] = ZooKeeperError(error) if error else Answer(value, self.session.zxid)
             if len(replies) == len(requests) and not whole.done():
                 whole.set_result(None)
 
-        self.session.send_all([(request, done) for request in requests])
+        self.session.send_all([(request, partial(done, index)) for index, request in enumerate(requests)])
         await whole
-        return replies
+        return [replies[index] for index in range(len(requests))]
 
     def _send(self, request: Sent) -> asyncio.Future[Answer]:
         ended: asyncio.Future[Answer] = asyncio.get_running_loop().create_future()

@@ -109,9 +109,10 @@ class ReadStat(msgspec.Struct, frozen=True):
 
 
 class ReadData(msgspec.Struct, frozen=True):
-    """The reply has all data and the Stat, packed."""
+    """The reply has the data and the Stat, packed. At most ``preview`` bytes of data are kept; None keeps all."""
 
     path: str
+    preview: int | None = None
     type: ClassVar[int] = 4
 
     def serialize(self) -> bytes:
@@ -120,7 +121,23 @@ class ReadData(msgspec.Struct, frozen=True):
     def deserialize(self, body: bytes, offset: int) -> Packed:
         (length,) = _INT.unpack_from(body, offset)
         packed = _slice(body, offset + 4, max(length, 0) + STAT.size)
+        if self.preview is not None and length > self.preview:
+            return packed[: self.preview] + packed[length:]
         return without_data(packed) if length < 0 else packed
+
+
+class ReadChildren(msgspec.Struct, frozen=True):
+    """The reply has the names of the children. `Filter` does not handle this request, so callers use `MultiRead`."""
+
+    path: str
+    type: ClassVar[int] = _GET_CHILDREN
+
+    def serialize(self) -> bytes:
+        return text(self.path) + b"\0"
+
+    def deserialize(self, body: bytes, offset: int) -> list[str]:
+        (count,) = _INT.unpack_from(body, offset)
+        return _read_names(body, offset + 4, count)[0]
 
 
 class ReadConfig(msgspec.Struct, frozen=True):

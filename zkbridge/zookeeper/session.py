@@ -26,6 +26,7 @@ from zkbridge.zookeeper.auth import Denied, Digest, Identity, admitted
 from zkbridge.zookeeper.connection import LOST, Done, GrantedSession, Lost, Traffic, WireConnection
 from zkbridge.zookeeper.diagnosis import Attempt, NoSessionGranted
 from zkbridge.zookeeper.filter import Filter
+from zkbridge.zookeeper.multi_read import MultiReadSplitter
 from zkbridge.zookeeper.requests import CONFIG, AddWatch, CloseSession, ReadStat, Sent
 from zkbridge.zookeeper.srvr import anyone_writes
 from zkbridge.zookeeper.tls import TlsContext
@@ -127,6 +128,7 @@ class Session:
         self._asked = self.timeout
         self._identity, self._tls = identity, tls
         self._wire: WireConnection | None = None
+        self._splitter: MultiReadSplitter | None = None
         self._password = NO_PASSWORD
         self._last_address: tuple[str, int] | None = None
         self._hold = 0.0
@@ -159,14 +161,14 @@ class Session:
 
     def send(self, request: Sent, done: Done) -> None:
         """Send a request with full paths (`Hosts.absolute`). ``done(value, error)`` is called once, in the order of
-        replies, and with `LOST` if there is no connection."""
+        replies, and with `LOST` if there is no connection. A MultiRead that has to be retried in parts ends later."""
         self.traffic.watches += self._wire is not None and isinstance(request, AddWatch)
         self.send_all([(request, done)])
 
     def send_all(self, asked: Sequence[tuple[Sent, Done]]) -> None:
         """Send many requests together. For a watch use `send`, which counts it."""
-        if self._wire is not None:
-            self._wire.send_all(asked if self._filter is None else list(self._filter.asked(asked)))
+        if self._splitter is not None:
+            self._splitter.send_all(asked if self._filter is None else list(self._filter.asked(asked)))
             return
         for _, done in asked:
             done(None, LOST)
@@ -345,6 +347,7 @@ class Session:
     async def _serve(self, wire: WireConnection, granted: GrantedSession) -> None:
         loop = asyncio.get_running_loop()
         self._wire, self._given, self.in_vain = wire, False, 0
+        self._splitter = MultiReadSplitter(wire.send_all)
         self.epoch += 1
         self.traffic.watches = 0
         log.info("session 0x%x on %s, epoch %d", granted.session, self.server, self.epoch)
