@@ -269,3 +269,12 @@ def test_znodes_tell_when_they_were_set_before_anybody_watched() -> None:
     assert [one.path for one in changes.earlier] == ["/old"]
     world.tree.apply({f"/many-{number}": Znode(1, 1) for number in range(10_000)})
     assert world.value("changes").earlier == []
+
+
+def test_precise_diagnosis_is_not_replaced_by_failed_probes() -> None:
+    world = World(lab=False)
+    world.probe()
+    expired = Problem("certificate-expired", "The certificate has expired.")
+    world.cluster_state.on_session(SessionFacts("stale", world.now, 1, problem=expired), world.now)
+    world.probe(s1="", s2="", s3="")
+    assert world.wait(10_000).value("status").problem == expired

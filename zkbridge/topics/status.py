@@ -6,6 +6,7 @@ from zkbridge.model.observations import Costs, SessionFacts, hexadecimal
 from zkbridge.protocol.base import Ms, Problem
 from zkbridge.protocol.ensemble import Quorum
 from zkbridge.protocol.status import Cost, Status
+from zkbridge.zookeeper.diagnosis import PRECISE_CODES
 
 _WINDOW = 60
 
@@ -66,7 +67,9 @@ def value(
             text, hint = "The only server does not serve.", "Nothing can be read or written until it does."
         elif quorum.up >= quorum.needs:
             text = "Enough servers are up, but none leads, so nothing can be written."
-        problem = Problem("no-quorum", text, hint)
+        # An expired certificate, for example, also fails the probes, and is the more useful thing to report.
+        if problem is None or problem.code not in PRECISE_CODES:
+            problem = Problem("no-quorum", text, hint)
     seconds = rates.last(now)
     return Status(
         state="no-quorum" if lost else facts.state,

@@ -19,9 +19,23 @@ PATIENCE = 4.0
 MOST = 10
 """Messages that one login can have."""
 
+# In FIPS mode a server creates no SASL server for DIGEST-MD5 (ZOOKEEPER-5043), and replies as if it had no SASL at all.
+DIGEST_MD5_HINT = (
+    "Check sasl.user, the password and the server's JAAS configuration. Since 3.9.6, ZooKeeper refuses DIGEST-MD5 in "
+    "FIPS mode, which is the default: start the servers with -Dzookeeper.fips-mode=false, or use GSSAPI or a "
+    "client certificate."
+)
+
+LOGIN_TIMEOUT_HINT = "The credentials were not rejected. Check that the server responds and, for Kerberos, the KDC."
+
 
 class Denied(Exception):
-    """Raised if the server refused the login, or if the bridge could not log in. The text continues 'host:port: '."""
+    """Raised if the server refused the login, or if the bridge could not log in. The text continues 'host:port: '.
+    ``hint`` replaces the general advice to add credentials."""
+
+    def __init__(self, message: str, hint: str = "") -> None:
+        super().__init__(message)
+        self.hint = hint
 
 
 class Identity:
@@ -60,10 +74,11 @@ class Identity:
         except BadSetting as bad:
             raise Denied(f"Zooscope could not log in there, because of {bad}".rstrip(".")) from None
         except TimeoutError:
-            raise Denied(f"the login of Zooscope took longer than {PATIENCE:g} s") from None
+            raise Denied(f"the login of Zooscope took longer than {PATIENCE:g} s", LOGIN_TIMEOUT_HINT) from None
 
     async def _exchange(self, wire: WireConnection, exchange: Exchange) -> None:
         credentials = f"Zooscope's credentials (SASL {exchange.mechanism})"
+        hint = DIGEST_MD5_HINT if exchange.mechanism == "DIGEST-MD5" else ""
         challenge: bytes | None = None
         for _ in range(MOST):
             try:
@@ -72,9 +87,10 @@ class Identity:
                 raise Denied(f"SASL {exchange.mechanism}: {spoilt}") from None
             if token is None:
                 return
-            challenge = await _send(wire, SaslToken(token), credentials)
+            challenge = await _send(wire, SaslToken(token), credentials, hint)
             if not challenge and exchange.owed:
-                raise Denied(f"it does not support SASL {exchange.mechanism}, or it refused Zooscope's credentials")
+                message = f"it does not support SASL {exchange.mechanism}, or it refused Zooscope's credentials"
+                raise Denied(message, hint)
         raise Denied(f"the login with SASL {exchange.mechanism} did not end")
 
     def _digest(self) -> str:
@@ -125,13 +141,13 @@ async def admitted(wire: WireConnection) -> None:
         raise Denied("it requires credentials, and Zooscope has shown none")
 
 
-async def _send(wire: WireConnection, request: Sent, credentials: str) -> bytes:
+async def _send(wire: WireConnection, request: Sent, credentials: str, hint: str = "") -> bytes:
     """Send and await; raise `Denied` where the server refuses ``credentials``, or hangs up on them."""
     value, error = await _ask(wire, request)
     if error == LOST:
-        raise Denied(f"it closed the connection when it was shown {credentials}")
+        raise Denied(f"it closed the connection when it was shown {credentials}", hint)
     if error:
-        raise Denied(f"it refused {credentials}")
+        raise Denied(f"it refused {credentials}", hint)
     return value if isinstance(value, bytes) else b""
 
 

@@ -1,4 +1,4 @@
-"""Explains to people why there is no session."""
+"""Diagnoses why there is no session, from what the servers were observed to do."""
 
 from __future__ import annotations
 
@@ -6,27 +6,32 @@ import asyncio
 import contextlib
 import ssl
 from collections.abc import Sequence
+from functools import partial
 from typing import Literal
 
 import msgspec
 
 from zkbridge.model.observations import hexadecimal, spell_address
+from zkbridge.model.text import count
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.status import ACCEPT
 from zkbridge.zookeeper import tls
-from zkbridge.zookeeper.four_letter_words import NoAnswer
-from zkbridge.zookeeper.srvr import ask
+from zkbridge.zookeeper.four_letter_words import KEEPER_BANNER, ZOOKEEPER_BANNER, NoAnswer
+from zkbridge.zookeeper.srvr import Srvr, ask
 from zkbridge.zookeeper.tls import TlsContext
 
 Code = Literal[
     "auth-refused",
+    "clickhouse-keeper",
     "too-old",
     "moved-backwards",
+    "stalled",
     "no-quorum",
     "tls-port",
     "plain-port",
     "not-zookeeper",
     "session-refused",
+    "connection-closed",
     "no-answer",
     "nothing-listening",
     "does-not-resolve",
@@ -40,15 +45,23 @@ HINTS: dict[Code | tls.Code, str] = {
     "certificate-unknown": "Add the certificate of the authority as 'ca' to the TLS settings of the cluster.",
     "client-certificate": "Add a certificate that the server accepts, and its key, to the TLS settings of the cluster.",
     "tls-version": "Allow TLS 1.2 or 1.3 on the server (ssl.enabledProtocols).",
-    "tls-failed": "The server's log may say why. It may require a certificate. Zooscope keeps trying.",
+    "tls-failed": "The server's log may say why. It may require a certificate. If this is a proxy or a port mapping, "
+    "check that the server behind it is running. Zooscope keeps trying.",
+    "clickhouse-keeper": "Zooscope supports only Apache ZooKeeper 3.6 or newer. It relies on persistent watches and "
+    "on resuming sessions. Use clickhouse-keeper-client to inspect Keeper.",
     "too-old": "Zooscope needs ZooKeeper 3.6 or newer. Older servers have neither persistent watches nor MultiRead.",
     "moved-backwards": "It was restored or set up again, or lost its disks. Zooscope shows the state from before. "
     f"{ACCEPT}",
+    "stalled": "Check the disks that hold the transaction logs (dataLogDir, or else dataDir) and the network between "
+    "the servers, starting with the leader. Zooscope keeps trying.",
     "no-quorum": "Start servers until more than half of the ensemble is up. Zooscope keeps trying.",
     "tls-port": "Add TLS settings to the cluster, or use the server's plain port (clientPort).",
     "plain-port": "Use the TLS port (secureClientPort), or remove the TLS settings from the cluster.",
     "not-zookeeper": "Check the port. ZooKeeper's clientPort is 2181, unless zoo.cfg has another one.",
-    "session-refused": "Check maxClientCnxns and the log of the server. Zooscope keeps trying.",
+    "session-refused": "The server's log should give the reason. Zooscope keeps trying.",
+    # A relay without a backend and a server at maxClientCnxns look the same to a client.
+    "connection-closed": "If this is a proxy or a port mapping, check that the server behind it is running. Otherwise "
+    "look for 'Too many connections' in the server's log. Zooscope keeps trying.",
     "no-answer": "Check the network and the firewalls between Zooscope and the server. Zooscope keeps trying.",
     "nothing-listening": "Check that the server runs, and check its port. Zooscope keeps trying.",
     "does-not-resolve": "Check the spelling of the host, and the name service. Zooscope keeps trying.",
@@ -57,6 +70,19 @@ HINTS: dict[Code | tls.Code, str] = {
 
 DEADLINE = 1.0
 """Seconds for each question to a server."""
+
+STALL_SAMPLE_INTERVAL_SECONDS = 0.5
+
+STANDALONE_STALLED_HINT = (
+    "The disk that holds the transaction log (dataLogDir, or else dataDir) may be stalled. Check it, and look for "
+    "fsync warnings in the server's log. Zooscope keeps trying."
+)
+
+# Symptoms with many possible causes.
+GENERIC_CODES = frozenset({"tls-failed", "session-refused", "connection-closed", "no-answer", "connection-lost"})
+
+# Causes that usually last until an operator acts. The remaining codes describe states that change by themselves.
+PRECISE_CODES = frozenset(HINTS) - GENERIC_CODES - {"no-quorum", "nothing-listening", "does-not-resolve"}
 
 _ORDER = list(HINTS)
 
@@ -68,6 +94,8 @@ class Attempt(msgspec.Struct, frozen=True):
     port: int
     code: Code | tls.Code
     words: str
+    hint: str = ""
+    """Replaces the general hint for ``code``."""
 
 
 class NoSessionGranted(msgspec.Struct, frozen=True):
@@ -77,13 +105,37 @@ class NoSessionGranted(msgspec.Struct, frozen=True):
     address: str
     port: int
     cause: BaseException | None = None
+    timed_out: bool = False
+    """Whether the server left a request unanswered, as opposed to closing the connection."""
+
+
+class DiagnosisMemory:
+    """Keep a precise diagnosis visible while later attempts fail only with generic errors."""
+
+    def __init__(self) -> None:
+        self._precise: Problem | None = None
+
+    def update(self, latest: Problem | None) -> Problem | None:
+        """Record the latest result, which is None after a success, and return the problem to show."""
+        earlier = self._precise
+        if earlier is not None and latest is not None:
+            # Keeper rejects persistent watches with the same error as an old ZooKeeper.
+            if (earlier.code, latest.code) == ("clickhouse-keeper", "too-old"):
+                return earlier
+            if latest.code in GENERIC_CODES:
+                return Problem(earlier.code, f"{earlier.text} Latest attempt: {latest.text}", earlier.hint)
+        self._precise = latest if latest is not None and latest.code in PRECISE_CODES else None
+        return latest
+
+    def clear(self) -> None:
+        self._precise = None
 
 
 def problem(attempts: Sequence[Attempt]) -> Problem | None:
     """One problem for a whole round of attempts: the most important code, and what happened at each server."""
     if not attempts:
         return None
-    code = min((attempt.code for attempt in attempts), key=_ORDER.index)
+    primary = min(attempts, key=lambda attempt: _ORDER.index(attempt.code))
     by_words: dict[str, list[str]] = {}
     for attempt in attempts:
         where = by_words.setdefault(attempt.words, [])
@@ -91,7 +143,7 @@ def problem(attempts: Sequence[Attempt]) -> Problem | None:
         if name not in where:
             where.append(name)
     parts = [f"{_list(names)}: {words}" for words, names in by_words.items()]
-    return Problem(code, "; ".join(parts) + ".", HINTS[code])
+    return Problem(primary.code, "; ".join(parts) + ".", primary.hint or HINTS[primary.code])
 
 
 def refused(host: str, port: int, error: BaseException) -> Attempt:
@@ -114,40 +166,87 @@ def unresolved(host: str, port: int) -> Attempt:
     return Attempt(host, port, "does-not-resolve", "the host name cannot be resolved")
 
 
-async def examine(mute: NoSessionGranted, floor: int, tls_context: TlsContext | None = None) -> Attempt:
-    """Find out why a server accepts connections but opens no session. ``floor`` is the highest zxid so far. If a server
-    leads with a lower one, the ensemble has lost changes."""
-    host, address, port = mute.host, mute.address, mute.port
-    if tls_context is not None:
-        insecure = await _without_tls(mute, tls_context)
-        if insecure is not None:
-            return insecure
+async def examine(failure: NoSessionGranted, floor: int, tls_context: TlsContext | None = None) -> Attempt:
+    """Find out why a server accepts connections but opens no session.
+
+    Args:
+        floor: The highest zxid that was shown. Servers refuse a client that has seen more than they have.
+    """
+    if tls_context is not None and (tls_attempt := await _without_tls(failure, tls_context)) is not None:
+        return tls_attempt
     try:
-        answer = await ask(address, port, DEADLINE, tls=tls_context, name=host)
+        answer = await ask(failure.address, failure.port, DEADLINE, tls=tls_context, name=failure.host)
     except NoAnswer as error:
-        if "refused" in str(error):
-            return refused(host, port, ConnectionRefusedError())
-        if tls_context is None and not error.answer and await _speaks_tls(address, port):
-            return Attempt(host, port, "tls-port", "this port uses TLS, but Zooscope connected without it")
-        if error.answer or "without" in str(error):
-            return Attempt(host, port, "not-zookeeper", "the program that answers there is not ZooKeeper")
-        if await _speaks_http(address, port):
-            return Attempt(host, port, "not-zookeeper", "a web server answers there, not ZooKeeper")
-        return Attempt(host, port, "no-answer", f"it accepts connections but does not answer ({error})")
+        return await _diagnose_missing_reply(failure, error, tls_context)
+
+    attempt = partial(Attempt, failure.host, failure.port)
     if answer.mode == "looking":
-        return Attempt(host, port, "no-quorum", "the server is up but has no quorum")
+        return attempt("no-quorum", "the server is up but has no quorum")
     if answer.mode == "read-only":
-        words = "the server has no quorum, and opens no new read-only sessions (localSessionsEnabled is off)"
-        return Attempt(host, port, "no-quorum", words)
+        message = "the server has no quorum, and opens no new read-only sessions (localSessionsEnabled is off)"
+        return attempt("no-quorum", message)
     if answer.too_old:
-        return Attempt(host, port, "too-old", f"this is ZooKeeper {answer.version}, which is older than 3.6")
-    if answer.zxid is not None and answer.zxid < floor and answer.mode in ("leader", "standalone"):
-        words = (
-            f"the ensemble has lost changes: it is at zxid {hexadecimal(answer.zxid)}, and was at {hexadecimal(floor)}"
-        )
-        return Attempt(host, port, "moved-backwards", words)
+        return attempt("too-old", f"this is ZooKeeper {answer.version}, which is older than 3.6")
+    # A server that is merely behind closes the connection at once; only a stalled one lets the request time out.
+    if failure.timed_out and (queued := await _count_stalled_requests(failure, answer, tls_context)):
+        message = f"it has {count(queued, 'outstanding request')} and its zxid is not advancing"
+        return attempt("stalled", message, STANDALONE_STALLED_HINT if answer.mode == "standalone" else "")
+    if answer.zxid is not None and answer.zxid < floor:
+        zxids = f"it is at zxid {hexadecimal(answer.zxid)}"
+        if answer.mode in ("leader", "standalone"):
+            return attempt(
+                "moved-backwards", f"the ensemble has lost changes: {zxids}, and was at {hexadecimal(floor)}"
+            )
+        return attempt("session-refused", f"{zxids}, behind the {hexadecimal(floor)} that Zooscope has already seen")
     name = f"ZooKeeper {answer.version}".strip()
-    return Attempt(host, port, "session-refused", f"{name} answers, but opens no session")
+    return attempt("session-refused", f"{name} answers, but opens no session")
+
+
+async def detect_keeper(host: str, address: str, port: int, tls_context: TlsContext | None) -> Problem | None:
+    """Return the problem to report if the server is ClickHouse Keeper.
+
+    Keeper grants a session and fails only on requests that it does not implement, so `examine` never sees it.
+    """
+    try:
+        await ask(address, port, DEADLINE, tls=tls_context, name=host)
+    except NoAnswer as error:
+        if error.answer.startswith(KEEPER_BANNER):
+            return problem([Attempt(host, port, "clickhouse-keeper", str(error))])
+    return None
+
+
+async def _diagnose_missing_reply(
+    failure: NoSessionGranted, error: NoAnswer, tls_context: TlsContext | None
+) -> Attempt:
+    """Explain why ``srvr`` got no valid reply."""
+    attempt = partial(Attempt, failure.host, failure.port)
+    if error.answer.startswith(KEEPER_BANNER):
+        return attempt("clickhouse-keeper", str(error))
+    if error.answer.startswith(ZOOKEEPER_BANNER):
+        return attempt("no-answer", "its reply to srvr is incomplete")
+    if error.answer:
+        return attempt("not-zookeeper", "the program that answers there is not ZooKeeper")
+    if not error.closed and not error.late:
+        return refused(failure.host, failure.port, ConnectionRefusedError())
+    if tls_context is None and await _speaks_tls(failure.address, failure.port):
+        return attempt("tls-port", "this port uses TLS, but Zooscope connected without it")
+    if await _speaks_http(failure.address, failure.port):
+        return attempt("not-zookeeper", "a web server answers there, not ZooKeeper")
+    if error.closed:
+        return attempt("connection-closed", "it accepts connections and closes them without a reply")
+    return attempt("no-answer", f"it accepts connections but does not answer ({error})")
+
+
+async def _count_stalled_requests(failure: NoSessionGranted, first: Srvr, tls_context: TlsContext | None) -> int:
+    """Return the number of outstanding requests if the server commits nothing between two samples, else 0."""
+    if not first.outstanding or first.zxid is None:
+        return 0
+    await asyncio.sleep(STALL_SAMPLE_INTERVAL_SECONDS)
+    try:
+        second = await ask(failure.address, failure.port, DEADLINE, tls=tls_context, name=failure.host)
+    except NoAnswer:
+        return 0
+    return (second.outstanding or 0) if second.zxid == first.zxid else 0
 
 
 async def _without_tls(mute: NoSessionGranted, tls_context: TlsContext) -> Attempt | None:

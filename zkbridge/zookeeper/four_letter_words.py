@@ -8,6 +8,10 @@ from typing import Any, Literal
 
 from zkbridge.zookeeper.tls import TlsContext
 
+# The first words of a reply to srvr (ZooKeeper's StatCommand, Keeper's ServerStatCommand).
+ZOOKEEPER_BANNER = b"Zookeeper version"
+KEEPER_BANNER = b"ClickHouse Keeper version"
+
 _PAGE = re.compile(rb"\s*(<|HTTP/\d)", re.IGNORECASE)
 _CLOSED = (ConnectionResetError, BrokenPipeError)
 
@@ -58,6 +62,8 @@ async def send(
 
 def stranger(answer: bytes | bytearray) -> str:
     """Describes an answer that is not from ZooKeeper."""
+    if answer.startswith(KEEPER_BANNER):
+        return "this is ClickHouse Keeper, not ZooKeeper"
     kind = "a web page" if _PAGE.match(answer[:64]) else "something else"
     return f"the program that answers is not ZooKeeper: it sends {kind}"
 

@@ -24,7 +24,7 @@ from zkbridge.protocol.base import Ms, Problem
 from zkbridge.zookeeper import diagnosis
 from zkbridge.zookeeper.auth import Denied, Digest, Identity, admitted
 from zkbridge.zookeeper.connection import LOST, Done, GrantedSession, Lost, Traffic, WireConnection
-from zkbridge.zookeeper.diagnosis import Attempt, NoSessionGranted
+from zkbridge.zookeeper.diagnosis import Attempt, DiagnosisMemory, NoSessionGranted
 from zkbridge.zookeeper.filter import Filter
 from zkbridge.zookeeper.multi_read import MultiReadSplitter
 from zkbridge.zookeeper.requests import CONFIG, AddWatch, CloseSession, ReadStat, Sent
@@ -131,6 +131,7 @@ class Session:
         self._splitter: MultiReadSplitter | None = None
         self._password = NO_PASSWORD
         self._last_address: tuple[str, int] | None = None
+        self._diagnoses = DiagnosisMemory()
         self._hold = 0.0
         self._given = False
         self._steady = False
@@ -215,6 +216,7 @@ class Session:
             self._wire.abort(reason)
 
     def trouble(self, problem: Problem | None) -> None:
+        problem = self._diagnoses.update(problem)
         if problem != self.problem:
             self.problem = problem
             if self.listener is not None:
@@ -317,12 +319,16 @@ class Session:
                 return await self._try(host, address, port)
             except Denied as denied:
                 self._hold = DENIED
-                return Attempt(host, port, "auth-refused", str(denied))
-            except (Lost, TimeoutError):
-                return NoSessionGranted(host, address, port, wire.broken)
+                return Attempt(host, port, "auth-refused", str(denied), denied.hint)
+            except (Lost, TimeoutError) as error:
+                return NoSessionGranted(host, address, port, wire.broken, isinstance(error, TimeoutError))
             self._last_address = (address, port)
             self.server = spell_address(host, port)
             await self._serve(wire, granted)
+            if not self._steady and not self._closing:
+                keeper = await diagnosis.detect_keeper(host, address, port, self._tls)
+                if keeper is not None:
+                    self.trouble(keeper)
             return None
         finally:
             wire.abort("it is given up")
@@ -371,6 +377,8 @@ class Session:
             self._forget()
         log.info("lost %s: %s", self.server, reason)
         if not self._closing and not self._given:
+            if self._steady:
+                self._diagnoses.clear()
             text = f"The connection to {self.server} was lost: {reason}."
             self.trouble(Problem("connection-lost", text, "Zooscope tries all servers."))
         if self.listener is not None:

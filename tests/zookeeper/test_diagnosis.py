@@ -1,0 +1,128 @@
+"""Connection diagnoses name only the causes that the evidence supports."""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+from collections.abc import Iterable
+
+import pytest
+
+from tests.integration.mirroring import clock, mirroring
+from tests.zookeeper.fakes import GREETING, SRVR, Handler, refusing, saying, serving
+from tests.zookeeper.test_identity import MD5, asking
+from zkbridge.model.connect_string import parse
+from zkbridge.protocol.base import Problem
+from zkbridge.protocol.clusters import Cluster
+from zkbridge.zookeeper import diagnosis
+from zkbridge.zookeeper.auth import Identity
+from zkbridge.zookeeper.diagnosis import DiagnosisMemory, NoSessionGranted
+from zkbridge.zookeeper.session import Session
+
+KEEPER_SRVR = b"ClickHouse Keeper version: v25.8.1.1-lts-abc\nLatency min/avg/max: 0/0/0\nZxid: 0x22\nMode: leader\n"
+
+
+async def close_immediately(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    """Behave like a TCP relay whose backend is down."""
+
+
+def reply_with_zxids(zxids: Iterable[int], outstanding: int) -> Handler:
+    remaining = iter(zxids)
+
+    async def handler(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        await reader.readexactly(4)
+        reply = f"Zookeeper version: 3.8.0\nOutstanding: {outstanding}\nZxid: {next(remaining):#x}\nMode: standalone\n"
+        writer.write(reply.encode())
+
+    return handler
+
+
+async def connect_once(handler: Handler, identity: Identity | None = None) -> Problem:
+    async with serving(handler) as port:
+        session = Session(parse(f"127.0.0.1:{port}"), clock, identity=identity)
+        await session.step()
+    assert session.problem is not None
+    return session.problem
+
+
+@pytest.mark.parametrize(
+    ("handler", "code"),
+    [
+        (close_immediately, "connection-closed"),
+        (saying(b"Zookeeper version: 3.8.0\nLatency"), "no-answer"),
+        (saying(SRVR % (b"3.8.0", b"standalone")), "session-refused"),
+    ],
+)
+async def test_ambiguous_failure_is_not_attributed_to_a_cause(handler: Handler, code: str) -> None:
+    problem = await connect_once(handler)
+    assert problem.code == code
+    assert "maxClientCnxns" not in problem.text + problem.hint
+
+
+@pytest.mark.parametrize(
+    ("zxids", "outstanding", "code"),
+    [(itertools.repeat(7), 3, "stalled"), (itertools.count(7), 3, "session-refused"), ([7], 0, "session-refused")],
+)
+async def test_stall_requires_queued_requests_and_a_constant_zxid(
+    zxids: Iterable[int], outstanding: int, code: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(diagnosis, "STALL_SAMPLE_INTERVAL_SECONDS", 0)
+    async with serving(reply_with_zxids(zxids, outstanding)) as port:
+        attempt = await diagnosis.examine(NoSessionGranted("localhost", "127.0.0.1", port, timed_out=True), floor=0)
+    assert attempt.code == code
+
+
+@pytest.mark.parametrize("failure", ["refuses sessions", "closes the connection", "returns UNIMPLEMENTED"])
+async def test_clickhouse_keeper_is_identified(failure: str) -> None:
+    async def keeper(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        prefix = await reader.readexactly(4)
+        if prefix == b"srvr":
+            writer.write(KEEPER_SRVR)
+        elif failure != "refuses sessions":
+            await reader.readexactly(int.from_bytes(prefix))
+            writer.write(GREETING)
+            if failure == "returns UNIMPLEMENTED":
+                await refusing(reader, writer, -6)
+            request = await reader.readexactly(int.from_bytes(await reader.readexactly(4)))
+            writer.write((16).to_bytes(4) + request[:4] + bytes(8) + (-101).to_bytes(4, signed=True))
+            await reader.read(1)
+
+    async with serving(keeper) as port, mirroring(f"127.0.0.1:{port}") as mirror:
+        await mirror.until("Keeper is identified", lambda: "ClickHouse Keeper" in str(mirror.session.problem))
+
+
+async def test_digest_md5_refusal_mentions_fips_mode() -> None:
+    # In FIPS mode, ZooKeeperServer.processSasl replies with OK and a null token.
+    identity = Identity(Cluster("test", sasl=MD5), {"PASSWORD": "s3cret"})
+    problem = await connect_once(asking(lambda number, token: (0, None), []), identity)
+    assert problem.code == "auth-refused"
+    assert "zookeeper.fips-mode=false" in problem.hint
+
+
+async def test_precise_diagnosis_survives_generic_errors() -> None:
+    handler = asking(lambda number, token: (-124, b""), [])
+    async with serving(lambda reader, writer: handler(reader, writer)) as port:
+        session = Session(parse(f"127.0.0.1:{port}"), clock)
+        await session.step()
+        handler = close_immediately
+        await session.step()
+        await session.step()
+    assert session.problem is not None
+    assert session.problem.code == "auth-refused"
+    assert session.problem.text.count("closes them without a reply") == 1
+
+
+@pytest.mark.parametrize(
+    "results",
+    [
+        [Problem("stalled", "A."), None],
+        [Problem("stalled", "A."), Problem("nothing-listening", "B.")],
+        [Problem("no-quorum", "A.")],
+    ],
+)
+def test_outdated_diagnosis_is_not_retained(results: list[Problem | None]) -> None:
+    memory = DiagnosisMemory()
+    for result in results:
+        memory.update(result)
+    timeout = Problem("no-answer", "C.")
+    assert memory.update(timeout) == timeout
