@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from zkbridge.events import types as ev
 from zkbridge.events.chronicle import Chronicle
-from zkbridge.events.log import MOST, Event, Log
+from zkbridge.events.log import MOST, Log
 from zkbridge.events.names import Names
 from zkbridge.events.timeline import REACH, Lanes
-from zkbridge.protocol.events import Timeline
+from zkbridge.protocol.events import Lane, Timeline
 
 
 class Reading:
@@ -17,16 +18,16 @@ class Reading:
         self.lanes = Lanes(Chronicle(self.log, 0.0, lambda session: (), Names(lambda session: ())))
 
     def value(self, now: float) -> Timeline:
-        return self.lanes.value([("node-a", "a"), ("node-b", "b")], "/group", (), now)
+        return self.lanes.value([Lane("node-a", "a"), Lane("node-b", "b")], "/group", (), now)
 
 
 def test_cause_and_effect_meet_in_either_order_and_keep_their_order() -> None:
     log = Log()
-    killed = log.add(Event("killed", 1.0, "node-a"), key=("end", "a"))
-    fired = log.add(Event("fired", 10.0, "node-b"), ("deleted", "/x"))
+    killed = log.add(ev.ProcessKilled(1.0, "node-a"), key=("end", "a"))
+    fired = log.add(ev.WatchFired(10.0, "node-b"), ("deleted", "/x"))
     assert fired.waits and fired.cause is None
-    ended = log.add(Event("ended", 13.0, "node-a"), ("end", "a"), ("ended", "a"))
-    went = log.add(Event("went", 13.0, "node-a", "/x"), ("ended", "a"), ("deleted", "/x"))
+    ended = log.add(ev.SessionEnded(13.0, "node-a"), ("end", "a"), ("ended", "a"))
+    went = log.add(ev.EphemeralDeleted(13.0, "node-a", "/x"), ("ended", "a"), ("deleted", "/x"))
     # A client cannot hear of a deletion before it: what the bridge heard of later is moved back, with its causes.
     assert (fired.cause, went.cause, ended.cause) == (went, ended, killed) and not fired.waits
     assert [event.at for event in (killed, ended, went, fired)] == [1.0, 10.0, 10.0, 10.0]
@@ -35,19 +36,19 @@ def test_cause_and_effect_meet_in_either_order_and_keep_their_order() -> None:
 
 def test_nothing_causes_itself() -> None:
     log = Log()
-    first = log.add(Event("paused", 1.0), ("b", ""), ("a", ""))
-    second = log.add(Event("resumed", 1.0), ("a", ""), ("b", ""))
+    first = log.add(ev.ProcessPaused(1.0), ("b", ""), ("a", ""))
+    second = log.add(ev.ProcessResumed(1.0), ("a", ""), ("b", ""))
     assert (first.cause, second.cause) == (second, None)
 
 
 def test_spans_end_when_what_ended_them_is_known_to_have_been_earlier() -> None:
     reading = Reading()
     log = reading.log
-    log.add(Event("came", 1.0, "node-a", "/group/x", "/group"))
-    log.add(Event("killed", 2.0, "node-a"), key=("end", "a"))
-    log.add(Event("ended", 13.0, "node-a"), ("end", "a"), ("ended", "a"))
-    log.add(Event("went", 13.0, "node-a", "/group/x", "/group"), ("ended", "a"), ("deleted", "/group/x"))
-    log.add(Event("fired", 10.0, "node-b", "/group/x"), ("deleted", "/group/x"))
+    log.add(ev.MemberJoined(1.0, "node-a", "/group/x", "/group"))
+    log.add(ev.ProcessKilled(2.0, "node-a"), key=("end", "a"))
+    log.add(ev.SessionEnded(13.0, "node-a"), ("end", "a"), ("ended", "a"))
+    log.add(ev.EphemeralDeleted(13.0, "node-a", "/group/x", "/group"), ("ended", "a"), ("deleted", "/group/x"))
+    log.add(ev.WatchFired(10.0, "node-b", "/group/x"), ("deleted", "/group/x"))
     spans = {span.kind: (span.start, span.end) for span in reading.value(20.0).spans.values()}
     assert spans == {"alive": (1.0, 2.0), "silent": (2.0, 10.0)}
 
@@ -55,16 +56,16 @@ def test_spans_end_when_what_ended_them_is_known_to_have_been_earlier() -> None:
 def test_a_burst_counts_from_its_beginning() -> None:
     reading = Reading()
     for at in (1000.0, 1030.0, 1070.0, 2000.0):
-        reading.log.add(Event("data", at, path="/x"))
+        reading.log.add(ev.ZnodeChanged(at, path="/x"))
     assert [moment.delta for moment in reading.value(3000.0).moments.values()] == [None, 30.0, 70.0, None]
 
 
 def test_it_is_bounded_says_what_it_cut_and_keeps_what_goes_on() -> None:
     reading = Reading()
-    reading.log.add(Event("came", 0.0, "node-a", "/group/x", "/group"))
+    reading.log.add(ev.MemberJoined(0.0, "node-a", "/group/x", "/group"))
     for number in range(1000):
-        reading.log.add(Event("reconnected", float(number), "node-a"))
-        reading.log.add(Event("data", float(number), path="/x"))
+        reading.log.add(ev.ClientReconnected(float(number), "node-a"))
+        reading.log.add(ev.ZnodeChanged(float(number), path="/x"))
     value = reading.value(1000.0)
     assert len(value.moments) == 2 * MOST and value.cut == 2001 - 2 * MOST
     assert [(span.kind, span.start, span.end) for span in value.spans.values()] == [("alive", 0.0, None)]
@@ -72,7 +73,7 @@ def test_it_is_bounded_says_what_it_cut_and_keeps_what_goes_on() -> None:
 
 def test_it_goes_back_ten_minutes() -> None:
     reading = Reading()
-    reading.log.add(Event("data", 5.0, path="/old"))
-    reading.log.add(Event("data", REACH + 100_000, path="/new"))
+    reading.log.add(ev.ZnodeChanged(5.0, path="/old"))
+    reading.log.add(ev.ZnodeChanged(REACH + 100_000, path="/new"))
     value = reading.value(REACH + 105_000)
     assert ([moment.path for moment in value.moments.values()], value.start) == (["/new"], 100_000)

@@ -9,8 +9,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tests.topics.world import START, TIMEOUT, World
+from zkbridge.events import types as ev
 from zkbridge.events.chronicle import Chronicle
-from zkbridge.events.log import Event, Log
+from zkbridge.events.log import Log
 from zkbridge.events.names import Names
 from zkbridge.model.observations import Member, Probe, SessionFacts, SessionSeen, hexadecimal
 from zkbridge.protocol.sessions import Parting, Sessions
@@ -123,7 +124,7 @@ def test_one_that_ran_out_has_expired() -> None:
 def test_one_that_was_ended_here() -> None:
     ensemble_state = Round()
     ensemble_state.take([(A, START)], expiries={A: START + 4_000})
-    ensemble_state.log.add(Event("asked", ensemble_state.now, by="ann"), key=("asked", hexadecimal(A)))
+    ensemble_state.log.add(ev.ExpiryRequested(ensemble_state.now, user="ann"), key=("asked", hexadecimal(A)))
     gone = ensemble_state.wait(1_000).take([], expiries={}).gone[A]
     assert (gone.cause, gone.by) == ("ended", "ann")
 
@@ -131,7 +132,7 @@ def test_one_that_was_ended_here() -> None:
 def test_one_that_outlived_the_attempt_is_not_said_to_be_ended_by_anybody() -> None:
     ensemble_state = Round()
     ensemble_state.take([(A, START)], expiries={A: START + 4_000})
-    ensemble_state.log.add(Event("asked", ensemble_state.now, by="ann"), key=("asked", hexadecimal(A)))
+    ensemble_state.log.add(ev.ExpiryRequested(ensemble_state.now, user="ann"), key=("asked", hexadecimal(A)))
     ensemble_state.wait(60_000).take([(A, ensemble_state.now)], expiries={A: ensemble_state.now + 4_000})
     gone = ensemble_state.wait(1_000).take([], expiries={}).gone[A]
     assert (gone.cause, gone.by) == ("closed", "")

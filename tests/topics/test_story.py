@@ -491,7 +491,10 @@ def node_killed_without_a_quorum(w: World) -> str:
     return w.wait(20_000).last
 
 
-RESULT = "node-2 leads [leads node-2], after node-1 was killed [killed node-1] and not paused [paused node-1]."
+RESULT = (
+    "<node-2> leads [leader_elected node-2], after <node-1> was killed [process_killed node-1] and not paused "
+    "[process_paused node-1]."
+)
 
 
 def scenario(w: World) -> str:
@@ -867,7 +870,9 @@ def test_what_a_scenario_found_is_told_when_it_happened() -> None:
     w = World()
     w.nodes(3).play("running")
     kill_leader_in(w)
-    w.wait(3_000).play("running", "node-1 was killed [killed node-1], and node-2 leads [leads node-2].")
+    w.wait(3_000).play(
+        "running", "node-1 was killed [process_killed node-1], and node-2 leads [leader_elected node-2]."
+    )
     told = w.chapters[-1]
     killed, led = (mark.at for mark in told.marks)
     assert (told.at, told.end) == (killed, led) and led > killed + 4_000
@@ -1130,6 +1135,10 @@ def test_the_numeral_of_a_scenario_stands_at_each_node_to_which_it_happened() ->
     for who in ("node-2", "node-3", "node-4"):
         world.say(who, "fired", path=first)
         world.say(who, "suspended")
-    world.play("running", f"The end of node-1 [killed node-1] woke up all [fired {first}], and all lost [suspended *].")
+    world.play(
+        "running",
+        f"The end of <node-1> [process_killed node-1] woke up all [watch_fired {first}], and all lost "
+        "[client_suspended *].",
+    )
     marks = world.wait(2_000).chapters[-1].marks
     assert [sorted([mark.ref, *mark.also]) for mark in marks] == [["node-1"], *[["node-2", "node-3", "node-4"]] * 2]

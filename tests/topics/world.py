@@ -186,8 +186,8 @@ class World:
         began = self.scenarios.play.began if self.scenarios.play is not None else self.now
         steps = []
         for result in words:
-            found, seen = result_of(result)
-            steps.append(Step("Do it", self.now, "done", 0.0, found, seen))
+            text, spans = result_of(result)
+            steps.append(Step("Do it", self.now, "done", 0.0, text, spans))
         play = Play("run", "shown", "Shown", state, "ada", began, steps, group=group)
         self.scenarios = Scenarios({"shown": known}, ["shown"], play)
         self.cluster_state.on_scenarios(self.scenarios, self.now)

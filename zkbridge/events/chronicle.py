@@ -10,16 +10,19 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from math import inf
+from typing import Any, TypeVar
 
 import msgspec
 
-from zkbridge.events.log import Event, Key, Kind, Log, causes, follow
+from zkbridge.events import types as ev
+from zkbridge.events.log import Key, Log, causes, follow
 from zkbridge.events.names import Names, keep
 from zkbridge.events.process import Process
+from zkbridge.events.types import Event
+from zkbridge.model.members import Shift
 from zkbridge.model.observations import Probe, hexadecimal
-from zkbridge.model.process_log import Record, is_node, slowness
-from zkbridge.model.quorum import ENSEMBLE
-from zkbridge.model.text import clean, count, duration
+from zkbridge.model.process_log import TIME_LIMIT, Record, is_node
+from zkbridge.model.text import clean
 from zkbridge.model.znode import name_of, parent_of, sequence_of
 from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.ensemble import SERVING, Quorum, Role
@@ -30,6 +33,9 @@ from zkbridge.systems.finder import MOST_MEMBERS
 
 AT_ONCE = 500
 """ms from the end of a process within which it may have closed its session itself."""
+
+IMMEDIATE_REJOIN_MS = 2_000
+"""A member that rejoins within this time is not reported as having left."""
 
 _AFTER = 2_000
 """ms within which what a node does follows from its watch, or from its joining."""
@@ -47,18 +53,16 @@ _RESTARTS = 60_000
 _VACANT = 60_000
 """ms without a leader after which the next one is news of its own."""
 
-_ROLES: dict[Role, Kind] = {
-    "leading": "leading",
-    "following": "following",
-    "observing": "serving",
-    "standalone": "serving",
-    "looking": "looking",
-    "down": "down",
-}
-"""The events that tell of a server's role."""
-
 _MOST = 5_000
 """Sessions and paths that are remembered beside those that live."""
+
+_ZNODE_EVENTS: dict[str, type[ev.ZnodeEvent]] = {
+    "data": ev.ZnodeChanged,
+    "deleted": ev.ZnodeDeleted,
+    "acl": ev.AclChanged,
+}
+
+EventT = TypeVar("EventT", bound=Event)
 
 
 def about_node(record: Record) -> Record:
@@ -73,7 +77,8 @@ def about_node(record: Record) -> Record:
 class Chronicle:
     """``owned``: the ephemerals of a session as of now. What is older than ``start`` was read from old records.
     ``around``: path of the system that a znode is part of, '' for none. None for a lab: that is told of by its znodes,
-    and other ensembles by the systems that run on them."""
+    and other ensembles by the systems that run on them. ``data_sources`` returns the znodes whose data describes a
+    group."""
 
     def __init__(
         self,
@@ -82,7 +87,9 @@ class Chronicle:
         owned: Callable[[Hex], Collection[Path]],
         names: Names,
         around: Callable[[Path], Path] | None = None,
+        data_sources: Callable[[Path], Collection[Path]] = lambda group: (),
     ) -> None:
+        self.data_sources = data_sources
         self.log, self.start, self.owned = log, start, owned
         self.lab, self._around = around is None, around or (lambda path: "")
         self.processes: dict[str, Process] = {}
@@ -96,9 +103,9 @@ class Chronicle:
         """Who leads, or led last."""
         self.led_since = start
         """Since when it does."""
-        self.lost: Event | None = None
+        self.lost: ev.QuorumLost | None = None
         """The loss of the quorum, while it lasts."""
-        self._regained: Event | None = None
+        self._regained: ev.QuorumRestored | None = None
         """Its end, until it is known in which epoch the ensemble is led."""
         self._epoch = 0
         """The last one in which it was seen to be led."""
@@ -153,7 +160,7 @@ class Chronicle:
     def leads_since(self, group: Path) -> Ms | None:
         """When its leader began to lead; None where nobody saw that."""
         event = self._began.get(group)
-        return event.at if event is not None and event.kind == "leads" and not event.found else None
+        return event.at if isinstance(event, ev.LeaderElected) and not event.found else None
 
     def name(self, who: str) -> str:
         """What a node or a client is called; '' where that is not known."""
@@ -206,7 +213,7 @@ class Chronicle:
         for path, old in before.items():
             new = self.groups.get(path)
             if new is None and old is not None:
-                self._add("gone", at, group=path)
+                self._add(ev.GroupRemoved, at, group=path)
             elif new is not None:
                 self._leads(new, old, at, first)
                 if old is not None and new.lasting and max(len(new.members), len(old.members)) < MOST_MEMBERS:
@@ -225,7 +232,7 @@ class Chronicle:
             for member in differ:
                 self._keep(self._groups, member.path, path)
                 self._keep(self._owners, member.path, member.session)
-            self.names.read(group, differ)
+            self.names.read(group, differ, self.data_sources(path))
 
     def _change(self, change: Change, before: Mapping[Path, Group | None], together: Counter[Hex]) -> None:
         """``before``: how the groups were that differ. ``together``: how many znodes each session lost, until that is
@@ -240,11 +247,13 @@ class Chronicle:
             return  # how a system goes about its work is its own matter
         elif kind == "created" and change.owner and self._known(path):
             cause = ("session", change.owner) if is_node(self.who(change.owner)) else None
-            self._returns(self._see("came", change, cause, ("came", path)))
-        elif kind in ("created", "deleted", "data", "acl") and not (change.found or path in before):
-            event = self._see(kind, change, key=(kind, path) if kind == "deleted" else None, count=change.writes)
-            if kind == "created":
-                event.words = _made(change)
+            self._returns(self._see(ev.MemberJoined, change, cause, ("came", path)))
+        elif change.found or path in before:
+            return
+        elif kind == "created":
+            self._see(ev.ZnodeCreated, change, count=change.writes, modes={_create_mode(change): change.writes})
+        elif kind in _ZNODE_EVENTS:
+            self._see(_ZNODE_EVENTS[kind], change, key=(kind, path) if kind == "deleted" else None, count=change.writes)
 
     def _inside(self, change: Change, before: Mapping[Path, Group | None]) -> bool:
         """Whether it is how a system goes about its work, and not that somebody comes, goes or leads."""
@@ -270,12 +279,14 @@ class Chronicle:
         asked = self._asked(session, change.at)
         # One transaction that takes all that a session owned is its end. Of a single znode that is not known. Its
         # deletions may come one by one.
-        before = [one for one in self.log.shelves[0].values() if one.kind == "went" and one.who == who]
+        before = [
+            one for one in self.log.shelves[0].values() if isinstance(one, ev.EphemeralDeleted) and one.who == who
+        ]
         before = [one for one in before if one.zxid == change.zxid != ""]
         unseen = self._deleted.get(session) == change.zxid != ""
         all_at_once = together + len(before) + unseen > 1 and not change.found
         if together and not self.owned(session) and (all_at_once or trouble is not None or asked is not None):
-            end = self._see("ended", change, ("end", session) if is_node(who) else None, ("ended", session))
+            end = self._see(ev.SessionEnded, change, ("end", session) if is_node(who) else None, ("ended", session))
             if asked is not None:
                 follow(end, asked)
             self.log.know(end, ("zombie", who))
@@ -286,7 +297,7 @@ class Chronicle:
             return
         ended = self.log.get(("ended", session)) is not None
         cause = ("ended", session) if ended else ("left", path) if path in self._entries else None
-        went = self._see("went", change, cause, ("deleted", path))
+        went = self._see(ev.EphemeralDeleted, change, cause, ("deleted", path))
         self.log.know(went, ("left", session))
         self.log.know(went, self._member(went))
         went.waits = went.waits or (went.cause is None and bool(self.owned(session)))
@@ -297,14 +308,14 @@ class Chronicle:
         named = group is not None and group.lasting
         return ("member", f"{event.group} {lasting(self.name(event.who))}" if named else "")
 
-    def _returns(self, came: Event) -> None:
-        """Who is started anew leaves and joins: that is one thing."""
+    def _returns(self, came: ev.MemberJoined) -> None:
+        """Treat a leave followed by a rejoin as a single restart."""
         known = self._member(came)
         went = self.log.get(known) if known[1] else None
-        if went is None or went.found or came.found or came.at - went.at > _RESTARTS:
+        if not isinstance(went, ev.EphemeralDeleted) or went.found or came.found or came.at - went.at > _RESTARTS:
             return
-        went.back = came.at - went.at < _AFTER
-        came.words = " again" if went.back else f" again after {duration(came.at - went.at)}"
+        came.absence_ms = came.at - went.at
+        went.was_replaced = came.absence_ms < IMMEDIATE_REJOIN_MS
 
     def _leads(self, new: Group, old: Group | None, now: Ms, first: bool) -> None:
         """The tree's word on who leads. Who cannot know it yet does not lead."""
@@ -319,7 +330,7 @@ class Chronicle:
         if who and who == known[1] and not new.line:
             return  # its member's znode was made anew, as Patroni does; it leads by another one
         cause: Key | None = None
-        words = ""
+        vacancy_ms = None
         if first:
             pass
         elif old is not None and old.leader:
@@ -335,17 +346,20 @@ class Chronicle:
             if vacant is not None and vacant.who and now - vacant.at < _VACANT:
                 cause = ("vacant", group)
             elif vacant is not None and vacant.who:
-                words = f", which had none for {duration(now - vacant.at)}"
+                vacancy_ms = now - vacant.at
             elif new.line:
                 cause = ("came", path)
         event = self.log.get(cause) if cause is not None and cause[0] != "vacant" else None
         at = event.at if event is not None and now - event.at < _AFTER else now
-        key = ("leads", path) if path else ("vacant", group)
-        after = self.who(old.leading) if old is not None and old.leader else ""
-        who = who if path else after
-        self._began[group] = self._add(
-            "leads" if path else "vacant", at, who, path, cause, key, group=group, found=first, words=words, to=after
-        )
+        previous = self.who(old.leading) if old is not None and old.leader else ""
+        if path:
+            elected = ev.LeaderElected(
+                at, who, path, group, found=first, previous_leader=previous, vacancy_ms=vacancy_ms
+            )
+            self._began[group] = self.log.add(elected, cause, ("leads", path))
+        else:
+            lost = ev.LeaderLost(at, previous, group=group, found=first)
+            self._began[group] = self.log.add(lost, cause, ("vacant", group))
 
     def _missing(self, group: Group, left: Sequence[Member], now: Ms) -> None:
         """Those who ``left``, unless somebody has their names now, or they take part by another znode."""
@@ -356,7 +370,7 @@ class Chronicle:
                 went = self.log.get(("deleted", member.path))
                 seen = went is not None and not went.found and now - went.at < _AFTER
                 at = went.at if went is not None and seen else now
-                self._add("away", at, path=member.path, group=group.path, words=member.label, found=not seen)
+                self._add(ev.MemberAbsent, at, path=member.path, group=group.path, name=member.label, found=not seen)
 
     # ---- what processes say, and what is said of them ----
 
@@ -365,7 +379,13 @@ class Chronicle:
         record = about_node(record)
         who = record.who
         if record.kind == "asked" and record.action == "session.expire":
-            self._add("asked", record.at, self.who(record.session), key=("asked", record.session), by=record.by)
+            self._add(
+                ev.ExpiryRequested,
+                record.at,
+                self.who(record.session),
+                key=("asked", record.session),
+                **_actor(record.by),
+            )
         elif record.kind in ("fault", "healed"):
             self._link(record, self._process(who))
         elif is_node(who):
@@ -378,10 +398,9 @@ class Chronicle:
             self._keep(self._stored, record.token, record.by)
         elif record.kind == "refused" and self.log.get(("refused", record.path)) is None:
             holder = self._stored.get(record.held, "")
-            whose = f"{holder}'s" if holder else "the one that the storage holds"
-            words = f"token {record.token[:18]} is lower than {whose}, {record.held[:18]}"
+            tokens = {"token": record.token, "current_token": record.held, "current_holder": holder}
             cause, key = ("zombie", record.by), ("refused", record.path)
-            self._add("refused", record.at, record.by, record.path, cause, key, words=words)
+            self._add(ev.WriteRefused, record.at, record.by, record.path, cause, key, **tokens)
 
     def _process(self, who: str) -> Process:
         return self.processes.setdefault(who, Process(who))
@@ -392,18 +411,19 @@ class Chronicle:
             # What the supervisor says of it, and people ask for.
             case "spawned":
                 process = self._begin(record, process)
-                self._say("started", record, key=("started", who), words=" again" if process.again else "")
+                mode = ev.StartMode.RESTART if process.again else ev.StartMode.FIRST
+                self._say(ev.ProcessStarted, record, key=("started", who), mode=mode)
             case "exited" if record.pid is None or process.pid in (None, record.pid):
                 cause = ("started", who) if not process.candidate else None
-                if process.trouble is not None and process.trouble.kind != "suspended":
+                if process.trouble is not None and not isinstance(process.trouble, ev.ClientSuspended):
                     cause = ("trouble", who)
                 self._trouble(self._end(record, process, cause), process)
             case "asked":
                 action = self._ask(record, process)
                 if action == "pause":
-                    self._trouble(self._say("paused", record, by=record.by), process)
+                    self._trouble(self._say(ev.ProcessPaused, record, **_actor(record.by)), process)
                 elif action == "resume":
-                    self._well(self._say("resumed", record, ("trouble", who), by=record.by), process)
+                    self._well(self._say(ev.ProcessResumed, record, ("trouble", who), **_actor(record.by)), process)
             # What it says itself.
             case "starting":
                 self._begin(record, process)
@@ -411,26 +431,26 @@ class Chronicle:
                 self._connected(record, process)
             case "suspended":
                 process.connection = "suspended"
-                event = self._say("suspended", record, self._lately(record, process))
+                event = self._say(ev.ClientSuspended, record, self._lately(record, process))
                 if process.trouble is None:
                     self._trouble(event, process)
             case "lost":
                 process.connection = "lost"
-                self._say("learnt", record, ("zombie", who), ("learnt", who))
+                self._say(ev.SessionLossNoticed, record, ("zombie", who), ("learnt", who))
             case "joined":
                 self._keep(self._owners, path, process.session)
                 process.candidate, process.joined, process.watching = path, at, ""
                 # Of who joins later, the tree tells. The first look at it says of nobody that he came.
                 if at < self._looked and self.log.get(("came", path)) is None:
-                    self._say("said", record, found=at >= self.start)
+                    self._say(ev.JoinReported, record, found=at >= self.start)
             case "watching":
                 process.watching = path
-                self._say("watching", record, self._recent(record, process))
+                self._say(ev.WatchSet, record, self._recent(record, process))
             case "fired":
                 process.fired, process.fired_at = path, at
                 if process.watching == path:
                     process.watching = ""
-                self._say("fired", record, ("deleted", path), ("fired", who))
+                self._say(ev.WatchFired, record, ("deleted", path), ("fired", who))
             case "elected":
                 process.elected, process.elected_at, process.watching = path or process.candidate, at, ""
                 self._elected(record, process)
@@ -439,22 +459,22 @@ class Chronicle:
                 leads = self.log.get(("leads", path))
                 if path != process.candidate:
                     fresh = leads is not None and at - leads.at <= _AFTER
-                    self._say("acknowledged", record, ("leads", path) if fresh else None)
+                    self._say(ev.LeaderAcknowledged, record, ("leads", path) if fresh else None)
             case "registered":
                 self._keep(self._entries, path, name_of(path))
                 self._keep(self._owners, path, process.session)
             case "unregistered":
-                self._say("left", record, ("leads", process.candidate), ("left", path))
+                self._say(ev.MemberUnregistered, record, ("leads", process.candidate), ("left", path))
             case "inherited" if record.count:
-                self._say("inherited", record, ("leads", path), words=count(record.count, "unfinished task"))
+                self._say(ev.TasksInherited, record, ("leads", path), task_count=record.count)
             case "reassigned" if record.count:
                 name = name_of(path)
                 entry = next((path for path in reversed(self._entries) if self._entries[path] == name), None)
                 if entry is not None:
-                    self._say("reassigned", record, ("deleted", entry), count=record.count)
+                    self._say(ev.TasksReassigned, record, ("deleted", entry), count=record.count)
             case "stopping":
-                event = self._say("stopping", record, by=process.by if process.asked == "stop" else "")
-                self._trouble(event, process)
+                user = process.by if process.asked == "stop" else ""
+                self._trouble(self._say(ev.ProcessStopping, record, user=user), process)
 
     def _begin(self, record: Record, process: Process) -> Process:
         """It was started. Its own first words may come before the supervisor's."""
@@ -486,17 +506,17 @@ class Chronicle:
         process.connection, process.connected = "connected", record.at
         if not process.state:
             process.become("running", record.at)
-        if before is not None and before.kind in ("suspended", "cut"):
+        if isinstance(before, (ev.ClientSuspended, ev.LinkCut)):
             process.trouble = None
         if record.session and record.session == process.session:
-            self._say("reconnected", record, lately)
+            self._say(ev.ClientReconnected, record, lately)
             return
         process.session = record.session
         self._keep(self._whose, record.session, who)
         for event in self.log.events():
             # The tree may have told of the session before its node did.
             event.who = who if event.who == record.session else event.who
-        self._say("session", record, ("learnt" if record.again else "started", who), ("session", record.session))
+        self._say(ev.SessionOpened, record, ("learnt" if record.again else "started", who), ("session", record.session))
 
     def _lately(self, record: Record, process: Process) -> Key | None:
         """What its connection suffers from, or has suffered from until just now."""
@@ -515,11 +535,12 @@ class Chronicle:
     def _elected(self, record: Record, process: Process) -> None:
         """Its own word. The tree may have said so before."""
         cause, known = self._recent(record, process), self.log.get(("leads", record.path))
-        if known is None or known.who != record.who:
-            leads = self._say("leads", record, cause, ("leads", record.path), by="itself")
+        if not isinstance(known, ev.LeaderElected) or known.who != record.who:
+            leads = self._say(ev.LeaderElected, record, cause, ("leads", record.path), is_confirmed=True)
             self._leading[leads.group], self._began[leads.group] = (record.path, record.who, True), leads
             return
-        known.at, known.by = record.at, "itself"
+        known.at = record.at
+        known.is_confirmed = True
         if cause is not None and (event := self.log.get(cause)) is not None:
             follow(known, event)
 
@@ -530,7 +551,7 @@ class Chronicle:
         ended = self.log.get(("ended", process.session))
         if ended is None or ended.waits or self.owned(process.session):
             self.log.know(event, ("end", process.session))
-        if event.kind in ("paused", "cut", "suspended"):
+        if isinstance(event, (ev.ProcessPaused, ev.LinkCut, ev.ClientSuspended)):
             self.log.know(event, ("zombie", event.who))
 
     def _well(self, event: Event, process: Process) -> None:
@@ -538,42 +559,49 @@ class Chronicle:
         self.log.know(event, ("zombie", event.who))
 
     def _link(self, record: Record, process: Process) -> None:
-        """A link is cut, slow, or as it was again. ``by`` is a person, or 'its time limit'."""
+        """Log that a link was cut, slowed down or healed."""
         if not record.action.startswith("link."):
             return
-        slow = record.action.startswith("link.slow")
-        far = record.to.replace("server-", "server ")
-        if far == ENSEMBLE:
-            far = "the ensemble" if process.node else "the other servers"
-        words = "" if record.both else ", but only to it" if record.action.endswith("-back") else ", but only from it"
         key = ("link", record.fault)
         if record.kind == "healed":
-            event = self._say("healed", record, key, by=record.by, to=far)
-            if process.trouble is not None and process.trouble.kind in ("cut", "suspended"):
-                self._well(event, process)
-        elif slow:
-            self._say("slow", record, key=key, by=record.by, to=far, words=f"{words}: {slowness(record)}")
-        else:
-            event = self._say("cut", record, key=key, by=record.by, to=far, words=words)
-            if process.node and process.trouble is None:
-                self._trouble(event, process)
+            healed = self._say(ev.LinkHealed, record, key, **_actor(record.by))
+            if isinstance(process.trouble, (ev.LinkCut, ev.ClientSuspended)):
+                self._well(healed, process)
+            return
+        one_way = ev.Direction.INBOUND if record.action.endswith("-back") else ev.Direction.OUTBOUND
+        fields = {"peer": record.to, "direction": ev.Direction.BOTH if record.both else one_way, **_actor(record.by)}
+        if record.action.startswith("link.slow"):
+            self._say(
+                ev.LinkSlowed,
+                record,
+                key=key,
+                latency_ms=record.latency,
+                jitter_ms=record.jitter,
+                rate_kb_per_second=record.rate,
+                loss_percent=record.loss,
+                **fields,
+            )
+            return
+        cut = self._say(ev.LinkCut, record, key=key, **fields)
+        if process.node and process.trouble is None:
+            self._trouble(cut, process)
 
     def _server(self, record: Record, process: Process) -> None:
         match record.kind:
             case "asked":
                 action = self._ask(record, process)
                 if action == "pause":
-                    self._say("paused", record, key=("fall", record.who), by=record.by)
+                    self._say(ev.ProcessPaused, record, key=("fall", record.who), **_actor(record.by))
                 elif action == "resume":
-                    self._say("resumed", record, by=record.by)
+                    self._say(ev.ProcessResumed, record, **_actor(record.by))
             case "shaped" if record.action in ("left", "undone"):
                 process.dismissed = True
                 if record.action == "undone":
-                    self._say("undone", record)
+                    self._say(ev.ReconfigRolledBack, record)
             case "spawned":
                 wiped, process = process.asked == "wipe", self._begin(record, process)
-                again = " again" if process.again or record.who in self._servers else ""
-                self._say("started", record, words=", without data" if wiped else again)
+                mode = ev.StartMode.RESTART if process.again or record.who in self._servers else ev.StartMode.FIRST
+                self._say(ev.ProcessStarted, record, mode=ev.StartMode.WIPED if wiped else mode)
             case "exited" if record.pid is None or process.pid in (None, record.pid):
                 self.log.know(self._end(record, process), ("fall", record.who))
 
@@ -584,23 +612,21 @@ class Chronicle:
             self.log.know(self.ended, ("gap", ""))
         elif record.kind == "spawned" and self.ended is not None and not self._again:
             self._again = True
-            self._say("started", record, ("gap", ""), words=" again")
+            self._say(ev.ProcessStarted, record, ("gap", ""), mode=ev.StartMode.RESTART)
 
     def _end(self, record: Record, process: Process, cause: Key | None = None) -> Event:
         """A process ended: whose doing it was, or how it went."""
         process.end(record)
         asked = process.asked if process.asked in ("kill", "stop", "wipe") else ""
-        by = process.by if asked else ""
+        actor = _actor(process.by if asked else "")
         if process.state == "killed":
-            outside = "" if asked or record.who == "bridge" else " from outside Zooscope"
-            return self._say("killed", record, cause, by=by, words=outside)
+            return self._say(ev.ProcessKilled, record, cause, is_external=not asked and record.who != "bridge", **actor)
+        reason = ev.ExitReason.STOPPED if process.state == "stopped" else ev.ExitReason.CRASHED
         if asked == "wipe":
-            words = "was ended, and its data deleted"
-        elif process.state == "stopped":
-            words = "was stopped"
-        else:
-            words = f"{'was ended by' if record.signal is not None else 'ended by itself, with'} {process.how}"
-        return self._say("exited", record, cause, by=by, words=words)
+            reason = ev.ExitReason.WIPED
+        return self._say(
+            ev.ProcessExited, record, cause, reason=reason, signal=record.signal, exit_code=record.code, **actor
+        )
 
     # ---- the ensemble ----
 
@@ -610,7 +636,7 @@ class Chronicle:
         """Roles in which servers were seen: (id, before, after). ``epoch``: of the one that leads."""
         seen = {probe.member.id: probe for probe in probes}
         for ident, before, after in differ:
-            who, probe, words = f"server-{ident}", seen.get(ident), ""
+            who, probe = f"server-{ident}", seen.get(ident)
             first = before == "unknown" and (after != "down" or who not in self._servers)
             back = after in SERVING and who in self._down
             if after in SERVING:
@@ -618,18 +644,22 @@ class Chronicle:
                 self._down.discard(who)
             elif after == "down":
                 self._down.add(who)
-            if after == "leading" and epoch is not None:
-                words = f", in epoch {epoch}"
-            elif after == "down" and probe is not None and probe.reason:
-                words = f": {clean(probe.reason)}"
-            elif after == "following" and back:
-                words = "again"
-            kind = _ROLES.get(after)
             changed = before != "unknown" and after != "observing"
-            if kind is not None and (back or changed or after in ("leading", "looking", "down")):
-                cause = ("fall", who) if after == "down" and self.log.get(("fall", who)) else None
-                at = probe.at if probe is not None else now
-                self._add(kind, at, who, cause=cause, words=words, found=first)
+            if not (back or changed or after in ("leading", "looking", "down")):
+                continue
+            at = probe.at if probe is not None else now
+            match after:
+                case "leading":
+                    self._add(ev.ServerLeading, at, who, found=first, epoch=epoch)
+                case "following":
+                    self._add(ev.ServerFollowing, at, who, found=first, was_down=back)
+                case "observing" | "standalone":
+                    self._add(ev.ServerServing, at, who, found=first)
+                case "looking":
+                    self._add(ev.ServerLooking, at, who, found=first)
+                case "down":
+                    cause = ("fall", who) if self.log.get(("fall", who)) else None
+                    self._add(ev.ServerDown, at, who, cause=cause, found=first, error=probe.reason if probe else "")
 
     def stands(self, quorum: Quorum, leader: str, epoch: int | None, lost: Ms | None, now: Ms) -> None:
         """``epoch``: in which ``leader`` leads. ``lost``: since when there is no quorum, None while there is one."""
@@ -639,27 +669,27 @@ class Chronicle:
         if quorum.held:
             self._held = True
             if self.lost is not None:
-                self._regained = self._add("quorum-back", now, cause=("quorum", ""))
-                self.lost.words = f"There was no quorum for {duration(self._regained.since)}."
+                self._regained = self._add(ev.QuorumRestored, now, cause=("quorum", ""))
+                self.lost.duration_ms = self._regained.since
                 self.lost = None
         elif self._held and lost is not None and quorum.size and (quorum.up < quorum.needs or now - lost > _UNLED):
             self._held = False
-            self.lost = self._add("quorum-lost", lost, key=("quorum", ""))
+            self.lost = self._add(ev.QuorumLost, lost, key=("quorum", ""))
         if epoch is not None:
             back, self._regained = self._regained, None
             # A leader that loses its quorum steps down, and the next one begins an epoch. A single server has only one.
-            if back is not None and back.cause is not None and epoch == self._epoch and quorum.size > 1:
-                back.back = back.cause.back = True
-                back.cause.words = f"No quorum was seen for {duration(back.since)}, but the leader had stayed."
+            if back is not None and isinstance(back.cause, ev.QuorumLost) and epoch == self._epoch and quorum.size > 1:
+                back.is_unconfirmed = True
+                back.cause.is_unconfirmed = True
             self._epoch = epoch
 
-    def members(self, words: str, at: Ms) -> None:
-        """The configuration differs."""
-        self._add("members", at, words=words)
+    def members(self, change: Shift, at: Ms) -> None:
+        """Log a reconfiguration of the ensemble."""
+        self._add(ev.EnsembleReconfigured, at, change=change)
 
-    def restarted(self, words: str, by: str, at: Ms) -> None:
-        """Servers were restarted one after the other. ``by``: who asked for it."""
-        self._add("restarted", at, words=words.removesuffix("."), by=by)
+    def restarted(self, server_ids: Iterable[str], user: str, at: Ms) -> None:
+        """Log the end of a rolling restart."""
+        self._add(ev.RollingRestartFinished, at, server_ids=tuple(server_ids), user=user)
 
     def parted(self, session: Hex, seen: Cause, at: Ms) -> tuple[Cause, str]:
         """The servers list a session no more. ``seen``: why, as far as their lists tell. Returns why it ended, and the
@@ -667,46 +697,48 @@ class Chronicle:
         ended, went = self.log.get(("ended", session)), self.log.get(("left", session))
         if seen in ("closed", "expired") and not self.lab:  # a lab's nodes tell more themselves
             if ended is None and went is not None:
-                ended = self._add("ended", went.at, session, went.path, key=("ended", session), group=went.group)
+                ended = self._add(
+                    ev.SessionEnded, went.at, session, went.path, key=("ended", session), group=went.group
+                )
                 follow(went, ended)
-            if ended is not None:
-                ended.words = seen
+            if isinstance(ended, ev.SessionEnded):
+                ended.reported_cause = seen
         asked = self._asked(session, at)
         if asked is not None:
-            return "ended", clean(asked.by, 40)
+            return "ended", clean(asked.user, 40)
         return (why_ended(ended) if ended is not None else "") or seen, ""
 
     def ended_by(self, session: Hex) -> str:
         """The person who asked for the end of a session; '' if nobody did."""
         asked = self.log.get(("asked", session))
-        return asked.by if asked is not None else ""
+        return asked.user if isinstance(asked, ev.ExpiryRequested) else ""
 
-    def _asked(self, session: Hex, at: Ms) -> Event | None:
+    def _asked(self, session: Hex, at: Ms) -> ev.ExpiryRequested | None:
         """The request to end a session that ended at ``at``; None where nobody here ended it."""
         asked = self.log.get(("asked", session))
-        return asked if asked is not None and -_ASIDE <= at - asked.at <= _ASKED else None
+        return asked if isinstance(asked, ev.ExpiryRequested) and -_ASIDE <= at - asked.at <= _ASKED else None
 
     # ---- Zooscope itself ----
 
     def disconnected(self, at: Ms) -> None:
         if self.gap is None:
-            self.gap = self._add("gap", at, "zooscope", key=("gap", ""))
+            self.gap = self._add(ev.BridgeDisconnected, at, "zooscope", key=("gap", ""))
 
     def connected(self, at: Ms, standing: Collection[str], *, first: bool) -> None:
         """The tree is as the ensemble's again. ``standing``: who has a znode in it."""
         if first and self.ended is not None:
             for who, process in self.processes.items():
                 if process.candidate and who not in standing and process.ended is None:
-                    self._add("went", self.ended.at, who, process.candidate, found=True)
+                    self._add(ev.EphemeralDeleted, self.ended.at, who, process.candidate, found=True)
                 elif process.candidate and process.ended is not None and not self.owned(process.session):
                     cause, ended = ("end", process.session), ("ended", process.session)
-                    self._add("ended", process.ended, who, process.candidate, cause, ended, found=True)
+                    self._add(ev.SessionEnded, process.ended, who, process.candidate, cause, ended, found=True)
                     key = ("deleted", process.candidate)
                     self._unseen[process.candidate] = self._add(
-                        "went", process.ended, who, process.candidate, ended, key, found=True
+                        ev.EphemeralDeleted, process.ended, who, process.candidate, ended, key, found=True
                     )
         if self.gap is not None or (first and self.ended is not None):
-            self._back = self._add("back", at, "zooscope", cause=("gap", ""), count=0)
+            self._back = self._add(ev.BridgeReconnected, at, "zooscope", cause=("gap", ""), count=0)
             self.gap = None
 
     @property
@@ -724,25 +756,27 @@ class Chronicle:
     def answered(self, at: Ms) -> None:
         """Somebody answered as ZooKeeper. Only the first time counts."""
         if self.log.get(("answered", "")) is None:
-            self._add("answered", at, key=("answered", ""), found=True)
+            self._add(ev.EnsembleReached, at, key=("answered", ""), found=True)
 
-    def workload(self, words: str, at: Ms) -> None:
-        self._add("workload", at, words=words)
+    def workload(self, report: ev.WorkloadReport, leader: str, worker_count: int) -> None:
+        self._add(ev.WorkloadUpdated, report.at, report=report, leader=leader, worker_count=worker_count)
 
     # ---- into the log ----
 
     def _say(
-        self, kind: str, record: Record, cause: Key | None = None, key: Key | None = None, **more: object
-    ) -> Event:
-        """What a record tells."""
-        return self._add(kind, record.at, record.who, record.path, cause, key, **more)
+        self, event_type: type[EventT], record: Record, cause: Key | None = None, key: Key | None = None, **fields: Any
+    ) -> EventT:
+        """Log an event that a lab record reports."""
+        return self._add(event_type, record.at, record.who, record.path, cause, key, **fields)
 
     def _see(
-        self, kind: str, change: Change, cause: Key | None = None, key: Key | None = None, count: int = 1
-    ) -> Event:
-        """What the tree tells."""
-        who, found = self.who(change.owner), change.found
-        return self._add(kind, change.at, who, change.path, cause, key, zxid=change.zxid, found=found, count=count)
+        self, event_type: type[EventT], change: Change, cause: Key | None = None, key: Key | None = None, **fields: Any
+    ) -> EventT:
+        """Log an event that a znode change shows."""
+        who = self.who(change.owner)
+        return self._add(
+            event_type, change.at, who, change.path, cause, key, zxid=change.zxid, found=change.found, **fields
+        )
 
     def _keep(self, store: dict[str, str], key: str, value: str) -> None:
         if key and value:
@@ -754,27 +788,29 @@ class Chronicle:
 
     def _add(
         self,
-        kind: str,
+        event_type: type[EventT],
         at: Ms,
         who: str = "",
         path: Path = "",
         cause: Key | None = None,
         key: Key | None = None,
-        **more: object,
-    ) -> Event:
-        more.setdefault("group", self._groups.get(path) or (parent_of(path) if path else ""))
-        return self.log.add(Event(kind, at, who, path, **more), cause, key)  # type: ignore[arg-type]
+        **fields: Any,
+    ) -> EventT:
+        fields.setdefault("group", self._groups.get(path) or (parent_of(path) if path else ""))
+        event = event_type(at, who, path, **fields)
+        self.log.add(event, cause, key)
+        return event
 
 
 def why_ended(ended: Event) -> Cause:
     """Why a session did, by the event of its end; '' where that is not known."""
     cause = ended.cause
     if cause is None:
-        return ended.words  # type: ignore[return-value]
-    if cause.kind == "asked":
+        return ended.reported_cause if isinstance(ended, ev.SessionEnded) else ""
+    if isinstance(cause, ev.ExpiryRequested):
         return "ended"
-    at_once = ended.since < AT_ONCE and any(one.kind == "stopping" for one in causes(cause))
-    return "closed" if cause.kind == "stopping" or at_once else "expired"
+    at_once = ended.since < AT_ONCE and any(isinstance(one, ev.ProcessStopping) for one in causes(cause))
+    return "closed" if isinstance(cause, ev.ProcessStopping) or at_once else "expired"
 
 
 def _differ(before: Group | None, after: Group) -> list[Member]:
@@ -790,9 +826,12 @@ def lasting(name: str) -> str:
     return name.partition(" (")[0]
 
 
-def _made(change: Change) -> str:
-    """What kind of znode was created; '' for a plain persistent one."""
-    kinds = ["ephemeral"] if change.owner else []
-    if sequence_of(change.path) is not None:
-        kinds.append("sequential")
-    return f" as {' and '.join(kinds)}" if kinds else ""
+def _create_mode(change: Change) -> ev.CreateMode:
+    if sequence_of(change.path) is None:
+        return ev.CreateMode.EPHEMERAL if change.owner else ev.CreateMode.PERSISTENT
+    return ev.CreateMode.EPHEMERAL_SEQUENTIAL if change.owner else ev.CreateMode.PERSISTENT_SEQUENTIAL
+
+
+def _actor(requested_by: str) -> dict[str, Any]:
+    """Convert the ``by`` field of a lab record to the fields of an `ev.Action`."""
+    return {"is_automatic": True} if requested_by == TIME_LIMIT else {"user": requested_by}

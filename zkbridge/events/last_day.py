@@ -9,8 +9,9 @@ from collections import deque
 
 import msgspec
 
+from zkbridge.events import types as ev
 from zkbridge.events.chronicle import Chronicle, lasting
-from zkbridge.events.log import Event
+from zkbridge.events.types import Event
 from zkbridge.model.text import begins, count, listing
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.groups import Away, Group, Leadership
@@ -41,26 +42,26 @@ class Leaderships:
         chronicle.log.readers.append(self.take)
 
     def take(self, event: Event) -> None:
-        if event.kind == "gap":
+        if isinstance(event, ev.BridgeDisconnected):
             lasts = {path: known[-1] for path, known in self._of.items() if known and known[-1].until is None}
             self._unseen = {path: (last, self._told(path)) for path, last in lasts.items()}
             for path in self._unseen:
                 self._end(path, event.at)
-        elif event.kind == "back":
+        elif isinstance(event, ev.BridgeReconnected):
             for path, (last, told) in self._unseen.items():
                 if told is not None and told == self._told(path):
                     self._of[path][-1] = last  # by the same znode, so it led all the time
                 else:
                     self._find(path, last, event.at)
             self._unseen = {}
-        elif event.kind == "gone":
+        elif isinstance(event, ev.GroupRemoved):
             self._of.pop(event.group, None)
             self._unseen.pop(event.group, None)
-        elif event.kind in ("leads", "vacant"):
+        elif isinstance(event, (ev.LeaderElected, ev.LeaderLost)):
             self._end(event.group, event.at)
             self._unseen.pop(event.group, None)
             one = Leadership("", event.at)
-            if event.kind == "leads":
+            if isinstance(event, ev.LeaderElected):
                 session = self._chronicle.process(event.who).session
                 one = Leadership(self._chronicle.called(event.who), event.at, session=session)
             elif not self._chronicle.led_by_one(event.group):
@@ -117,12 +118,12 @@ class Absences:
         chronicle.log.readers.append(self.take)
 
     def take(self, event: Event) -> None:
-        if event.kind == "away":
+        if isinstance(event, ev.MemberAbsent):
             missing = self._of.setdefault(event.group, {})
-            missing[lasting(event.words)] = event.at, Away(event.words, None if event.found else event.at)
+            missing[lasting(event.name)] = event.at, Away(event.name, None if event.found else event.at)
             if len(missing) > MOST_MEMBERS:
                 del missing[next(iter(missing))]
-        elif event.kind == "gone":
+        elif isinstance(event, ev.GroupRemoved):
             self._of.pop(event.group, None)
 
     def told(self, group: Group, now: Ms) -> Group:

@@ -4,71 +4,9 @@ from __future__ import annotations
 
 from collections import OrderedDict
 from collections.abc import Callable, Iterator
-from typing import Literal
 
-import msgspec
-
-from zkbridge.protocol.base import Hex, Ms, Path
-
-Kind = Literal[
-    # processes: nodes, servers, the bridge
-    "started",
-    "stopping",
-    "killed",
-    "exited",
-    "paused",
-    "resumed",
-    # links
-    "cut",
-    "slow",
-    "healed",
-    # clients and their sessions
-    "session",
-    "suspended",
-    "reconnected",
-    "asked",  # a person asked for the end of a session
-    "ended",  # a session ended
-    "learnt",  # a client learnt that its session had ended
-    "watching",
-    "fired",
-    "acknowledged",
-    "refused",
-    "inherited",
-    "reassigned",
-    # members of groups
-    "came",
-    "went",
-    "left",  # a node's own word that it deletes its entry
-    "said",  # a node's own word that it joined, from before the tree was seen
-    "leads",
-    "vacant",  # nobody leads a group
-    "away",  # a member is missing that has a lasting name
-    "gone",  # a group is no more
-    # znodes that are no members
-    "created",
-    "data",
-    "deleted",
-    "acl",
-    # the ensemble
-    "down",
-    "looking",
-    "leading",
-    "following",
-    "serving",
-    "members",
-    "undone",
-    "restarted",  # all servers, one after the other
-    "quorum-lost",
-    "quorum-back",
-    "answered",  # somebody answered as ZooKeeper
-    # Zooscope itself
-    "gap",
-    "back",
-    "workload",
-]
-
-PLAIN = frozenset({"created", "data", "deleted", "acl", "workload"})
-"""Changes that anybody can make in any number. They have a list of their own, so that they push out no other events."""
+from zkbridge.events.types import BULK_EVENTS, Event
+from zkbridge.protocol.base import Ms, Path
 
 MOST = 300
 """Events in each of the two lists."""
@@ -80,40 +18,6 @@ _LATE = 1_000
 
 Key = tuple[str, str]
 """What an event is known by to those that follow from it: ('deleted', '/election/c_1')."""
-
-
-class Event(msgspec.Struct, eq=False):
-    """``at`` and ``cause`` may become better known later."""
-
-    kind: Kind
-    at: Ms
-    who: str = ""
-    """Id of the process: 'node-1', 'server-2', 'bridge'; of a client that is no node of a lab, its session in hex."""
-    path: Path = ""
-    group: Path = ""
-    """Path of the group that it is about."""
-    to: str = ""
-    """The other end of a link, in words."""
-    zxid: Hex = ""
-    by: str = ""
-    """The person who asked for it; 'itself' where a node says itself that it leads."""
-    words: str = ""
-    """Details, as they stand in the sentence."""
-    count: int = 1
-    """Writes that it stands for."""
-    found: bool = False
-    """Not seen as it happened: it was found so at ``at``."""
-    back: bool = False
-    """Of a member that went: it was back in moments, under its name. Of a quorum: its leader had stayed."""
-    cause: Event | None = None
-    waits: bool = False
-    """Whether its cause is still to come."""
-    id: int = 0
-
-    @property
-    def since(self) -> Ms:
-        """ms since its cause; 0 where none is known."""
-        return self.at - self.cause.at if self.cause is not None else 0.0
 
 
 class Log:
@@ -139,7 +43,7 @@ class Log:
         """``cause``: the key of the event that this one follows from; ``key``: its own."""
         self._count += 1
         event.id = self._count
-        shelf = self.shelves[event.kind in PLAIN or self.is_aside(event)]
+        shelf = self.shelves[isinstance(event, BULK_EVENTS) or self.is_aside(event)]
         shelf[event.id] = event
         if len(shelf) > MOST:
             self.dropped(shelf.popitem(last=False)[1])

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
 from itertools import islice
-from typing import TypeVar, get_args
+from typing import NamedTuple, TypeVar, get_args
 
 from zkbridge.model.text import clean
-from zkbridge.protocol.base import Hex, Path
+from zkbridge.protocol.base import Hex, Path, Sources
 from zkbridge.protocol.groups import Group, Kind, Member
 
 MOST = 20_000
@@ -32,6 +32,15 @@ def keep(
             store[oldest] = before
 
 
+class _Name(NamedTuple):
+    rank: tuple[bool, int, Path]
+    """The lowest rank wins."""
+    text: str
+    member_path: Path
+    own_data: tuple[Path, ...]
+    group_data: tuple[Path, ...]
+
+
 class Names:
     """Where several systems name a session, one whose names last decides, then elections, memberships, and so on. So it
     has the same name whatever came first, and keeps it after its end."""
@@ -39,25 +48,34 @@ class Names:
     def __init__(self, owned: Callable[[Hex], Collection[Path]]) -> None:
         """``owned``: the ephemerals of a session as of now."""
         self._owned = owned
-        self._names: dict[Hex, tuple[tuple[bool, int, Path], str]] = {}
-        """With what the name is worth, the best first."""
+        self._names: dict[Hex, _Name] = {}
         self.changes = 0
         """How often a client got another name, or lost it, for the data that it came from may not be read any more."""
 
-    def read(self, group: Group, members: Iterable[Member]) -> None:
-        """Take in how a group names these of its members now."""
-        worth = (not group.lasting, _KINDS.index(group.kind), group.path)
+    def read(self, group: Group, members: Iterable[Member], data_sources: Collection[Path] = ()) -> None:
+        """Update the names of these members. ``data_sources`` are the znodes whose data describes the group."""
+        rank = (not group.lasting, _KINDS.index(group.kind), group.path)
+        # A name can come from the member's own znode or from a shared one, but not from another member's.
+        group_data = tuple(set(data_sources).difference(member.path for member in group.members))
         for member in members:
-            known = self._names.get(member.session)
-            if known is not None and known[0] < worth:
+            current = self._names.get(member.session)
+            if current is not None and current.rank < rank:
                 continue
             if member.session and member.label:
-                self.changes += known is not None and known[1] != clean(member.label)
-                keep(self._names, member.session, (worth, clean(member.label)), MOST, self._owned)
-            elif known is not None and known[0] == worth:
+                own_data = (member.path,) if member.path in data_sources else ()
+                name = _Name(rank, clean(member.label), member.path, own_data, group_data)
+                self.changes += current is not None and current.text != name.text
+                keep(self._names, member.session, name, MOST, self._owned)
+            elif current is not None and current.rank == rank:
                 del self._names[member.session]
                 self.changes += 1
 
     def of(self, session: Hex) -> str:
         """'' where nothing names it."""
-        return self._names.get(session, ("", ""))[1]
+        name = self._names.get(session)
+        return name.text if name is not None else ""
+
+    def sources(self, session: Hex) -> Sources:
+        """Return the znodes that the session's name is derived from."""
+        name = self._names.get(session)
+        return Sources.of([name.member_path], name.own_data + name.group_data) if name is not None else Sources()

@@ -7,7 +7,8 @@ from typing import Literal
 
 import msgspec
 
-from zkbridge.events.log import Event
+from zkbridge.events import types as ev
+from zkbridge.events.types import Event
 from zkbridge.model.process_log import Record, is_node
 from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.ensemble import ProcessState
@@ -93,7 +94,7 @@ class Process(msgspec.Struct):
 
     def end(self, record: Record) -> None:
         """Whose doing it was follows from what was asked for before, and from how it ended."""
-        stopping = self.asked in ("stop", "wipe") or (self.trouble is not None and self.trouble.kind == "stopping")
+        stopping = self.asked in ("stop", "wipe") or (isinstance(self.trouble, ev.ProcessStopping))
         if self.asked == "kill" or record.signal == 9:
             self.state, self.how = "killed", "kill -9"
         elif stopping or record.signal == 15 or record.code in (0, 143):

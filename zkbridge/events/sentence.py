@@ -10,7 +10,7 @@ from typing import Literal
 
 from zkbridge.model.text import begins, clean, short_name
 from zkbridge.model.znode import name_of
-from zkbridge.protocol.base import Ms
+from zkbridge.protocol.base import Ms, Sources
 from zkbridge.protocol.events import Mark, MarkOn, Part
 
 
@@ -21,6 +21,8 @@ class Sentence:
 
     def __init__(self, *, whole: bool = True) -> None:
         self.marks: list[Mark] = []
+        self.sources = Sources()
+        """The znodes that the text is derived from, in addition to those that its spans refer to."""
         self._whole = whole
         self._parts: list[tuple[str, str, str]] = []
 

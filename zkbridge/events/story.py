@@ -6,24 +6,24 @@ A chapter that is over keeps what it said.
 
 from __future__ import annotations
 
-import re
 from collections import Counter, deque
-from collections.abc import Sequence
 
 import msgspec
 
+from zkbridge.events import types as ev
 from zkbridge.events.chronicle import AT_ONCE, Chronicle
-from zkbridge.events.log import PLAIN, Event, Kind, causes, when
+from zkbridge.events.log import causes, when
 from zkbridge.events.sentence import Sentence
-from zkbridge.events.words import Teller, label, leads, phrase, silent
+from zkbridge.events.types import Event
+from zkbridge.events.words import Teller, event_sources, format_detail, label, leads, part_sources, phrase, silent
 from zkbridge.model.process_log import is_node
 from zkbridge.model.text import begins, clean, count, timeout
 from zkbridge.model.znode import parent_of
-from zkbridge.protocol.base import Ms, Path
+from zkbridge.protocol.base import Ms, Path, Sources
 from zkbridge.protocol.ensemble import Quorum
 from zkbridge.protocol.events import Chapter, MarkOn, Part, Story
 from zkbridge.protocol.groups import Group
-from zkbridge.protocol.scenarios import Play, Seen, Step
+from zkbridge.protocol.scenarios import Play, ResultSpan, Step
 from zkbridge.systems.zooscope import ZOOSCOPE
 
 MOST = 50
@@ -53,56 +53,80 @@ WAIT = 1_000
 BROKEN = 3_600_000
 """ms for which it stays the headline that a system lost its leader, while nobody leads it."""
 
-RETURNS: frozenset[Kind] = frozenset({"quorum-back", "reconnected"})
+RETURNS = (ev.QuorumRestored, ev.ClientReconnected)
 """Events that belong to the server that was started, and not to the one that failed."""
 
-ACTS: frozenset[Kind] = frozenset(
-    {"started", "stopping", "killed", "exited", "paused", "resumed", "cut", "slow", "healed"}
+ACTS = (
+    ev.ProcessStarted,
+    ev.ProcessStopping,
+    ev.ProcessKilled,
+    ev.ProcessExited,
+    ev.ProcessPaused,
+    ev.ProcessResumed,
+    ev.LinkCut,
+    ev.LinkSlowed,
+    ev.LinkHealed,
 )
 """What somebody does to processes and links. It begins a new chapter, unless its own chapter is the newest one."""
 
-_REPEATED = frozenset({"down", "leading", "following", "serving", "gap", "back"})
+_REPEATED = (
+    ev.ServerDown,
+    ev.ServerLeading,
+    ev.ServerFollowing,
+    ev.ServerServing,
+    ev.BridgeDisconnected,
+    ev.BridgeReconnected,
+)
 """What can happen again and again while the servers have too much to do. Many of one kind are told as a number."""
 
-_OF_ENSEMBLE = frozenset(
-    {"down", "looking", "leading", "following", "serving", "quorum-lost", "quorum-back", "gap", "back"}
+_OF_ENSEMBLE = (
+    ev.ServerDown,
+    ev.ServerLooking,
+    ev.ServerLeading,
+    ev.ServerFollowing,
+    ev.ServerServing,
+    ev.QuorumLost,
+    ev.QuorumRestored,
+    ev.BridgeDisconnected,
+    ev.BridgeReconnected,
 )
 
-ARRIVALS = frozenset({"started", "session", "came", "watching", "leads", "acknowledged", "reconnected"}) | (
-    _OF_ENSEMBLE - {"down", "quorum-lost"}
+ARRIVALS = (
+    ev.ProcessStarted,
+    ev.SessionOpened,
+    ev.MemberJoined,
+    ev.WatchSet,
+    ev.LeaderElected,
+    ev.LeaderAcknowledged,
+    ev.ClientReconnected,
+    *(kind for kind in _OF_ENSEMBLE if kind not in (ev.ServerDown, ev.QuorumLost)),
 )
 """What belongs to how things stood, as long as the first chapter is open."""
 
-_ASIDE: Sequence[Kind] = (
-    "went",
-    "learnt",
-    "back",
-    "gap",
-    "following",
-    "serving",
-    "suspended",
-    "reconnected",
-    "watching",
-    "came",
-    "fired",
-    "leading",
-    "ended",
+_ASIDE = (
+    ev.EphemeralDeleted,
+    ev.SessionLossNoticed,
+    ev.BridgeReconnected,
+    ev.BridgeDisconnected,
+    ev.ServerFollowing,
+    ev.ServerServing,
+    ev.ClientSuspended,
+    ev.ClientReconnected,
+    ev.WatchSet,
+    ev.MemberJoined,
+    ev.WatchFired,
+    ev.ServerLeading,
+    ev.SessionEnded,
 )
 """What the timeline shows, and the headline leaves out where there is more to tell: the first of these first."""
 
-_OF_LOSS = frozenset({"gap", "back", "suspended", "reconnected", "following"})
+_OF_LOSS = (ev.BridgeDisconnected, ev.BridgeReconnected, ev.ClientSuspended, ev.ClientReconnected, ev.ServerFollowing)
 """What goes without saying when the quorum is lost, and when it is back."""
 
-_TOGETHER = frozenset({"started", "killed", "paused", "resumed"})
+_TOGETHER = (ev.ProcessStarted, ev.ProcessKilled, ev.ProcessPaused, ev.ProcessResumed)
 """What is told in one clause of several servers."""
 
-_WRITES = PLAIN - {"workload"}
-"""Changes of znodes that are no members of groups."""
-
-_NAMES = re.compile(r"(\bnode-\d+\b|\b[Ss]erver \d+\b|(?<!\S)/[\w/-]+)")
-"""Nodes, servers and znodes in the results of a scenario."""
-
-_ALONE: frozenset[Kind] = frozenset({"members", "refused", "workload"})
+_ALONE = (ev.EnsembleReconfigured, ev.WriteRefused, ev.WorkloadUpdated)
 """What has a sentence of its own."""
 
 
@@ -116,13 +140,13 @@ class Draft(msgspec.Struct, eq=False):
     step: Step | None = None
     """The step of a scenario whose result it tells. Before the first result, this is the title."""
     events: list[Event] = []
-    counts: Counter[str] = msgspec.field(default_factory=Counter)
+    counts: Counter[type[Event]] = msgspec.field(default_factory=Counter)
     """Of events, by kind: not all of them are kept."""
-    made: Counter[str] = msgspec.field(default_factory=Counter)
+    made: Counter[ev.CreateMode] = msgspec.field(default_factory=Counter)
     """Of znodes that were created, by what kind of znode they are."""
     under: Path = ""
     """The deepest path at or above all changes of znodes."""
-    tops: dict[str, Path] = {}
+    tops: dict[type[Event], Path] = {}
     """The shortest path of these, by kind."""
     told: Chapter | None = None
     since: Sentence = msgspec.field(default_factory=Sentence)
@@ -134,25 +158,26 @@ class Draft(msgspec.Struct, eq=False):
         """Whether it is kept."""
         self.over = False
         self.at, self.latest = min(self.at, event.at), max(self.latest, event.at)
-        self.counts[event.kind] += event.count
-        if event.kind in PLAIN:
+        self.counts[type(event)] += event.count
+        if isinstance(event, ev.BULK_EVENTS):
             self.under = _shared(self.under, event.path) if self.under else event.path
-            self.tops[event.kind] = min(self.tops.get(event.kind, event.path), event.path, key=len)
-        if event.kind == "created" and event.words:
-            self.made[event.words] += event.count
-        kept = len(self.events) < KEPT or self.counts[event.kind] == event.count
+            self.tops[type(event)] = min(self.tops.get(type(event), event.path), event.path, key=len)
+        if isinstance(event, ev.ZnodeCreated):
+            self.made.update(event.modes)
+        kept = len(self.events) < KEPT or self.counts[type(event)] == event.count
         if kept:
             self.events.append(event)
         return kept
 
     def all_like(self, event: Event) -> Event:
         """One event for all of this kind."""
-        number, path, words, to = self.counts[event.kind], event.path, event.words, event.to
-        if event.kind in PLAIN and number > 1:
-            path, to = self.under, "at and below" if self.tops[event.kind] == self.under else "under"
-        if event.kind == "created" and number > 1:
-            words = "".join(f", {several:,}{made}" for made, several in self.made.items())
-        return msgspec.structs.replace(event, path=path, words=words, to=to, count=number)
+        aggregate = msgspec.structs.replace(event, count=self.counts[type(event)])
+        if isinstance(aggregate, ev.ZnodeEvent) and aggregate.count > 1:
+            aggregate.path = self.under
+            aggregate.includes_path = self.tops[type(event)] == self.under
+            if isinstance(aggregate, ev.ZnodeCreated):
+                aggregate.modes = dict(self.made)
+        return aggregate
 
 
 class Opening(msgspec.Struct):
@@ -202,9 +227,9 @@ class Storyteller:
             return 3
         if self._chronicle.lab or past > SETTLE:
             return 0
-        if draft.counts["down"] + draft.counts["restarted"]:
+        if draft.counts[ev.ServerDown] + draft.counts[ev.RollingRestartFinished]:
             return 2
-        return 1 if draft.counts["leads"] + draft.counts["vacant"] else 0
+        return 1 if draft.counts[ev.LeaderElected] + draft.counts[ev.LeaderLost] else 0
 
     def play(self, play: Play | None, now: Ms) -> None:
         """The run of a scenario, after each change."""
@@ -215,7 +240,7 @@ class Storyteller:
         if play is None or state != "running":
             return
         results = [step for step in play.steps if step.found]
-        step = results[-1] if results else Step("", play.began, found=f"{play.title}.")
+        step = results[-1] if results else Step("", play.began, spans=[ResultSpan(f"{play.title}.")])
         ident = f"{play.run}-{len(results)}"
         if self._drafts[-1].id != ident:
             self._drafts.append(Draft(ident, "scenario", play.began, now, step))
@@ -228,7 +253,7 @@ class Storyteller:
                 continue
             if now - event.at < WAIT and any(one.waits for one in (event, *causes(event))):
                 waiting.append(event)
-            elif not event.found or event.kind in ("went", "ended"):
+            elif not event.found or isinstance(event, (ev.EphemeralDeleted, ev.SessionEnded)):
                 self._place(event)
         log.new = waiting
         self._settle(now)
@@ -251,7 +276,7 @@ class Storyteller:
         cause = next((self._of[one.id] for one in causes(event) if one.id in self._of), None)
         draft = None if cause is None and silent(event, self._chronicle) else self._chapter(event, cause)
         if draft is None:
-            if event.kind not in PLAIN and self._is_left_out(event):
+            if not isinstance(event, ev.BULK_EVENTS) and self._is_left_out(event):
                 # How things stand since the newest chapter may differ now, and is told anew until that has settled.
                 newest = self._drafts[-1]
                 newest.latest, newest.over = max(newest.latest, event.at), False
@@ -265,17 +290,19 @@ class Storyteller:
     def _chapter(self, event: Event, cause: Draft | None) -> Draft | None:
         """None where it is not told."""
         opening, newest = self._first, self._drafts[-1]
-        arrives = event.kind in ARRIVALS and (cause is opening or (cause is None and not self._settled))
+        arrives = isinstance(event, ARRIVALS) and (cause is opening or (cause is None and not self._settled))
         if arrives or any(one.who == "bridge" for one in (event, *causes(event))):
             return opening
-        if event.kind not in PLAIN:
+        if not isinstance(event, ev.BULK_EVENTS):
             self._settled = True
         if cause is not None and cause is not opening:
-            returns = event.kind in RETURNS and cause.about.startswith("ensemble")
-            if cause is newest or silent(event, self._chronicle) or not (event.kind in ACTS or returns):
+            returns = isinstance(event, RETURNS) and cause.about.startswith("ensemble")
+            if cause is newest or silent(event, self._chronicle) or not (isinstance(event, ACTS) or returns):
                 return cause
         # What is written while the first chapter is open is part of how things stood.
-        if (event.kind in _WRITES and not self._settled) or any(map(self._is_left_out, (event, *causes(event)))):
+        if (isinstance(event, ev.ZnodeEvent) and not self._settled) or any(
+            map(self._is_left_out, (event, *causes(event)))
+        ):
             return None if cause is opening else cause
         about = self._about(event)
         for draft in reversed(self._drafts):
@@ -287,35 +314,39 @@ class Storyteller:
 
     def _is_left_out(self, event: Event) -> bool:
         chronicle = self._chronicle
-        if event.kind in _WRITES and any(
+        if isinstance(event, ev.ZnodeEvent) and any(
             system.layout != ZOOSCOPE.title for path in chronicle.groups if (system := chronicle.system(path))
         ):
             return True  # where systems run, what is written is for the change table
         state = next((state for since, state in reversed(self._played) if since <= event.at), "")
-        return state == "running" or (state == "putting-back" and event.kind != "quorum-lost")
+        return state == "running" or (state == "putting-back" and not isinstance(event, ev.QuorumLost))
 
     @staticmethod
     def _takes(draft: Draft, event: Event, about: str) -> bool:
         """Whether an event that follows from none in a chapter belongs to ``draft`` all the same."""
         if about == "ensemble":
             # An election, and clients that come back, belong to the server that fell or was started.
-            again = event.kind == "members" and draft.counts["members"]
+            again = isinstance(event, ev.EnsembleReconfigured) and draft.counts[ev.EnsembleReconfigured]
             return draft.about.startswith(about) and event.at - draft.latest <= INCIDENT and not again
-        if event.kind in ACTS:
+        if isinstance(event, ACTS):
             # Clients may say before the supervisor does that a server fell.
             return about.startswith(draft.about) and about != event.who and event.at - draft.at <= AT_ONCE
         return draft.about == about and event.at - draft.latest <= SETTLE
 
     def _about(self, event: Event) -> str:
         """A process, a group, 'znodes', or the ensemble: that servers fall is one thing, and that they come another."""
-        if event.kind in ("workload", "restarted"):
-            return f"{event.kind} {event.id}"
-        if event.kind in PLAIN:
+        if isinstance(event, (ev.WorkloadUpdated, ev.RollingRestartFinished)):
+            return f"{event.tag} {event.id}"
+        if isinstance(event, ev.BULK_EVENTS):
             return "znodes"
-        if is_node(event.who) and event.kind not in ("suspended", "reconnected"):
+        if is_node(event.who) and not isinstance(event, (ev.ClientSuspended, ev.ClientReconnected)):
             return event.who
-        if event.kind in ACTS:
-            return "ensemble up" if event.kind in ("started", "resumed", "healed") else "ensemble down"
+        if isinstance(event, ACTS):
+            return (
+                "ensemble up"
+                if isinstance(event, (ev.ProcessStarted, ev.ProcessResumed, ev.LinkHealed))
+                else "ensemble down"
+            )
         return "ensemble" if event.who.startswith("server-") or not event.group else event.group
 
     def _settle(self, now: Ms) -> None:
@@ -355,7 +386,7 @@ class Storyteller:
         end = None if is_open else max((mark.at for mark in told.marks), default=draft.latest)
         if draft.about == "opening" and not self._settled:
             end = None
-        chapter = Chapter(draft.id, draft.at, told.parts, told.marks, is_open, end)
+        chapter = Chapter(draft.id, draft.at, told.parts, told.marks, is_open, end, self._sources(told))
         draft.over = not is_open and (draft.about != "opening" or self._settled)
         if chapter != draft.told:
             draft.told = chapter
@@ -363,33 +394,40 @@ class Storyteller:
 
     def _tell_step(self, draft: Draft, step: Step, now: Ms) -> None:
         """The result of a scenario's step, with numerals at the events that the log has."""
-        told, events, place = Sentence(), self._chronicle.log.events()[::-1], 0
-        for seen in [*step.seen, Seen(len(step.found), "", "")]:
-            for index, words in enumerate(_NAMES.split(step.found[place : seen.place])):
-                if not index % 2:
-                    told.text(words)
-                elif words.startswith("/"):
-                    told.znode(words, whole=True)
-                elif words.startswith("node-"):
-                    told.node(words, words)
-                else:
-                    told.server(words.partition(" ")[2])
-            place = seen.place
-            found = [
-                event
-                for event in events
-                if event.at >= draft.at and event.kind == seen.kind and seen.of in ("*", event.who, event.path)
-            ]
-            if found:
-                self._mark(told, found[:1] if found[0].who == seen.of else found)
+        told = Sentence()
+        events = [event for event in reversed(self._chronicle.log.events()) if event.at >= draft.at]
+        for span in step.spans:
+            match span.kind:
+                case "text":
+                    told.text(span.text)
+                case "node":
+                    told.node(span.ref, span.text)
+                case "server":
+                    told.server(span.ref)
+                case "znode":
+                    told.znode(span.ref, whole=True)
+                case "event":
+                    matches = [
+                        event
+                        for event in events
+                        if event.tag == span.event and span.ref in ("*", event.who, event.path)
+                    ]
+                    if matches:
+                        self._mark(told, matches[:1] if matches[0].who == span.ref else matches)
         marks = [mark.at for mark in told.marks]
         # It happened when its last event did, and not when the scenario began to wait for that.
         end = max(marks, default=step.at + (step.ms or 0))
-        chapter = Chapter(draft.id, min(step.at, *marks, end), told.parts, told.marks, end=end)
+        chapter = Chapter(
+            draft.id, min(step.at, *marks, end), told.parts, told.marks, end=end, sources=self._sources(told)
+        )
         draft.over = now - draft.latest > SETTLE  # until then the log may get more of the events
         if chapter != draft.told:
             draft.told = chapter
             self.stamp += 1
+
+    def _sources(self, text: Sentence) -> Sources:
+        mark_paths = Sources.of(mark.path for mark in text.marks)
+        return text.sources | mark_paths | part_sources(text.parts, self._chronicle)
 
     def _rename(self) -> None:
         """Call clients in chapters that are over by the names that they have now."""
@@ -409,7 +447,11 @@ class Storyteller:
                 else mark
                 for mark in draft.told.marks
             ]
-            draft.told = msgspec.structs.replace(draft.told, parts=parts, marks=marks)
+            sources = (draft.told.sources or Sources()) | part_sources(parts, self._chronicle)
+            for mark in marks:
+                if mark.moment in events:
+                    sources |= event_sources(events[mark.moment], self._chronicle)
+            draft.told = msgspec.structs.replace(draft.told, parts=parts, marks=marks, sources=sources)
             self.stamp += 1
 
     def _tell_events(self, told: Sentence, draft: Draft) -> None:
@@ -418,11 +460,11 @@ class Storyteller:
         most = TOLD - (draft is self._outage())
         for kind in _ASIDE:
             if len(runs) > most:
-                runs = [run for run in runs if run[0].kind != kind] or runs
+                runs = [run for run in runs if not isinstance(run[0], kind)] or runs
         more, runs = len(runs) - most, runs[:most]
         for index, run in enumerate(runs):
             last = index == len(runs) - 1 and more <= 0
-            if index and (run[0].kind in _ALONE or runs[index - 1][0].kind in _ALONE):
+            if index and (isinstance(run[0], _ALONE) or isinstance(runs[index - 1][0], _ALONE)):
                 told.text(". ")
                 teller.begin()
             else:
@@ -436,19 +478,19 @@ class Storyteller:
     def _runs(self, draft: Draft) -> list[list[Event]]:
         """Events as they are told: several of one kind that have one cause are one."""
         events = self._worth_telling(draft)
-        times = Counter(event.kind for event in events if event.kind in _REPEATED)
-        changes = sum(draft.counts[kind] for kind in PLAIN)
+        times = Counter[type[Event]](type(event) for event in events if isinstance(event, _REPEATED))
+        changes = sum(total for kind, total in draft.counts.items() if issubclass(kind, ev.BULK_EVENTS))
         crowd = draft.about.startswith("/") and sum(draft.counts.values()) > TOLD
         runs: dict[object, list[Event]] = {}
-        act: Event | None = None
+        act: ev.Action | None = None
         for event in events:
-            if times[event.kind] > _ONE_BY_ONE:
-                if event.kind != "back":  # which goes without saying
-                    runs.setdefault(event.kind, [msgspec.structs.replace(event, count=times[event.kind])])
-            elif crowd or (event.kind in PLAIN and changes > _ONE_BY_ONE):
-                runs.setdefault(event.kind, [draft.all_like(event)])
-            elif event.kind in _TOGETHER:
-                if act is None or (act.kind, act.by, act.words) != (event.kind, event.by, event.words):
+            if times[type(event)] > _ONE_BY_ONE:
+                if not isinstance(event, ev.BridgeReconnected):  # which goes without saying
+                    runs.setdefault(type(event), [msgspec.structs.replace(event, count=times[type(event)])])
+            elif crowd or (isinstance(event, ev.BULK_EVENTS) and changes > _ONE_BY_ONE):
+                runs.setdefault(type(event), [draft.all_like(event)])
+            elif isinstance(event, _TOGETHER):
+                if act is None or _action_key(act) != _action_key(event):
                     act = event
                 runs.setdefault(act.id, []).append(event)
             else:
@@ -457,64 +499,77 @@ class Storyteller:
 
     def _worth_telling(self, draft: Draft) -> list[Event]:
         """In the order of time, without what goes without saying."""
-        fallen = {event.who for event in draft.events if event.kind in ("killed", "exited", "paused")}
+        fallen = {
+            event.who
+            for event in draft.events
+            if isinstance(event, (ev.ProcessKilled, ev.ProcessExited, ev.ProcessPaused))
+        }
         events = [
             event
             for event in sorted(draft.events, key=when)
-            if not silent(event, self._chronicle) and not (event.kind == "down" and event.who in fallen)
+            if not silent(event, self._chronicle) and not (isinstance(event, ev.ServerDown) and event.who in fallen)
         ]
-        turns: dict[Kind, Event] = {
-            event.kind: event for event in events if event.kind in ("quorum-lost", "quorum-back")
+        turns: dict[type[Event], Event] = {
+            type(event): event for event in events if isinstance(event, (ev.QuorumLost, ev.QuorumRestored))
         }
-        if "quorum-lost" not in turns:
+        if ev.QuorumLost not in turns:
             return events
         alone = self._chronicle.quorum is not None and self._chronicle.quorum.size == 1
         if alone or draft is self._outage():  # `_tell_outage` tells the loss, and nobody leads
-            left_out = _OF_LOSS | {"quorum-lost", "quorum-back", "leading"}
-            return [event for event in events if event.kind not in left_out]
+            left_out = (*_OF_LOSS, ev.QuorumLost, ev.QuorumRestored, ev.ServerLeading)
+            return [event for event in events if not isinstance(event, left_out)]
         # It may be lost, back, and lost again within moments: that is one loss.
-        return [event for event in events if event.kind not in _OF_LOSS and turns.get(event.kind, event) is event]
+        return [event for event in events if not isinstance(event, _OF_LOSS) and turns.get(type(event), event) is event]
 
     def _in_common(self, event: Event, draft: Draft) -> object:
         """What events have in common that are told as one."""
-        if event.kind in ("suspended", "reconnected"):
-            return event.kind
-        if event.kind == "came" and self._chronicle.system(event.group) and draft.counts["came"] > _ONE_BY_ONE:
-            return event.kind, event.group
-        if event.kind == "came" or (event.kind == "went" and (event.cause is not None or event.found)):
-            return event.kind, event.who
-        if event.kind in ("fired", "watching"):
-            return event.kind, event.path
-        return (event.kind, event.cause) if event.kind == "reassigned" else event.id
+        if isinstance(event, (ev.ClientSuspended, ev.ClientReconnected)):
+            return type(event)
+        if (
+            isinstance(event, ev.MemberJoined)
+            and self._chronicle.system(event.group)
+            and draft.counts[ev.MemberJoined] > _ONE_BY_ONE
+        ):
+            return type(event), event.group
+        if isinstance(event, ev.MemberJoined) or (
+            isinstance(event, ev.EphemeralDeleted) and (event.cause is not None or event.found)
+        ):
+            return type(event), event.who
+        if isinstance(event, (ev.WatchFired, ev.WatchSet)):
+            return type(event), event.path
+        return (type(event), event.cause) if isinstance(event, ev.TasksReassigned) else event.id
 
     def _mark(self, told: Sentence, run: list[Event]) -> None:
         """A numeral for events of one kind, at each node to which it happened."""
         event = run[0]
         on: MarkOn = "node"
         ref, path = event.who, event.path
-        if event.kind in ("fired", "watching", "refused"):
+        if isinstance(event, ev.WriteRefused):
+            on, path = "storage", ""
+        elif isinstance(event, (ev.WatchFired, ev.WatchSet)):
             path = ""  # of another znode than the node's own, or of one that is gone
-        elif event.kind in ("ended", "learnt"):
+        elif isinstance(event, (ev.SessionEnded, ev.SessionLossNoticed)):
             on, path = "session", ""
-        elif event.kind in ("went", "came", *PLAIN) and path:
+        elif isinstance(event, (ev.EphemeralDeleted, ev.MemberJoined, ev.ZnodeEvent)) and path:
             on, ref = "znode", path
         elif event.who.startswith("server-") or event.who in ("", "bridge", "zooscope"):
             on, ref = "server", event.who.removeprefix("server-") if event.who.startswith("server-") else ""
         also = dict.fromkeys(one.who.removeprefix("server-") for one in run if one.who != event.who)
         told.mark(on, ref, event.at, f"m{event.id}", path, label(event, self._chronicle), list(also))
+        told.sources |= event_sources(event, self._chronicle)
 
     # ---- how things stand since ----
 
     def _tell_since(self, told: Sentence, draft: Draft) -> bool:
         """Whether more is to come."""
         events, awaited = [event for event in draft.events if not silent(event, self._chronicle)], False
-        outage = any(event.who.startswith("server-") or event.kind in _OF_ENSEMBLE for event in events)
+        outage = any(event.who.startswith("server-") or isinstance(event, _OF_ENSEMBLE) for event in events)
         for who in dict.fromkeys(event.who for event in events if is_node(event.who) and not outage):
             awaited |= self._tell_session(told, events, who)
-        left = [event for event in draft.events if event.kind == "went"]
+        left = [event for event in draft.events if isinstance(event, ev.EphemeralDeleted)]
         left = [event for event in left if event in events or self._chronicle.system(event.group)]
         for group in list(dict.fromkeys(event.group for event in left))[:_GROUPS]:
-            woken = len({event.who for event in events if event.kind == "fired" and event.group == group})
+            woken = len({event.who for event in events if isinstance(event, ev.WatchFired) and event.group == group})
             if woken > 1:
                 told.text(f" One had to wake, and {woken} did.")
             awaited |= self._tell_leader(told, draft, group)
@@ -529,13 +584,16 @@ class Storyteller:
         if not owned:
             return False
         if trouble is None:
-            kinds = {event.kind for event in events if event.who == who}
-            if kinds & {"resumed", "healed", "went"} and not kinds & {"ended", "learnt"}:
+            kinds = {type(event) for event in events if event.who == who}
+            if kinds & {ev.ProcessResumed, ev.LinkHealed, ev.EphemeralDeleted} and not kinds & {
+                ev.SessionEnded,
+                ev.SessionLossNoticed,
+            }:
                 told.text(" ").node(who, who).text("'s session lives on.")
             return False
         if not any(one in events for one in (trouble, *causes(trouble))):
             return False
-        if trouble.kind == "stopping":
+        if isinstance(trouble, ev.ProcessStopping):
             return True
         if chronicle.lost is not None:
             told.text(" Without a quorum its session cannot end.")
@@ -562,10 +620,10 @@ class Storyteller:
             return False
         trouble = chronicle.process(who).trouble
         since = chronicle.log.get(("leads", known.leader))
-        if trouble is not None and trouble.kind != "suspended" and known.line:
+        if trouble is not None and not isinstance(trouble, ev.ClientSuspended) and known.line:
             told.text(" First in line at ").znode(group, whole=True).text(" is ")
             teller.name(who)
-            told.text(f", which {'was ' if trouble.kind == 'cut' else ''}{_state(trouble)}.")
+            told.text(f", which {_FAULT_STATES.get(type(trouble), 'ended')}.")
             return True
         if since is None or since not in draft.events or silent(since, chronicle):
             told.text(" ")
@@ -579,8 +637,8 @@ class Storyteller:
     def _tell_ensemble(self, told: Sentence, draft: Draft) -> bool:
         chronicle, quorum, events = self._chronicle, self._chronicle.quorum, draft.events
         blind = chronicle.gap is not None and chronicle.gap in events
-        back = next((event for event in reversed(events) if event.kind == "back"), None)
-        lost = next((event for event in events if event.kind == "quorum-lost"), None)
+        back = next((event for event in reversed(events) if isinstance(event, ev.BridgeReconnected)), None)
+        lost = next((event for event in events if isinstance(event, ev.QuorumLost)), None)
         # Without a quorum, it goes without saying that nothing new was seen.
         if blind and lost is None:
             told.text(" What is shown is from before that.")
@@ -588,10 +646,12 @@ class Storyteller:
             verb = "was" if back.count == 1 else "were"
             changes = f"{count(back.count, 'change')} {verb} found" if back.count else "Nothing was found different"
             told.text(f" {changes} afterwards.")
-        if quorum is None or {event.kind for event in events} <= {"gap", "back"}:
+        if quorum is None or {type(event) for event in events} <= {ev.BridgeDisconnected, ev.BridgeReconnected}:
             return blind
-        if lost is not None and lost.words:
-            told.text("" if any(event.kind == "quorum-back" for event in events) else f" {lost.words}")
+        if lost is not None and lost.duration_ms is not None:
+            told.text(
+                "" if any(isinstance(event, ev.QuorumRestored) for event in events) else f" {format_detail(lost)}"
+            )
             return blind
         if draft is self._outage():
             return True
@@ -611,7 +671,7 @@ class Storyteller:
         if (quorum := self._chronicle.quorum) is None:
             return
         told.go_on().text("Nothing can be read or written" if quorum.size == 1 else "There is no quorum")
-        if lost := next((event for event in draft.events if event.kind == "quorum-lost"), None):
+        if lost := next((event for event in draft.events if isinstance(event, ev.QuorumLost)), None):
             self._mark(told, [lost])
         if quorum.size == 1:
             told.text(".")
@@ -625,13 +685,19 @@ class Storyteller:
         chronicle, events = self._chronicle, draft.events
         if quorum.size == 1:
             return False
-        fallen = {event.who for event in events if event.kind in ("killed", "exited", "paused")}
-        unseen = fallen - {event.who for event in events if event.kind in ("down", "following", "leading")}
+        fallen = {
+            event.who for event in events if isinstance(event, (ev.ProcessKilled, ev.ProcessExited, ev.ProcessPaused))
+        }
+        unseen = fallen - {
+            event.who for event in events if isinstance(event, (ev.ServerDown, ev.ServerFollowing, ev.ServerLeading))
+        }
         fell = f"server-{chronicle.led}" in fallen and (not chronicle.leader or f"server-{chronicle.leader}" in unseen)
         if fell or not (chronicle.leader or quorum.held):
             told.text(" The ensemble has to elect another leader: until then nothing can be written.")
             return True
-        elected = any(event.kind == "leading" and event.who == f"server-{chronicle.leader}" for event in events)
+        elected = any(
+            isinstance(event, ev.ServerLeading) and event.who == f"server-{chronicle.leader}" for event in events
+        )
         if chronicle.leader and not elected:
             still = "still" if chronicle.led_since < draft.at else "now"
             told.text(" ").server(chronicle.leader).text(f" {still} leads the ensemble.")
@@ -700,10 +766,17 @@ class Storyteller:
         told.text(more if members > 1 else ", alone." if group.line else ".")
 
 
-def _state(trouble: Event) -> str:
-    return {"killed": "was killed", "paused": "is paused", "cut": "cut off", "stopping": "is ending"}.get(
-        trouble.kind, "ended"
-    )
+_FAULT_STATES: dict[type[Event], str] = {
+    ev.ProcessKilled: "was killed",
+    ev.ProcessPaused: "is paused",
+    ev.LinkCut: "was cut off",
+    ev.ProcessStopping: "is ending",
+}
+
+
+def _action_key(action: ev.Action) -> object:
+    """Return a value that is equal for actions that can share one clause."""
+    return type(action), action.user, action.is_automatic, format_detail(action)
 
 
 def _shared(one: Path, other: Path) -> Path:

@@ -7,11 +7,12 @@ from collections.abc import Collection, Sequence
 
 import msgspec
 
+from zkbridge.events import types as ev
 from zkbridge.events.chronicle import Chronicle
-from zkbridge.events.log import PLAIN, Event
-from zkbridge.events.words import label, phrase, silent
+from zkbridge.events.types import Event
+from zkbridge.events.words import event_sources, label, phrase, short_label, silent
 from zkbridge.model.process_log import is_node, server_of
-from zkbridge.protocol.base import Ms, Path
+from zkbridge.protocol.base import Ms, Path, Sources
 from zkbridge.protocol.events import Lane, Moment, Span, SpanKind, Timeline
 
 REACH = 600_000
@@ -20,7 +21,7 @@ REACH = 600_000
 ENSEMBLE = "ensemble"
 ZNODES = "znodes"
 
-_UNDRAWN = frozenset({"asked", "away", "gone"})
+_UNDRAWN = (ev.ExpiryRequested, ev.MemberAbsent, ev.GroupRemoved)
 
 MOST_SPANS = 2_000
 """Spans that have ended and are kept. Where there were more, the timeline does not go back as far."""
@@ -55,7 +56,7 @@ class Spans:
         """The ensemble lacks none but these. A server can also end after it has left."""
         for _, kind, who in list(self.open):
             if kind == "down" and server_of(who) not in servers:
-                self._end(Event("members", self._reshaped), ENSEMBLE, "down", more=who)
+                self._end(Event(self._reshaped), ENSEMBLE, "down", more=who)
 
     def of(self, group: Path) -> list[Span]:
         """All but those of members of other groups."""
@@ -63,36 +64,36 @@ class Spans:
         return [span for more, span in every if more == group or not more.startswith("/")]
 
     def take(self, event: Event) -> None:
-        kind, who, group = event.kind, event.who, event.group
-        if kind == "answered":
+        who, group = event.who, event.group
+        if isinstance(event, ev.EnsembleReached):
             self._begin(event, ENSEMBLE, "alive")
-        elif kind == "members":
+        elif isinstance(event, ev.EnsembleReconfigured):
             self._reshaped = event.at
         elif who in ("zooscope", "bridge"):
-            if kind in ("gap", "killed", "exited"):
+            if isinstance(event, (ev.BridgeDisconnected, ev.ProcessKilled, ev.ProcessExited)):
                 self._begin(event, ENSEMBLE, "gap")
-            elif kind == "back":
+            elif isinstance(event, ev.BridgeReconnected):
                 self._end(event, ENSEMBLE, "gap")
         elif who.startswith("server-"):
-            if kind in ("down", "killed", "exited"):
+            if isinstance(event, (ev.ServerDown, ev.ProcessKilled, ev.ProcessExited)):
                 self._begin(event, ENSEMBLE, "down", who)
-            elif kind in ("leading", "following", "serving", "looking"):
+            elif isinstance(event, (ev.ServerLeading, ev.ServerFollowing, ev.ServerServing, ev.ServerLooking)):
                 self._end(event, ENSEMBLE, "down", more=who)
-        elif kind in ("killed", "exited"):
+        elif isinstance(event, (ev.ProcessKilled, ev.ProcessExited)):
             alive = any(lane == who and what == "alive" for lane, what, _ in self.open)
             self._end(event, who, "alive", "paused", "leading")
-            if alive and not (event.cause is not None and event.cause.kind == "stopping"):
+            if alive and not (isinstance(event.cause, ev.ProcessStopping)):
                 self._begin(event, who, "silent")
-        elif kind == "paused":
+        elif isinstance(event, ev.ProcessPaused):
             self._begin(event, who, "paused")
-        elif kind in ("resumed", "ended"):
+        elif isinstance(event, (ev.ProcessResumed, ev.SessionEnded)):
             self._end(event, who, "paused", "silent")
-        elif kind in ("came", "said"):
+        elif isinstance(event, (ev.MemberJoined, ev.JoinReported)):
             self._begin(event, who, "alive", group)
-        elif kind == "went":
+        elif isinstance(event, ev.EphemeralDeleted):
             self._end(event, who, "alive", "leading", more=group)
-        elif kind in ("leads", "vacant", "gone"):
-            leads = who if kind == "leads" else ""
+        elif isinstance(event, (ev.LeaderElected, ev.LeaderLost, ev.GroupRemoved)):
+            leads = who if isinstance(event, ev.LeaderElected) else ""
             for lane in [
                 lane for lane, what, more in self.open if (what, more) == ("leading", group) and lane != leads
             ]:
@@ -120,8 +121,8 @@ class Lanes:
         self._made: dict[int, tuple[object, Moment]] = {}
         chronicle.log.dropped = self._dropped
 
-    def value(self, lanes: Sequence[tuple[str, str]], group: Path, servers: Collection[str], now: Ms) -> Timeline:
-        """``lanes``: (id, name) of the members of ``group`` in the order of their slots. ``servers``: those of the
+    def value(self, lanes: Sequence[Lane], group: Path, servers: Collection[str], now: Ms) -> Timeline:
+        """``lanes``: the members of ``group`` in the order of their slots. ``servers``: those of the
         ensemble, by their ids."""
         chronicle = self._chronicle
         events = chronicle.log.events()
@@ -131,7 +132,7 @@ class Lanes:
             spans.take(event)
         spans.leave(servers)
         start = max(min(began, chronicle.start), (now - REACH) // 10_000 * 10_000, spans.since)
-        moments, named = {}, {ident for ident, _ in lanes}
+        moments, named = {}, {lane.id for lane in lanes}
         first = last = 0.0
         for event in events:
             lane = self._lane(event, named, group)
@@ -141,9 +142,9 @@ class Lanes:
             delta = event.since if event.cause is not None else event.at - first if event.at > first else None
             moments[f"m{event.id}"] = self._moment(event, lane, None if delta is None else round(delta, 1))
         self._made = {ident: made for ident, made in self._made.items() if f"m{ident}" in moments}
-        drawn = [Lane(ident, name) for ident, name in lanes] + [Lane(ENSEMBLE, "ensemble")]
+        drawn = [*lanes, Lane(ENSEMBLE, "ensemble", Sources())]
         if any(moment.lane == ZNODES for moment in moments.values()):
-            drawn.append(Lane(ZNODES, "znodes"))
+            drawn.append(Lane(ZNODES, "znodes", Sources()))
         cut = sum(at >= start for at in self._cut)
         shown = {
             span.id: span
@@ -154,25 +155,39 @@ class Lanes:
 
     def _moment(self, event: Event, lane: str, delta: float | None) -> Moment:
         """Made anew only where more is known of the event than before: most moments stay as they are."""
-        known = (lane, event.at, delta, event.cause, event.by, event.words, self._chronicle.names.changes)
+        known = (lane, delta, msgspec.structs.astuple(event), self._chronicle.names.changes)
         if event.id not in self._made or self._made[event.id][0] != known:
             moment, words = phrase(event, self._chronicle).moment, label(event, self._chronicle)
             cause = f"m{event.cause.id}" if event.cause is not None else ""
-            made = Moment(f"m{event.id}", lane, event.at, moment, words, event.zxid, delta, cause, event.path)
+            made = Moment(
+                f"m{event.id}",
+                lane,
+                event.at,
+                moment,
+                words,
+                event.zxid,
+                delta,
+                cause,
+                event.path,
+                short_label(event),
+                event_sources(event, self._chronicle),
+            )
             self._made[event.id] = (known, made)
         return self._made[event.id][1]
 
     def _lane(self, event: Event, named: set[str], group: Path) -> str:
         """'' for what is not drawn: how things were at first look, and what concerns members of other groups."""
-        if event.kind in _UNDRAWN or (event.kind in ("leads", "vacant") and silent(event, self._chronicle)):
+        if isinstance(event, _UNDRAWN) or (
+            isinstance(event, (ev.LeaderElected, ev.LeaderLost)) and silent(event, self._chronicle)
+        ):
             return ""
-        if event.found and event.kind != "leading":
+        if event.found and not isinstance(event, ev.ServerLeading):
             return ""
-        if event.kind in PLAIN:
+        if isinstance(event, ev.BULK_EVENTS):
             return ZNODES
-        if event.kind == "went":
+        if isinstance(event, ev.EphemeralDeleted):
             return ENSEMBLE if event.group == group else ZNODES if not is_node(event.who) else ""
-        if event.kind in ("came", "leads", "vacant") and event.group != group:
+        if isinstance(event, (ev.MemberJoined, ev.LeaderElected, ev.LeaderLost)) and event.group != group:
             return ""
         if event.who in ("", "bridge", "zooscope") or event.who.startswith("server-"):
             return ENSEMBLE

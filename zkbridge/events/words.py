@@ -1,18 +1,22 @@
-"""One phrase for each kind of event, for the sentences of the story and the lanes of the timeline. Pure."""
+"""Renders typed events as structured spans, for the summary, the timeline and the playback marks."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple
 
-from zkbridge.events.chronicle import Chronicle, why_ended
-from zkbridge.events.log import Event
+from zkbridge.events import types as ev
+from zkbridge.events.chronicle import IMMEDIATE_REJOIN_MS, Chronicle, why_ended
 from zkbridge.events.sentence import Sentence, plain
-from zkbridge.model.process_log import is_node
-from zkbridge.model.text import clean, count, duration
-from zkbridge.protocol.base import Ms, Path
-from zkbridge.protocol.events import MomentKind
+from zkbridge.events.types import Event
+from zkbridge.model.dynamic_config import told as format_quorum_change
+from zkbridge.model.members import Shift
+from zkbridge.model.process_log import format_slowdown, is_node
+from zkbridge.model.quorum import ENSEMBLE
+from zkbridge.model.text import clean, count, duration, listing
+from zkbridge.protocol.base import Ms, Path, Sources
+from zkbridge.protocol.events import MomentKind, Part
 from zkbridge.protocol.groups import Group
 
 
@@ -25,76 +29,101 @@ class Phrase(NamedTuple):
     silent: bool = False
 
 
-PHRASES = {
-    "started": Phrase("started", "{who} was started{words}{later}", "{who} were started{words}{later}"),
-    "stopping": Phrase("stopped", "{who} was stopped{by}"),
-    "killed": Phrase("killed", "{who} was killed{by}{words}{later}", "{who} were killed{by}{words}{later}"),
-    "exited": Phrase("exited", "{who} {words}{by}"),
-    "paused": Phrase("paused", "{who} was paused{by}", "{who} were paused{by}"),
-    "resumed": Phrase("resumed", "{who} was resumed{by}{later}", "{who} were resumed{by}{later}"),
-    "cut": Phrase("cut", "{whose} link with {far} was cut{by}{words}"),
-    "slow": Phrase("cut", "{whose} link with {far} was slowed down{by}{words}"),
-    "healed": Phrase("healed", "{whose} link was healed{by}{later}"),
-    "session": Phrase("session", "{who} got a session", silent=True),
-    "suspended": Phrase("suspended", "{who} lost its connection", "{who} lost their connections"),
-    "reconnected": Phrase(
+PHRASES: dict[type[Event], Phrase] = {
+    ev.ProcessStarted: Phrase("started", "{who} was started{detail}{later}", "{who} were started{detail}{later}"),
+    ev.ProcessStopping: Phrase("stopped", "{who} was stopped{by}"),
+    ev.ProcessKilled: Phrase("killed", "{who} was killed{by}{detail}{later}", "{who} were killed{by}{detail}{later}"),
+    ev.ProcessPaused: Phrase("paused", "{who} was paused{by}", "{who} were paused{by}"),
+    ev.ProcessResumed: Phrase("resumed", "{who} was resumed{by}{later}", "{who} were resumed{by}{later}"),
+    ev.LinkCut: Phrase("cut", "{whose} link with {peer} was cut{by}{detail}"),
+    ev.LinkSlowed: Phrase("cut", "{whose} link with {peer} was slowed down{by}{detail}"),
+    ev.LinkHealed: Phrase("healed", "{whose} link was healed{by}{later}"),
+    ev.SessionOpened: Phrase("session", "{who} got a session", silent=True),
+    ev.ClientSuspended: Phrase("suspended", "{who} lost its connection", "{who} lost their connections"),
+    ev.ClientReconnected: Phrase(
         "reconnected", "{who} was connected again, its session kept", "{who} were connected again, their sessions kept"
     ),
-    "asked": Phrase("other", "{by} asked for the end of {whose} session", silent=True),
-    "ended": Phrase("expired", "{whose} session ended"),
-    "learnt": Phrase("other", "{who} learnt that its session was gone{later}"),
-    "watching": Phrase("other", "{who} now watches {whom}", "{who} now watch {whom}"),
-    "fired": Phrase("watch", "{whose} watch fired", "the watches of {who} fired"),
-    "acknowledged": Phrase("acknowledged", "{who} acknowledges {whom}", silent=True),
-    "refused": Phrase("other", "the storage refused {whose} write: {words}"),
-    "inherited": Phrase("other", "{who} took over {words}"),
-    "reassigned": Phrase("other", "{n} unfinished tasks were handed to others"),
-    "came": Phrase("created", "{who} joined {group} as {znode}", "{n} members joined {group}"),
-    "found": Phrase("deleted", "Zooscope found {znode} of {who} deleted"),
-    "left": Phrase("other", "{who} left {group}", silent=True),
-    "said": Phrase("other", "{who} joined as {znode}"),
-    "went": Phrase("deleted", "{znode} of {who} was deleted", "{n} members left {group}"),
-    "went with": Phrase("deleted", "ZooKeeper deleted {znode}", "{n} members left {group}"),
-    "leads": Phrase("leads", "{who} leads {group}", "who leads {group} changed {n} times"),
-    "holds": Phrase("leads", "{who} holds {group}", "who holds {group} changed {n} times"),
-    "vacant": Phrase("other", "nobody leads {group}"),
-    "away": Phrase("other", "{words} is away", silent=True),
-    "gone": Phrase("other", "{group} is gone", silent=True),
-    "created": Phrase("created", "{path} was created{words}", "{n} znodes were created {far} {path}{words}"),
-    "data": Phrase("data", "{path} was changed", "{n} writes were made at {path}"),
-    "deleted": Phrase("deleted", "{path} was deleted", "{n} znodes were deleted {far} {path}"),
-    "acl": Phrase("other", "{path} got other access rules", "{n} znodes got other access rules {far} {path}"),
-    "down": Phrase("down", "{who} no longer answers{words}", "a server did not answer {n} times"),
-    "looking": Phrase("looking", "{who} looks for a leader", silent=True),
-    "leading": Phrase(
-        "leading", "{who} was seen leading the ensemble{later}{words}", "a server began to lead the ensemble {n} times"
+    ev.ExpiryRequested: Phrase("other", "{by} asked for the end of {whose} session", silent=True),
+    ev.SessionEnded: Phrase("expired", "{whose} session ended"),
+    ev.SessionLossNoticed: Phrase("other", "{who} learnt that its session was gone{later}"),
+    ev.WatchSet: Phrase("other", "{who} now watches {whom}", "{who} now watch {whom}"),
+    ev.WatchFired: Phrase("watch", "{whose} watch fired", "the watches of {who} fired"),
+    ev.LeaderAcknowledged: Phrase("acknowledged", "{who} acknowledges {whom}", silent=True),
+    ev.WriteRefused: Phrase("other", "the storage refused {whose} write: {detail}"),
+    ev.TasksInherited: Phrase("other", "{who} took over {detail}"),
+    ev.TasksReassigned: Phrase("other", "{n} unfinished tasks were handed to others"),
+    ev.MemberJoined: Phrase("created", "{who} joined {group} as {znode}", "{n} members joined {group}"),
+    ev.MemberUnregistered: Phrase("other", "{who} left {group}", silent=True),
+    ev.JoinReported: Phrase("other", "{who} joined as {znode}"),
+    ev.EphemeralDeleted: Phrase("deleted", "{znode} of {who} was deleted", "{n} members left {group}"),
+    ev.LeaderElected: Phrase("leads", "{who} leads {group}", "who leads {group} changed {n} times"),
+    ev.LeaderLost: Phrase("other", "nobody leads {group}"),
+    ev.MemberAbsent: Phrase("other", "{detail} is away", silent=True),
+    ev.GroupRemoved: Phrase("other", "{group} is gone", silent=True),
+    ev.ZnodeCreated: Phrase("created", "{path} was created{detail}", "{n} znodes were created {scope} {path}{detail}"),
+    ev.ZnodeChanged: Phrase("data", "{path} was changed", "{n} writes were made at {path}"),
+    ev.ZnodeDeleted: Phrase("deleted", "{path} was deleted", "{n} znodes were deleted {scope} {path}"),
+    ev.AclChanged: Phrase("other", "{path} got other access rules", "{n} znodes got other access rules {scope} {path}"),
+    ev.ServerDown: Phrase("down", "{who} no longer answers{detail}", "a server did not answer {n} times"),
+    ev.ServerLooking: Phrase("looking", "{who} looks for a leader", silent=True),
+    ev.ServerLeading: Phrase(
+        "leading", "{who} was seen leading the ensemble{later}{detail}", "a server began to lead the ensemble {n} times"
     ),
-    "following": Phrase("following", "{who} was seen following{later}", "one followed again {n} times"),
-    "serving": Phrase("following", "{who} serves again{later}", "it served again {n} times"),
-    "members": Phrase("other", "{words}"),
-    "undone": Phrase("other", "{who} was to join the ensemble, and could not: that was undone"),
-    "restarted": Phrase("other", "{words}{by}"),
-    "quorum-lost": Phrase("other", "the ensemble lost its quorum"),
-    "quorum-back": Phrase("other", "the quorum is back after {since}"),
-    "quorum-lost unproved": Phrase("other", "no quorum was seen"),
-    "quorum-back unproved": Phrase("other", "the same leader was seen again after {since}"),
-    "answered": Phrase("other", "the ensemble answers", silent=True),
-    "gap": Phrase("gap", "{who} lost its connection", "{who} lost its connection {n} times"),
-    "back": Phrase("reconnected", "{who} was connected again{later}"),
-    "workload": Phrase("other", "{words}"),
+    ev.ServerFollowing: Phrase("following", "{who} was seen following{later}", "one followed again {n} times"),
+    ev.ServerServing: Phrase("following", "{who} serves again{later}", "it served again {n} times"),
+    ev.EnsembleReconfigured: Phrase("other", "{detail}"),
+    ev.ReconfigRolledBack: Phrase("other", "{who} was to join the ensemble, and could not: that was undone"),
+    ev.RollingRestartFinished: Phrase("other", "{detail}{by}"),
+    ev.QuorumLost: Phrase("other", "the ensemble lost its quorum"),
+    ev.QuorumRestored: Phrase("other", "the quorum is back after {since}"),
+    ev.EnsembleReached: Phrase("other", "the ensemble answers", silent=True),
+    ev.BridgeDisconnected: Phrase("gap", "{who} lost its connection", "{who} lost its connection {n} times"),
+    ev.BridgeReconnected: Phrase("reconnected", "{who} was connected again{later}"),
+    ev.WorkloadUpdated: Phrase("other", "{detail}"),
 }
 
-SYSTEMS = {
-    "came": Phrase("created", "{who} joined {group}{words}", "{n} members joined {group}"),
-    "went": Phrase("deleted", "{who} left {group}", "{n} members left {group}"),
-    "found": Phrase("deleted", "{who} left {group} while Zooscope saw nothing", "{n} members left {group} unseen"),
-    "leads": Phrase("leads", "{who} {became} {group}{words}{after}{later}", "who {leads} {group} changed {n} times"),
-    "vacant": Phrase("other", "{who} {lost} {group}", "{group} lost its leader {n} times"),
+SYSTEMS: dict[type[Event], Phrase] = {
+    ev.MemberJoined: Phrase("created", "{who} joined {group}{detail}", "{n} members joined {group}"),
+    ev.EphemeralDeleted: Phrase("deleted", "{who} left {group}", "{n} members left {group}"),
+    ev.LeaderElected: Phrase(
+        "leads", "{who} {became} {group}{detail}{after}{later}", "who {leads} {group} changed {n} times"
+    ),
+    ev.LeaderLost: Phrase("other", "{who} {lost} {group}", "{group} lost its leader {n} times"),
 }
 """The same of what is known by its declaration, in its own words."""
 
+_DELETION_DISCOVERED = Phrase("deleted", "Zooscope found {znode} of {who} deleted")
+_DEPARTURE_DISCOVERED = Phrase(
+    "deleted", "{who} left {group} while Zooscope saw nothing", "{n} members left {group} unseen"
+)
+_DELETED_WITH_SESSION = Phrase("deleted", "ZooKeeper deleted {znode}", "{n} members left {group}")
+_LOCK_ACQUIRED = Phrase("leads", "{who} holds {group}", "who holds {group} changed {n} times")
+_QUORUM_UNREACHABLE = Phrase("other", "no quorum was seen")
+_QUORUM_REACHABLE = Phrase("other", "the same leader was seen again after {since}")
+
+_EXITS = {
+    ev.ExitReason.STOPPED: Phrase("exited", "{who} was stopped{by}"),
+    ev.ExitReason.WIPED: Phrase("exited", "{who} was ended, and its data deleted{by}"),
+    ev.ExitReason.CRASHED: Phrase("exited", "{who} ended by itself, with {detail}{by}"),
+}
+_SIGNALED = Phrase("exited", "{who} was ended by {detail}{by}")
+
+_START_MODES = {ev.StartMode.FIRST: "", ev.StartMode.RESTART: " again", ev.StartMode.WIPED: ", without data"}
+
+_DIRECTIONS = {
+    ev.Direction.BOTH: "",
+    ev.Direction.INBOUND: ", but only to it",
+    ev.Direction.OUTBOUND: ", but only from it",
+}
+
+_CREATE_MODES = {
+    ev.CreateMode.PERSISTENT_SEQUENTIAL: " as sequential",
+    ev.CreateMode.EPHEMERAL: " as ephemeral",
+    ev.CreateMode.EPHEMERAL_SEQUENTIAL: " as ephemeral and sequential",
+}
+
 ENDINGS = {
-    "": PHRASES["ended"],
+    "": PHRASES[ev.SessionEnded],
     "expired": Phrase("expired", "{whose} session expired{later}"),
     "closed": Phrase("expired", "{who} closed its session"),
     "ended": Phrase("expired", "{whose} session was ended{by}"),
@@ -104,56 +133,218 @@ ENDINGS = {
 
 _OURS = {"bridge": "the bridge", "zooscope": "Zooscope"}
 
-LIMIT = "its time limit"
-"""Who put an end to a fault whose time was up."""
-
-_BEGAN = {"paused": "paused", "cut": "cut off", "slow": "slowed down"}
+_BEGAN: dict[type[Event], str] = {ev.ProcessPaused: "paused", ev.LinkCut: "cut off", ev.LinkSlowed: "slowed down"}
 
 _NAMED = 4
 """So many clients are named, at the most."""
 
 
 def phrase(event: Event, chronicle: Chronicle) -> Phrase:
-    """The phrase for an event. If the event is about a system that has its own words, these are used."""
-    kind, cause = event.kind, event.cause
-    if kind == "ended":
-        return ENDINGS["unseen" if event.found else why_ended(event)]
-    if chronicle.system(event.group) is not None and kind in SYSTEMS:
-        return SYSTEMS["found" if kind == "went" and event.found else kind]
-    if kind == "went" and (cause is not None or event.found):
-        return PHRASES["went with" if cause is not None else "found"]
-    if kind == "leads" and event.group in chronicle.groups and chronicle.groups[event.group].kind == "lock":
-        return PHRASES["holds"]
-    if kind in ("quorum-lost", "quorum-back") and event.back:
-        return PHRASES[f"{kind} unproved"]
-    return PHRASES[kind]
+    """Return the template for an event. A recognized application has its own terms."""
+    is_application = chronicle.system(event.group) is not None
+    group = chronicle.groups.get(event.group)
+    match event:
+        case ev.SessionEnded():
+            return ENDINGS["unseen" if event.found else why_ended(event)]
+        case ev.ProcessExited(reason=ev.ExitReason.CRASHED, signal=int()):
+            return _SIGNALED
+        case ev.ProcessExited():
+            return _EXITS[event.reason]
+        case ev.EphemeralDeleted(found=True) if is_application:
+            return _DEPARTURE_DISCOVERED
+        case _ if is_application and type(event) in SYSTEMS:
+            return SYSTEMS[type(event)]
+        case ev.EphemeralDeleted(cause=Event()):
+            return _DELETED_WITH_SESSION
+        case ev.EphemeralDeleted(found=True):
+            return _DELETION_DISCOVERED
+        case ev.LeaderElected() if group is not None and group.kind == "lock":
+            return _LOCK_ACQUIRED
+        case ev.QuorumLost(is_unconfirmed=True):
+            return _QUORUM_UNREACHABLE
+        case ev.QuorumRestored(is_unconfirmed=True):
+            return _QUORUM_REACHABLE
+    return PHRASES[type(event)]
 
 
 def silent(event: Event, chronicle: Chronicle) -> bool:
-    """Whether it is drawn on the timeline, and not told: what goes without saying."""
-    kind, cause, system = event.kind, event.cause, chronicle.system(event.group)
-    if kind == "went" and (event.back or (cause is not None and not chronicle.lab)):
-        # Of a session that ended no more is told than what came of it.
-        return True
-    if kind == "vacant":
-        return system is None or cause is not None or event.found or not event.who
-    if kind in ("following", "watching"):
-        return not event.words and cause is None
-    if kind == "suspended":
-        return cause is not None
-    if kind == "leads":
-        # A node of the lab reports itself that it leads. Until then, the tree only shows that it is first in line.
-        return is_node(event.who) and not event.by
-    follows = (kind == "exited" and "stopping") or (kind == "went" and "left")
-    return PHRASES[kind].silent or (cause is not None and cause.kind == follows)
+    """Return whether the summary omits an event because it is implied. The timeline still draws it."""
+    cause = event.cause
+    match event:
+        case ev.EphemeralDeleted():
+            # Outside the lab, the summary reports the end of the session and its effects, not each deletion.
+            is_implied = isinstance(cause, ev.MemberUnregistered) or (cause is not None and not chronicle.lab)
+            return event.was_replaced or is_implied
+        case ev.LeaderLost():
+            return chronicle.system(event.group) is None or cause is not None or event.found or not event.who
+        case ev.ServerFollowing():
+            return not event.was_down and cause is None
+        case ev.WatchSet():
+            return cause is None
+        case ev.ClientSuspended():
+            return cause is not None
+        case ev.LeaderElected():
+            # Until a lab node confirms its election, the tree only shows that it is first in line.
+            return is_node(event.who) and not event.is_confirmed
+        case ev.ProcessExited():
+            return isinstance(cause, ev.ProcessStopping)
+    return PHRASES[type(event)].silent
 
 
 def label(event: Event, chronicle: Chronicle) -> str:
-    """On a lane of its own, a node need not be named."""
-    told = Sentence(whole=False)
-    template = re.sub(r"^\{(who|whose)\} " if is_node(event.who) else "^$", "", phrase(event, chronicle).told)
-    Teller(told, chronicle).say(template.replace("{later}", ""), [event])
-    return clean(plain(told.parts), 200).removeprefix("was ")
+    """Return the timeline label. A lab node has its own lane, so its label omits the subject."""
+    template = phrase(event, chronicle).told.replace("{later}", "")
+    if is_node(event.who):
+        template = re.sub(r"^\{(who|whose)\} (was )?", "", template)
+    return clean(plain(_render(template, event, chronicle)), 200)
+
+
+def short_label(event: Event) -> str:
+    """Return a label without the user for narrow lanes, or '' if `label` cannot be shortened."""
+    return "killed" if isinstance(event, ev.ProcessKilled) and event.user and is_node(event.who) else ""
+
+
+def _render(template: str, event: Event, chronicle: Chronicle) -> list[Part]:
+    fragment = Sentence(whole=False)
+    Teller(fragment, chronicle).say(template, [event])
+    return fragment.parts
+
+
+def event_sources(event: Event, chronicle: Chronicle) -> Sources:
+    """Return the znodes that an event and its label are derived from."""
+    parts = _render(phrase(event, chronicle).told, event, chronicle)
+    return Sources.of([event.path, event.group]) | part_sources(parts, chronicle)
+
+
+def part_sources(parts: Iterable[Part], chronicle: Chronicle) -> Sources:
+    """Return the znodes that rendered spans refer to, or take names from."""
+    sources = Sources()
+    for part in parts:
+        if part.kind == "znode":
+            sources |= Sources([part.ref])
+        elif part.kind == "node":
+            sources |= chronicle.names.sources(part.ref)
+        elif part.kind == "system":
+            group = chronicle.groups.get(part.ref)
+            member_paths = {member.path for member in group.members} if group is not None else set()
+            sources |= Sources.of([part.ref], set(chronicle.data_sources(part.ref)) - member_paths)
+    return sources
+
+
+def format_detail(event: Event) -> str:
+    """Render the fields that are specific to an event's type. Templates include the result as ``{detail}``."""
+    match event:
+        case ev.ProcessStarted():
+            return _START_MODES[event.mode]
+        case ev.ProcessKilled(is_external=True):
+            return " from outside Zooscope"
+        case ev.ProcessExited():
+            return f"exit code {event.exit_code}" if event.signal is None else f"signal {event.signal}"
+        case ev.LinkCut():
+            return _DIRECTIONS[event.direction]
+        case ev.LinkSlowed():
+            slowdown = format_slowdown(event.latency_ms, event.jitter_ms, event.rate_kb_per_second, event.loss_percent)
+            return f"{_DIRECTIONS[event.direction]}: {slowdown}"
+        case ev.WriteRefused():
+            holder = f"{event.current_holder}'s" if event.current_holder else "the one that the storage holds"
+            return f"token {event.token[:18]} is lower than {holder}, {event.current_token[:18]}"
+        case ev.TasksInherited():
+            return count(event.task_count, "unfinished task")
+        case ev.MemberJoined() if event.absence_ms is not None:
+            return " again" if event.absence_ms < IMMEDIATE_REJOIN_MS else f" again after {duration(event.absence_ms)}"
+        case ev.LeaderElected() if event.vacancy_ms is not None:
+            return f", which had none for {duration(event.vacancy_ms)}"
+        case ev.MemberAbsent():
+            return event.name
+        case ev.ZnodeCreated():
+            return "".join(
+                (f", {total:,}" if event.count > 1 else "") + _CREATE_MODES[mode]
+                for mode, total in event.modes.items()
+                if mode in _CREATE_MODES
+            )
+        case ev.ServerDown() if event.error:
+            return f": {clean(event.error)}"
+        case ev.ServerLeading() if event.epoch is not None:
+            return f", in epoch {event.epoch}"
+        case ev.EnsembleReconfigured():
+            return _format_reconfiguration(event.change)
+        case ev.RollingRestartFinished():
+            return _format_rolling_restart(event.server_ids)
+        case ev.QuorumLost() if event.duration_ms is not None:
+            if event.is_unconfirmed:
+                return f"No quorum was seen for {duration(event.duration_ms)}, but the leader had stayed."
+            return f"There was no quorum for {duration(event.duration_ms)}."
+        case ev.WorkloadUpdated():
+            return _format_workload(event)
+    return ""
+
+
+def _format_reconfiguration(change: Shift) -> str:
+    are_observers = change.observers and set(change.joined) == change.observers
+    demoted = (
+        "lost its vote and is an observer now" if len(change.lost) == 1 else "lost their votes and are observers now"
+    )
+    clauses = (
+        (change.joined, "joined without a vote" if are_observers else "joined"),
+        (change.left, "left the ensemble"),
+        (change.gained, "got a vote"),
+        (change.lost, demoted),
+    )
+    text = "; ".join(f"{listing([f'server {sid}' for sid in ids])} {verb}" for ids, verb in clauses if ids)
+    if change.before == change.after:
+        return f"{text}; {count(change.after, 'server')} still vote"
+    return f"{text}: {format_quorum_change(change.before, change.after)}"
+
+
+def _format_rolling_restart(server_ids: Sequence[str]) -> str:
+    if not server_ids:
+        return "No server was restarted"
+    names = listing(sorted(server_ids, key=lambda sid: (len(sid), sid)))
+    return f"Server {names} was restarted" if len(server_ids) == 1 else f"Servers {names} were restarted"
+
+
+def _format_workload(event: ev.WorkloadUpdated) -> str:
+    report = event.report
+    created = count(report.created_tasks, "task")
+    if event.leader and event.worker_count:
+        assignment = f"{event.leader} gives them to {count(event.worker_count, 'worker')}"
+    elif event.leader:
+        assignment = f"{event.leader} leads, but has no worker"
+    else:
+        assignment = "nobody leads, so nobody gives them out"
+    cost = f" of {report.task_duration_ms:,} ms each" if report.task_duration_ms else ""
+    rate = f", {report.tasks_per_second:,} a second," if report.tasks_per_second else ""
+    subject = f"A workload of {count(report.requested_tasks, 'task')}{cost}{rate}"
+    match report.phase:
+        case "ordered":
+            return f"{subject} was requested: {assignment}"
+        case "found":
+            progress = (
+                f"{created} {_was(report.created_tasks)} created so far, and {report.completed_tasks:,} of them done"
+            )
+            return f"{subject} is running: {progress}; {assignment}"
+        case "stopped":
+            backlog = f"the {report.created_tasks:,} of {report.requested_tasks:,} tasks that exist will still be done"
+            return f"The workload was stopped: no new tasks are created, and {backlog}"
+        case "cleared":
+            progress = f"{report.completed_tasks:,} of its {created} were done"
+            return f"The workload was cleared away. At the last count, {progress}"
+    text = f"All {created} of the workload are done"
+    if report.requested_at is not None:
+        text += f", {duration(report.at - report.requested_at)} after the workload was requested"
+    if report.created_tasks < report.requested_tasks:
+        text += f"; it was stopped before all {report.requested_tasks:,} were created"
+    if reassigned := report.reassigned_tasks:
+        text += f"; {reassigned:,} {_was(reassigned)} given to another worker because the first one had died"
+    if report.violations:
+        text += f"; {count(report.violations, 'task')} {_was(report.violations)} lost, in two places, or done twice"
+    elif report.verified_tasks >= report.created_tasks:
+        text += "; each has one result"
+    return text
+
+
+def _was(number: int) -> str:
+    return "was" if number == 1 else "were"
 
 
 def sentence(event: Event, chronicle: Chronicle) -> str:
@@ -278,27 +469,40 @@ class Teller:
 
     def _after(self, events: Sequence[Event]) -> None:
         """Whom it replaced, where nothing else was told of that."""
-        if events[0].cause is None and events[0].to:
+        event = events[0]
+        if isinstance(event, ev.LeaderElected) and event.cause is None and event.previous_leader:
             self.told.text(" after ")
-            self.name(events[0].to)
+            self.name(event.previous_leader)
 
     def _lost(self, events: Sequence[Event]) -> None:
         group = self.chronicle.groups.get(events[0].group)
         self.told.text(leads(group, "no longer"))
 
-    def _far(self, events: Sequence[Event]) -> None:
-        self.told.text(events[0].to)
+    def _peer(self, events: Sequence[Event]) -> None:
+        event = events[0]
+        assert isinstance(event, ev.LinkFault)
+        if event.peer == ENSEMBLE:
+            self.told.text("the ensemble" if is_node(event.who) else "the other servers")
+        else:
+            self.told.text(event.peer.replace("server-", "server "))
 
-    def _words(self, events: Sequence[Event]) -> None:
-        self.told.text(events[0].words)
+    def _scope(self, events: Sequence[Event]) -> None:
+        event = events[0]
+        assert isinstance(event, ev.ZnodeEvent)
+        self.told.text("at and below" if event.includes_path else "under")
+
+    def _detail(self, events: Sequence[Event]) -> None:
+        self.told.text(format_detail(events[0]))
 
     def _n(self, events: Sequence[Event]) -> None:
         self.told.text(f"{sum(event.count for event in events):,}")
 
     def _by(self, events: Sequence[Event]) -> None:
-        event = events[0]
-        by = event.by or (event.cause.by if event.kind == "ended" and event.cause is not None else "")
-        self.told.text("" if not by else " by itself" if by == LIMIT else f" by {clean(by.partition(',')[0], 40)}")
+        action = events[0].cause if isinstance(events[0], ev.SessionEnded) else events[0]
+        if isinstance(action, ev.Action) and action.is_automatic:
+            self.told.text(" by itself")
+        elif isinstance(action, ev.Action) and action.user:
+            self.told.text(f" by {clean(action.user.partition(',')[0], 40)}")
 
     def _since(self, events: Sequence[Event]) -> None:
         self.told.text(duration(events[0].since))
@@ -310,8 +514,8 @@ class Teller:
             return
         if self._at is not None and event.at - self._at >= 1:
             self.told.text(f" {duration(event.at - self._at)} later")
-        elif self._at is None and event.cause is not None and event.cause.kind in _BEGAN:
-            self.told.text(f" {duration(event.since)} after it was {_BEGAN[event.cause.kind]}")
+        elif self._at is None and event.cause is not None and type(event.cause) in _BEGAN:
+            self.told.text(f" {duration(event.since)} after it was {_BEGAN[type(event.cause)]}")
 
 
 _FILL: dict[str, Callable[[Teller, Sequence[Event]], None]] = {
@@ -325,8 +529,9 @@ _FILL: dict[str, Callable[[Teller, Sequence[Event]], None]] = {
     "leads": Teller._leads,
     "after": Teller._after,
     "lost": Teller._lost,
-    "far": Teller._far,
-    "words": Teller._words,
+    "peer": Teller._peer,
+    "scope": Teller._scope,
+    "detail": Teller._detail,
     "n": Teller._n,
     "by": Teller._by,
     "since": Teller._since,

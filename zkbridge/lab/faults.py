@@ -17,7 +17,7 @@ import msgspec
 
 from zkbridge.lab.links import MOST, LinkState, number_of, way
 from zkbridge.lab.network import Network, NoNetwork
-from zkbridge.model.process_log import Record
+from zkbridge.model.process_log import TIME_LIMIT, Record
 from zkbridge.protocol.base import Refused
 
 SECONDS = 60.0
@@ -69,8 +69,6 @@ def lasts(seconds: float | None) -> float:
 
 ENSEMBLE = "ensemble"
 ENDS = ("stop", "kill")
-LIMIT = "its time limit"
-"""The name in the records for a fault that ended because its time was up."""
 
 AGAIN = 5.0
 """Seconds until the next attempt to repair a fault whose time is up."""
@@ -349,16 +347,16 @@ class Faults:
 
     async def _undo(self, fault: Fault) -> None:
         if fault.on_link:
-            self._close(fault, LIMIT)
+            self._close(fault, TIME_LIMIT)
             await self._apply()
         elif fault.verb == "pause":
-            self._wake(fault, LIMIT)
+            self._wake(fault, TIME_LIMIT)
         elif self._keeper.is_running(fault.who):
             # The process needs some time to end.
-            self._due[fault.who] = LIMIT
+            self._due[fault.who] = TIME_LIMIT
         else:
             try:
-                await self._start(fault.who, LIMIT)
+                await self._start(fault.who, TIME_LIMIT)
             except Refused as refused:
                 log.warning("%s could not be started in time: %s", fault.who, refused)
                 self._timers[fault.id] = asyncio.get_running_loop().call_later(AGAIN, self._over, fault)

@@ -9,9 +9,7 @@ import msgspec
 
 from zkbridge.model.client_addresses import Address, Endpoint, placed
 from zkbridge.model.dynamic_config import read
-from zkbridge.model.dynamic_config import told as arithmetic
 from zkbridge.model.observations import Member, spell_address
-from zkbridge.model.text import count, listing
 from zkbridge.protocol import ensemble
 
 _EVERYWHERE = {"", "0.0.0.0", "::", "0:0:0:0:0:0:0:0"}
@@ -76,28 +74,6 @@ class Shift(msgspec.Struct, frozen=True):
     after: int
     observers: frozenset[str]
     """New members without a vote."""
-
-    @property
-    def words(self) -> str:
-        """'server 4 joined: 4 servers, a quorum needs 3: can lose 1, as 3 could'."""
-        without = " without a vote" if self.observers and set(self.joined) == self.observers else ""
-        told = (
-            (self.joined, f"joined{without}"),
-            (self.left, "left the ensemble"),
-            (self.gained, "got a vote"),
-            (
-                self.lost,
-                "lost its vote and is an observer now"
-                if len(self.lost) == 1
-                else "lost their votes and are observers now",
-            ),
-        )
-        happened = "; ".join(
-            f"{listing([f'server {one}' for one in idents])} {verb}" for idents, verb in told if idents
-        )
-        if self.before == self.after:
-            return f"{happened}; {count(self.after, 'server')} still vote"
-        return f"{happened}: {arithmetic(self.before, self.after)}"
 
 
 def shift(before: Mapping[str, bool], after: Mapping[str, bool]) -> Shift | None:

@@ -50,6 +50,9 @@ RecordKind = Literal[
     "reassigned",
 ]
 
+TIME_LIMIT = "its time limit"
+"""The value of `Record.by` for a fault that was reverted because its time limit passed."""
+
 
 class LabState(msgspec.Struct, frozen=True, omit_defaults=True):
     """How a lab stood before a scenario: what is to be put back after it."""
@@ -146,13 +149,17 @@ def write(record: Record) -> bytes:
 
 
 def slowness(record: Record) -> str:
-    """How slow: '200 ms ± 50, 64 kB/s, loses 10%'."""
+    return format_slowdown(record.latency, record.jitter, record.rate, record.loss)
+
+
+def format_slowdown(latency_ms: float, jitter_ms: float, rate_kb_per_second: float, loss_percent: float) -> str:
+    """Return a description such as '+200 ms ± 50, 64 kB/s, loses 10%'."""
     parts = []
-    if record.latency or record.jitter:
-        jitter = f" ± {record.jitter:g}" if record.jitter else ""
-        parts.append(f"+{record.latency:g} ms{jitter}")
-    if record.rate:
-        parts.append(f"{record.rate:g} kB/s")
-    if record.loss:
-        parts.append(f"loses {record.loss:g}%")
+    if latency_ms or jitter_ms:
+        jitter = f" ± {jitter_ms:g}" if jitter_ms else ""
+        parts.append(f"+{latency_ms:g} ms{jitter}")
+    if rate_kb_per_second:
+        parts.append(f"{rate_kb_per_second:g} kB/s")
+    if loss_percent:
+        parts.append(f"loses {loss_percent:g}%")
     return ", ".join(parts)

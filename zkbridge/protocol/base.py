@@ -7,6 +7,8 @@ delta (see `zkbridge.protocol.patch`).
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 import msgspec
 
 Ms = float
@@ -25,6 +27,23 @@ class Message(msgspec.Struct, omit_defaults=True, frozen=True):
 
 class Request(msgspec.Struct, omit_defaults=True, frozen=True, forbid_unknown_fields=True):
     """A value that a client sends. Unknown fields are refused."""
+
+
+class Sources(Message, frozen=True):
+    """The znodes that a record is derived from. Visibility is decided from these, never from the record's text."""
+
+    paths: list[Path] = []
+    """Znodes whose path or existence the record reveals."""
+    data: list[Path] = []
+    """Znodes whose data it reveals, such as the name of a member."""
+
+    @classmethod
+    def of(cls, paths: Iterable[Path] = (), data: Iterable[Path] = ()) -> Sources:
+        """Sort and deduplicate the paths, and drop empty ones."""
+        return cls(sorted(set(paths) - {""}), sorted(set(data) - {""}))
+
+    def __or__(self, other: Sources) -> Sources:
+        return Sources.of((*self.paths, *other.paths), (*self.data, *other.data))
 
 
 class Problem(Message, frozen=True):

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Literal
 
-from zkbridge.protocol.base import Hex, Message, Ms, Path
+from zkbridge.protocol.base import Hex, Message, Ms, Path, Sources
 
-MarkOn = Literal["node", "server", "znode", "session"]
+MarkOn = Literal["node", "server", "znode", "session", "storage"]
 
 
 class Part(Message, frozen=True):
@@ -43,6 +43,7 @@ class Chapter(Message, frozen=True):
     marks: list[Mark] = []
     open: bool = False
     end: Ms | None = None
+    sources: Sources | None = None
 
 
 class Story(Message, frozen=True):
@@ -94,6 +95,9 @@ class Moment(Message, frozen=True):
     cause: str = ""
     """The id of the moment that caused it."""
     path: Path = ""
+    short_label: str = ""
+    """A shorter form of ``label``, if there is one."""
+    sources: Sources | None = None
 
 
 SpanKind = Literal["alive", "leading", "silent", "paused", "gap", "down"]
@@ -113,6 +117,7 @@ class Lane(Message, frozen=True):
     id: str
     """The id of a node, ``ensemble`` or ``znodes``."""
     name: str
+    sources: Sources | None = None
 
 
 class Timeline(Message, frozen=True):

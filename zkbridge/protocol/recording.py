@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Literal
 
-from zkbridge.protocol.base import Message, Ms, Path, Request
+from zkbridge.protocol.base import Message, Ms, Path, Request, Sources
 
 MOST_PARTS = 1_000
 """Parts of the span of one overview."""
@@ -54,6 +54,7 @@ class RecordedMark(Message, frozen=True):
     text: str
     group: Path
     """Path of the group that it is about, or ''."""
+    sources: Sources | None = None
 
 
 class Overview(Message, frozen=True):

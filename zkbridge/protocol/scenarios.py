@@ -57,14 +57,15 @@ class Scenario(Message, frozen=True):
     without."""
 
 
-class Seen(Message, frozen=True):
-    """An event that a result speaks of, at the character ``place`` of the text."""
+class ResultSpan(Message, frozen=True):
+    """A piece of a step's result: text, a reference to a node, server or znode, or an event's numeral."""
 
-    place: int
-    kind: str
-    """As in the log: 'killed', 'ended', 'leads' …"""
-    of: str
-    """The process, or the path of the znode; '*' for all."""
+    text: str = ""
+    kind: Literal["text", "node", "server", "znode", "event"] = "text"
+    ref: str = ""
+    """An ID or a path. For an event, '*' matches every process."""
+    event: str = ""
+    """The tag of the event type, such as 'process_killed'."""
 
 
 class Step(Message, frozen=True):
@@ -77,8 +78,8 @@ class Step(Message, frozen=True):
     """How long it took."""
     found: str = ""
     """The result, with measured times. It is also the headline of the story."""
-    seen: list[Seen] = []
-    """The events in ``found``, where a numeral stands."""
+    spans: list[ResultSpan] = []
+    """The same result as structured spans."""
 
 
 class Fact(Message, frozen=True):

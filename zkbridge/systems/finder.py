@@ -9,7 +9,7 @@ from __future__ import annotations
 import logging
 import re
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from functools import lru_cache
 from typing import Any
 
@@ -140,6 +140,10 @@ class Finder:
     def sources(self, group: Group) -> set[str]:
         """Its members, and the znodes whose data it is told from."""
         return {member.path for member in group.members} | self._used.get(group.path, set())
+
+    def data_sources(self, group_path: str) -> Collection[str]:
+        """Return the znodes whose data the description of a group and the names of its members are derived from."""
+        return self._used.get(group_path, ())
 
     @property
     def used(self) -> set[str]:

@@ -59,7 +59,7 @@ from zkbridge.topics.sessions import OWN, SessionRegistry, SessionTopics
 from zkbridge.topics.stage import Stages
 from zkbridge.topics.stamps import Stamps
 from zkbridge.topics.status import Meter, Rates
-from zkbridge.topics.workload import WorkloadView, tell
+from zkbridge.topics.workload import WorkloadView
 
 _SYSTEM = "/zookeeper/"
 
@@ -94,7 +94,12 @@ class ClusterState:
         self._known = {lab.election: course.ELECTION, lab.registry: course.REGISTRY} if lab else {}
         self._finder = Finder(tree, self._known)
         self._chronicle = Chronicle(
-            Log(CLASS if lab else ""), now, owned, Names(owned), None if lab else self._finder.around
+            Log(CLASS if lab else ""),
+            now,
+            owned,
+            Names(owned),
+            None if lab else self._finder.around,
+            self._finder.data_sources,
         )
         self._ensemble_state = EnsembleState(lab.tick if lab else 0, self._chronicle.processes)
         self._server_details = ServerDetails(self._ensemble_state, now)
@@ -186,7 +191,7 @@ class ClusterState:
             self._answered(now)
         if self._ensemble_state.shift is not None:
             at = max((probe.at for probe in probes), default=now)
-            self._chronicle.members(self._ensemble_state.shift.words, at)
+            self._chronicle.members(self._ensemble_state.shift, at)
         self._roles(differ, now)
         self._server_details.on_round(now)
         self.session_topics.on_probes(probes, now)
@@ -194,7 +199,8 @@ class ClusterState:
             self._finder.locate(self._sessions.host)
         ensemble = self._ensemble_state.value(now)
         if self.restart_plan.look(ensemble, now) and (restart := self.restart_plan.value) is not None:
-            self._chronicle.restarted(restart.words, restart.by, now)
+            restarted = [ident for ident, server in restart.servers.items() if server.state == "back"]
+            self._chronicle.restarted(restarted, restart.by, now)
         touched = self.alert_monitor.probed(ensemble, now)
         self._stamps.touch("ensemble", "servers", "stage", "status", *touched)
         if differ:
@@ -499,8 +505,8 @@ class ClusterState:
 
     def _tell_tasks(self) -> None:
         """What is new of the workload, for the story."""
-        for one in self._workload.news():
-            self._chronicle.workload(tell(one, self._stages.leader, self._workload.alive), one.at)
+        for report in self._workload.news():
+            self._chronicle.workload(report, self._stages.leader, self._workload.alive)
             self._stamps.touch("timeline")
 
     def _touch(self, change: Change) -> None:

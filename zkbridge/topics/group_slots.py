@@ -6,8 +6,10 @@ from collections.abc import Sequence
 
 import msgspec
 
+from zkbridge.events import types as ev
 from zkbridge.events.chronicle import Chronicle
-from zkbridge.events.log import Event, causes
+from zkbridge.events.log import causes
+from zkbridge.events.types import Event
 from zkbridge.model.process_log import is_node
 from zkbridge.model.znode import sequence_of
 from zkbridge.protocol.base import Ms, Path
@@ -39,7 +41,7 @@ class Slot(msgspec.Struct):
     @property
     def left(self) -> bool:
         """Whether its node deleted the znode itself: it lives, and is no member any more."""
-        return self.went is not None and any(event.kind == "left" for event in causes(self.went))
+        return self.went is not None and any(isinstance(event, ev.MemberUnregistered) for event in causes(self.went))
 
     @property
     def path(self) -> Path:
@@ -101,14 +103,14 @@ class GroupSlots:
                 self.dismiss(ident)
             elif slot.here and ident not in here:
                 # Until the log tells more, which it does not of what it did not see.
-                slot.went = Event("went", now, ident, slot.path, found=True)
+                slot.went = ev.EphemeralDeleted(now, ident, slot.path, found=True)
         stones = [(slot.gone, ident) for ident, slot in self.slots.items() if slot.gone and not is_node(ident)]
         for _, ident in sorted(stones)[:-MOST_TOMBSTONES]:
             self.dismiss(ident)
 
     def take(self, event: Event) -> None:
         """An event of the log."""
-        slot = self.slots.get(event.who) if event.kind == "went" else None
+        slot = self.slots.get(event.who) if isinstance(event, ev.EphemeralDeleted) else None
         if slot is not None and slot.member is None and event.group == self.path:
             # It went before anybody looked.
             slot.member, slot.went = Member(event.path, number=sequence_of(event.path)), event

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections import deque
 
+from zkbridge.events import types as ev
 from zkbridge.events.chronicle import Chronicle, why_ended
-from zkbridge.events.log import Event
-from zkbridge.events.words import sentence, silent
-from zkbridge.protocol.base import Ms
+from zkbridge.events.types import Event
+from zkbridge.events.words import event_sources, sentence, silent
+from zkbridge.protocol.base import Ms, Sources
 from zkbridge.protocol.phones import CLASS, Class
 from zkbridge.protocol.recording import MarkKind, RecordedMark
 from zkbridge.topics.alerts import AlertEvent, Alerts
@@ -18,26 +19,26 @@ SETTLED = 2_000
 MOST = 1_000
 """Events that wait for this."""
 
-KINDS: dict[str, MarkKind] = {
-    "leads": "leader",
-    "vacant": "leader",
-    "leading": "leader",
-    "quorum-lost": "quorum",
-    "quorum-back": "quorum",
-    "down": "server",
-    "members": "server",
-    "killed": "fault",
-    "exited": "fault",
-    "stopping": "fault",
-    "started": "fault",
-    "paused": "fault",
-    "resumed": "fault",
-    "cut": "fault",
-    "slow": "fault",
-    "healed": "fault",
-    "ended": "session",
-    "gap": "gap",
-    "back": "gap",
+KINDS: dict[type[Event], MarkKind] = {
+    ev.LeaderElected: "leader",
+    ev.LeaderLost: "leader",
+    ev.ServerLeading: "leader",
+    ev.QuorumLost: "quorum",
+    ev.QuorumRestored: "quorum",
+    ev.ServerDown: "server",
+    ev.EnsembleReconfigured: "server",
+    ev.ProcessKilled: "fault",
+    ev.ProcessExited: "fault",
+    ev.ProcessStopping: "fault",
+    ev.ProcessStarted: "fault",
+    ev.ProcessPaused: "fault",
+    ev.ProcessResumed: "fault",
+    ev.LinkCut: "fault",
+    ev.LinkSlowed: "fault",
+    ev.LinkHealed: "fault",
+    ev.SessionEnded: "session",
+    ev.BridgeDisconnected: "gap",
+    ev.BridgeReconnected: "gap",
 }
 
 
@@ -55,7 +56,7 @@ class Marks:
         alerts.readers.append(self._alerts.append)
 
     def _hear(self, event: Event) -> None:
-        if event.kind in KINDS and event.at >= self._chronicle.start and not event.found:
+        if type(event) in KINDS and event.at >= self._chronicle.start and not event.found:
             self._events.append(event)
 
     def on_class(self, value: Class) -> None:
@@ -64,7 +65,9 @@ class Marks:
         if phone is not None and value.leader != self._leader:
             at = phone.since if phone.fired is None else phone.fired
             if at >= self._chronicle.start:
-                self._leaders.append(RecordedMark(at, "leader", f"{value.leader} leads {CLASS}", CLASS))
+                self._leaders.append(
+                    RecordedMark(at, "leader", f"{value.leader} leads {CLASS}", CLASS, Sources([CLASS]))
+                )
         self._leader = value.leader
 
     def take(self, now: Ms) -> list[RecordedMark]:
@@ -78,13 +81,16 @@ class Marks:
         for event in self._events:
             if event not in waiting and self._matters(event):
                 text = sentence(event, self._chronicle)
-                marks.append(RecordedMark(event.at, KINDS[event.kind], text, event.group))
+                sources = event_sources(event, self._chronicle)
+                marks.append(RecordedMark(event.at, KINDS[type(event)], text, event.group, sources))
         self._events = deque(waiting, MOST)
         return marks
 
     def _matters(self, event: Event) -> bool:
-        if event.kind == "ended" and why_ended(event) not in ("expired", "ended"):
+        if isinstance(event, ev.SessionEnded) and why_ended(event) not in ("expired", "ended"):
             return False  # clients close their sessions all the time
-        if (event.kind == "started" and not event.words) or (event.kind == "down" and event.cause is not None):
-            return False  # for the first time, or as was to be expected
+        if isinstance(event, ev.ProcessStarted) and event.mode is ev.StartMode.FIRST:
+            return False
+        if isinstance(event, ev.ServerDown) and event.cause is not None:
+            return False  # The cause has a mark of its own.
         return not silent(event, self._chronicle)

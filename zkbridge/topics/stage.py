@@ -7,15 +7,18 @@ from collections.abc import Callable
 
 import msgspec
 
+from zkbridge.events import types as ev
 from zkbridge.events.chronicle import Chronicle, why_ended
 from zkbridge.events.failover import failover
-from zkbridge.events.log import Event, causes
+from zkbridge.events.log import causes
 from zkbridge.events.process import Process
+from zkbridge.events.types import Event
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.observations import LabFacts, ListedWatches, hexadecimal, signed
 from zkbridge.model.process_log import Record, is_node
 from zkbridge.model.znode import name_of, parent_of
-from zkbridge.protocol.base import Hex, Ms, Path
+from zkbridge.protocol.base import Hex, Ms, Path, Sources
+from zkbridge.protocol.events import Lane
 from zkbridge.protocol.groups import Failover, Fired, Group, Node, NodeState, Stage
 from zkbridge.protocol.phones import CLASS, Class, Phone
 from zkbridge.systems.finder import Finder
@@ -91,6 +94,10 @@ class StageView:
     def called(self, ident: str, slot: Slot) -> str:
         """Its name, else that of its znode: who wrote a client knows this, and not its session."""
         return "no session" if slot.unheld else self._chronicle.name(ident) or name_of(slot.path)
+
+    def sources(self, ident: str, slot: Slot) -> Sources:
+        """Return the znodes that a node's name and membership are derived from."""
+        return Sources.of([slot.path]) | self._chronicle.names.sources(ident)
 
     def node(
         self, ident: str, slot: Slot, group: Path, line: list[Path], leads: bool, watches: list[str], now: Ms
@@ -251,11 +258,15 @@ def _cause(process: Process, slot: Slot, state: NodeState, link: str, phone: Pho
         if phone is not None:
             return phone.why
         return link if link.endswith(("off", "way")) else "not heard"
-    ended = next((one for one in causes(slot.went) if one.kind == "ended"), None) if slot.went is not None else None
+    ended = (
+        next((one for one in causes(slot.went) if isinstance(one, ev.SessionEnded)), None)
+        if slot.went is not None
+        else None
+    )
     if ended is None:
         return "its znode is gone"
-    if ended.cause is not None and ended.cause.kind in ("paused", "cut"):
-        return "paused too long" if ended.cause.kind == "paused" else "cut off too long"
+    if isinstance(ended.cause, (ev.ProcessPaused, ev.LinkCut)):
+        return "paused too long" if isinstance(ended.cause, ev.ProcessPaused) else "cut off too long"
     return _ENDED[why_ended(ended)]
 
 
@@ -357,12 +368,16 @@ class Stages:
         """The group that the stage shows by default: the main one, or that of the current scenario once it exists."""
         return self._played if self._finder.get(self._played) is not None else self._main.path
 
-    def lanes(self, group: Path, now: Ms) -> tuple[list[tuple[str, str]], Path]:
-        """(id, name) of the nodes of ``group``, or of the followed group if it is '', in the order of their places; and
+    def lanes(self, group: Path, now: Ms) -> tuple[list[Lane], Path]:
+        """The lanes of the nodes of ``group``, or of the followed group if it is '', in the order of their places; and
         that group."""
         group = group or self.followed
         slots = sorted(self._slots(group, now).slots.items(), key=lambda item: item[1].number)
-        return [(ident, self._view.called(ident, slot)) for ident, slot in slots if not slot.unheld], group
+        return [
+            Lane(ident, self._view.called(ident, slot), self._view.sources(ident, slot))
+            for ident, slot in slots
+            if not slot.unheld
+        ], group
 
     def standing(self) -> set[str]:
         """Who stands in the main group."""

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Sequence
-from typing import Literal
 
 import msgspec
 
 from zkbridge.events.chronicle import Chronicle
+from zkbridge.events.types import WorkloadPhase, WorkloadReport
 from zkbridge.mirror.tree import TreeReader
-from zkbridge.model.text import count, duration
 from zkbridge.model.workload import (
     ASSIGN,
     ROOTS,
@@ -29,69 +28,6 @@ from zkbridge.protocol.base import Ms
 from zkbridge.protocol.workload import Worker, Workload
 from zkbridge.protocol.znodes import Change
 from zkbridge.topics.task_check import Places, TaskCheck, numbers, read_ledger
-
-NewsKind = Literal["ordered", "found", "stopped", "done", "cleared"]
-
-
-class News(msgspec.Struct, frozen=True):
-    """``found``: it was already running when Zooscope started. ``since``: when it was requested, if that was seen."""
-
-    kind: NewsKind
-    at: Ms
-    run: str
-    tasks: int = 0
-    """Ordered."""
-    pace: int = 0
-    work: int = 0
-    made: int = 0
-    done: int = 0
-    again: int = 0
-    checked: int = 0
-    """Tasks whose place is known."""
-    violated: int = 0
-    since: Ms | None = None
-
-
-def tell(news: News, leader: str, workers: int) -> str:
-    """A sentence without a full stop. ``leader`` and ``workers`` are the current ones."""
-    if leader and workers:
-        hands = f"{leader} gives them to {count(workers, 'worker')}"
-    else:
-        hands = f"{leader} leads, but has no worker" if leader else "nobody leads, so nobody gives them out"
-    if news.kind == "ordered":
-        return f"{_order(news)} was requested: {hands}"
-    if news.kind == "found":
-        made = f"{count(news.made, 'task')} {_was(news.made)} created so far, and {news.done:,} of them done"
-        return f"{_order(news)} is running: {made}; {hands}"
-    if news.kind == "stopped":
-        made = f"the {news.made:,} of {news.tasks:,} tasks that exist will still be done"
-        return f"The workload was stopped: no new tasks are created, and {made}"
-    if news.kind == "cleared":
-        made = f"{news.done:,} of its {count(news.made, 'task')} were done"
-        return f"The workload was cleared away. At the last count, {made}"
-    told = f"All {count(news.made, 'task')} of the workload are done"
-    if news.since is not None:
-        told += f", {duration(news.at - news.since)} after the workload was requested"
-    if news.made < news.tasks:
-        told += f"; it was stopped before all {news.tasks:,} were created"
-    if news.again:
-        told += f"; {news.again:,} {_was(news.again)} given to another worker because the first one had died"
-    if news.violated:
-        told += f"; {count(news.violated, 'task')} {_was(news.violated)} lost, in two places, or done twice"
-    elif news.checked >= news.made:
-        told += "; each has one result"
-    return told
-
-
-def _order(news: News) -> str:
-    work = f" of {news.work:,} ms each" if news.work else ""
-    pace = f", {news.pace:,} a second" if news.pace else ""
-    return f"A workload of {count(news.tasks, 'task')}{work}{pace}{',' if pace else ''}"
-
-
-def _was(number: int) -> str:
-    return "was" if number == 1 else "were"
-
 
 EVERY = 500
 """ms between two values."""
@@ -151,7 +87,7 @@ class WorkloadView:
         self._nodes: dict[str, str] = {}
         """Entry to node, as long as its results or tasks are spoken of."""
         self._value = Workload("")
-        self._news: list[News] = []
+        self._news: list[WorkloadReport] = []
         self._told = ""
         """The run of which anything was told."""
         self._ended = ""
@@ -189,7 +125,7 @@ class WorkloadView:
             return change.zxid in self._spoken
         return bool(self._order.run) or change.path in ROOTS and change.kind == "created"
 
-    def news(self) -> list[News]:
+    def news(self) -> list[WorkloadReport]:
         """The news since the last call."""
         news, self._news = self._news, []
         return news
@@ -237,7 +173,7 @@ class WorkloadView:
         if change.found or change.kind not in ("created", "data") or before == after:
             return
         if after.run and after.run != before.run:
-            kind: NewsKind = "ordered"
+            kind: WorkloadPhase = "ordered"
             self._told, self._since, self._latest = after.run, change.at, None
         elif after.run and after.state == "stopped":
             kind = "stopped"
@@ -266,15 +202,14 @@ class WorkloadView:
                 self._ended = order.run
                 self._news.append(self._report("done", at, order))
 
-    def _report(self, kind: NewsKind, at: Ms, order: Order) -> News:
+    def _report(self, kind: WorkloadPhase, at: Ms, order: Order) -> WorkloadReport:
         value, root = self._value, self._tree.get(TASKS)
         made = value.made
         if kind == "stopped" and root is not None:
             made = max(0, next_number(root.cversion, root.num_children) - order.first)
-        return News(
+        return WorkloadReport(
             kind,
             at,
-            order.run,
             order.tasks,
             order.rate,
             order.work,

@@ -76,7 +76,7 @@ export function stands(chapter: Chapter | null, stage: Stage | null, timeline: T
   const outage = marks.some((one) => one.on === "server");
   const one = (mark: Mark, kind = ""): Stand => {
     const whole = { mark, spot: "ensemble", of: "" } as const;
-    if (mark.on === "server") return !servers.includes(mark.ref) || kind === "gap" || kind === "reconnected" || /^quorum /.test(mark.label ?? "") ? whole : { mark, spot: "server", of: mark.ref };
+    if (mark.on === "server") return !servers.includes(mark.ref) || kind === "gap" || kind === "reconnected" ? whole : { mark, spot: "server", of: mark.ref };
     const node = stage ? owner(stage, mark) : undefined;
     if (!node) return { mark, spot: "none", of: "" };
     // What happened in another group than the one on the stage is not drawn there, but what happened to the process itself is.
@@ -86,7 +86,7 @@ export function stands(chapter: Chapter | null, stage: Stage | null, timeline: T
     if (mark.on === "znode") return { mark, spot: "znode", of: node.id };
     // Of several arcs that meet, nobody could tell whose is whose.
     if (kind === "watch") return { mark, spot: mark.also?.length ? "disc" : "watch", of: node.id };
-    if (/^the storage refused /.test(mark.label ?? "")) return { mark, spot: "storage", of: node.id };
+    if (mark.on === "storage") return { mark, spot: "storage", of: node.id };
     if (kind === "leads" || kind === "acknowledged") return { mark, spot: "words", of: node.id };
     return { mark, spot: "disc", of: node.id };
   };

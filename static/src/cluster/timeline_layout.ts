@@ -1,4 +1,4 @@
-import { duration, visible } from "../lib/format";
+import { duration, rounded, visible } from "../lib/format";
 import type { Chapter, Lane, Moment, Span, Timeline } from "../protocol";
 import { fit, textWidth } from "./stage_layout";
 
@@ -435,10 +435,8 @@ function causesOf(moments: readonly PlacedMoment[], scale: Scale): Cause[] {
 function placeGaps(timeline: Timeline, window: Window, room: Room, { rows, height, pieces, moments, labels }: Omit<Lanes, "gaps">): Lanes["gaps"] {
   const plates: Lanes["gaps"] = [];
   for (const piece of pieces.filter((one) => one.kind === "gap")) {
-    const { lane, start, end = window.end } = timeline.spans[piece.id]!;
-    const word = moments.find(({ moment: { kind, lane: of, at } }) => kind === "gap" && of === lane && (Math.abs(at - end) < 100 || Math.abs(at - start) < 100));
-    const label = visible(word?.moment.label ?? "not seen");
-    const text = fit(/\d/.test(label) ? label : `No data for ${duration(end - start)}`, room.width - room.gutter - 24, LABEL_SIZE);
+    const { start, end = window.end } = timeline.spans[piece.id]!;
+    const text = fit(`No data for ${duration(end - start)}`, room.width - room.gutter - 24, LABEL_SIZE);
     const width = textWidth(text, LABEL_SIZE) + 16;
     const x = Math.min(Math.max((piece.from + piece.to - width) / 2, room.gutter + 4), room.width - width - 6);
     const free = (y: number): boolean =>
@@ -485,12 +483,12 @@ function labelOf(one: PlacedMoment, burst: number | null, spare: boolean): Label
   const all = visible(moment.label);
   const label = all.length > 60 ? `${all.slice(0, 48)}…` : all;
   const delta = burst === null || moment.at <= burst ? "" : deltaWords(moment.at - burst);
+  const bareDelta = burst !== null && moment.at - burst < 950 ? [`+${rounded(moment.at - burst)}`] : [];
   const long = delta ? `${label} ${delta}` : label;
   const bold = BOLD.has(moment.kind);
-  const texts = ordinary ? [] : spare && !n && weight < 6 ? (delta ? [delta] : []) : [long, ...(delta ? [label, delta, delta.replace(" ms", "")] : [])];
+  const texts = ordinary ? [] : spare && !n && weight < 6 ? (delta ? [delta] : []) : [long, ...(delta ? [label, delta, ...bareDelta] : [])];
   if (moment.kind === "acknowledged") texts.splice(1, 1);
-  // Who did it is left out before what was done.
-  if (/^(killed|process ended)\b.* by /.test(label) && texts.length) texts.push(label.replace(/(, stopped)? by .*$/, ""));
+  if (moment.short_label && texts.length) texts.push(moment.short_label);
   return { id: moment.id, y: one.y, x: one.x, mark, weight, side: TO_THE_LEFT.has(moment.kind) ? "left" : "right", bold, tone: "", wordings: fits(texts, bold) };
 }
 

@@ -36,8 +36,8 @@ async def play(script: Script) -> None:
                 )
             )[-1]
             told.words = (
-                f"{new} joined as number {node.place} in line [came {node.znode}]. It watches only "
-                f"{' and '.join(node.watches)} [watching {new}]."
+                f"<{new}> joined as number {node.place} in line [member_joined {node.znode}]. It watches only "
+                f"{' and '.join(map('<{}>'.format, node.watches))} [watch_set {new}]."
             )
         watched = " and ".join(node.watches)
         answer = None if number else watched

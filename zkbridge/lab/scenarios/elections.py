@@ -28,7 +28,7 @@ async def _stop(script: Script) -> float:
     world = script.world
     async with script.step("See who leads") as told:
         before = line(world, least=3)
-        told.words = f"{before.leader.name} leads. {len(before.nodes) - 1} other nodes stand in line behind it."
+        told.words = f"<{before.leader.name}> leads. {len(before.nodes) - 1} other nodes stand in line behind it."
     leader = before.leader
     await script.ask(leader=leader.name, heir=before.heir.name, last=before.nodes[-1].name)
     async with script.step(f"Stop {leader.name} with SIGTERM, so that it closes its session") as told:
@@ -37,8 +37,8 @@ async def _stop(script: Script) -> float:
         closed = await succession(world, before, closing[-1].at)
         took = closed.detect + closed.elect
         told.words = (
-            f"{leader.name} closed its session [stopping {leader.id}]. {seconds(took)} later, "
-            f"{closed.leader} led [leads {closed.leader}]. {count(len(closed.woken), 'client')} woke up."
+            f"<{leader.name}> closed its session [process_stopping {leader.id}]. {seconds(took)} later, "
+            f"<{closed.leader}> led [leader_elected {closed.leader}]. {count(len(closed.woken), 'client')} woke up."
         )
     script.brief(closing[-1].at)
     script.fact("Who leads after the close", before.heir.name, closed.leader, answer=closed.leader)
@@ -64,15 +64,16 @@ async def _kill(script: Script, closed: float) -> None:
         end = await exit_of(world, leader)
         await world.until("its session is seen to stay open", lambda: world.in_state(leader.id, "silent"), 5.0)
         told.words = (
-            f"{leader.name} was killed [killed {leader.id}], so its session ends only after "
-            f"{leader.timeout / 1000:g} s without a ping. Until then, {before.heir.name} has to wait."
+            f"<{leader.name}> was killed [process_killed {leader.id}], so its session ends only after "
+            f"{leader.timeout / 1000:g} s without a ping. Until then, <{before.heir.name}> has to wait."
         )
     script.fact("Who leads while the countdown runs", leader.name, world.stage().leader)
     async with script.step("Wait until its session ends") as told:
         killed = await succession(world, before, end)
         told.words = (
-            f"{seconds(killed.detect + killed.elect)} after the kill [killed {leader.id}], {killed.leader} led "
-            f"[leads {killed.leader}]. When the leader closed its session, this took only {seconds(closed)}."
+            f"{seconds(killed.detect + killed.elect)} after the kill [process_killed {leader.id}], <{killed.leader}> "
+            f"led [leader_elected {killed.leader}]. When the leader closed its session, this took only "
+            f"{seconds(closed)}."
         )
     script.fact("Who leads after the kill", before.heir.name, killed.leader)
     script.fact(

@@ -15,7 +15,7 @@ async def play(script: Script) -> None:
         before = line(world, least=2)
         (server,) = world.ensemble().servers
         await world.create(ROOT)
-        told.words = f"All {len(before.nodes)} nodes are connected to server {server}, and they can write."
+        told.words = f"All {len(before.nodes)} nodes are connected to <server {server}>, and they can write."
     await script.ask(nodes=len(before.nodes))
     async with script.step(f"Kill server {server}, the only server") as told:
         await world.act("server.kill", id=server, force=True)
@@ -27,14 +27,14 @@ async def play(script: Script) -> None:
             PATIENCE,
         )
         told.words = (
-            f"Server {server} was killed [killed server-{server}]. All {len(before.nodes)} nodes lost their "
-            f"connections [suspended *]."
+            f"<Server {server}> was killed [process_killed server-{server}]. All {len(before.nodes)} nodes lost their "
+            "connections [client_suspended *]."
         )
     async with script.step("Try to write") as told:
         await world.until("the page says that it is not live", lambda: world.status().state not in SERVED, PATIENCE)
         await world.until("the page says that no server serves", lambda: world.ensemble().quorum.up == 0, PATIENCE)
         refused = await world.refusal("znode.set", path=ROOT, data="eA==", version=-1)
-        told.words = f"With the only server down [killed server-{server}], a write was {_told(refused)}."
+        told.words = f"With the only server down [process_killed server-{server}], a write was {_told(refused)}."
     script.fact("Nodes that are suspended", len(before.nodes), len({record.who for record in world.said("suspended")}))
     script.fact("A write", "refused", "refused" if refused in NO_WRITES else refused or "accepted")
     script.fact("Servers that serve", 0, world.ensemble().quorum.up)
@@ -53,8 +53,8 @@ async def play(script: Script) -> None:
         ids = {node.id: node.session for node in before.nodes}
         same = [node for node in world.nodes("alive") if ids.get(node.id) == node.session]
         told.words = (
-            f"Server {server} was started again [started server-{server}]. After {took}, {len(same)} of {len(ids)} "
-            f"nodes were back with the same session [reconnected *], and a write was {_told(taken)}."
+            f"<Server {server}> was started again [process_started server-{server}]. After {took}, {len(same)} of "
+            f"{len(ids)} nodes were back with the same session [client_reconnected *], and a write was {_told(taken)}."
         )
     script.fact("A write now", "accepted", f"refused: {taken}" if taken else "accepted")
     # A server that starts again gives each session that it knows its whole timeout anew.

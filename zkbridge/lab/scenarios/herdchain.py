@@ -27,7 +27,7 @@ async def play(script: Script) -> None:
     async with script.step("See whom each node of the chain watches") as told:
         chain = line(world, least=3)
         behind = sum(node.watches == [ahead.id] for ahead, node in zip(chain.nodes, chain.nodes[1:], strict=False))
-        told.words = f"{chain.leader.name} leads the chain. {behind} others each watch the one just ahead."
+        told.words = f"<{chain.leader.name}> leads the chain. {behind} others each watch the one just ahead."
     script.fact("Arrows in the chain that point to the node just ahead", len(chain.nodes) - 1, behind)
     await script.ask(waiting=len(chain.nodes) - 1)
     in_chain = await _killed(script, chain, "chain", 1, "Only one is needed")
@@ -42,7 +42,7 @@ async def play(script: Script) -> None:
             "all of them stand in line and know who leads", lambda: _settled(script, size), PATIENCE
         )
         pointing = [node for node in herd.but(herd.leader) if node.watches == [herd.leader.id]]
-        told.words = f"{herd.leader.name} leads the herd, and {len(pointing)} other nodes all watch it."
+        told.words = f"<{herd.leader.name}> leads the herd, and {len(pointing)} other nodes all watch it."
     script.fact("Arrows in the herd that point to its leader", size - 1, len(pointing))
     await script.ask(waiting=size - 1)
     in_herd = await _killed(script, herd, "herd", size - 1, f"In the chain, it was {len(in_chain.woken)}")
@@ -73,12 +73,12 @@ async def _killed(script: Script, before: Line, name: str, woken: int, more: str
     async with script.step(f"Kill {leader.name}, which leads the {name}") as told:
         await world.act("node.kill", id=leader.id)
         end: Ms = await exit_of(world, leader)
-        told.words = f"{leader.name} was killed [killed {leader.id}]. Its znode stays until its session ends."
+        told.words = f"<{leader.name}> was killed [process_killed {leader.id}]. Its znode stays until its session ends."
     async with script.step(f"Wait until the {name} has a new leader") as told:
         after = await succession(world, before, end, woken=woken)
         told.words = (
-            f"In the {name}, the end of {leader.name} [killed {leader.id}] woke up "
-            f"{count(len(after.woken), 'node')} [fired {leader.znode}]. {more}."
+            f"In the {name}, the end of <{leader.name}> [process_killed {leader.id}] woke up "
+            f"{count(len(after.woken), 'node')} [watch_fired {leader.znode}]. {more}."
         )
     return after
 

@@ -23,13 +23,13 @@ async def play(script: Script) -> None:
         before = line(world, least=4)
         place = len(before.nodes) // 2
         ahead, middle, behind = before.nodes[place - 1 : place + 2]
-        told.words = f"{middle.name} watches {ahead.name}, and {behind.name} watches {middle.name}."
+        told.words = f"<{middle.name}> watches <{ahead.name}>, and <{behind.name}> watches <{middle.name}>."
     script.fact(f"Whom {behind.name} watches", middle.name, " and ".join(behind.watches))
     await script.ask(middle=middle.name, behind=behind.name, ahead=ahead.name, leader=before.leader.name)
     async with script.step(f"Kill {middle.name}") as told:
         await world.act("node.kill", id=middle.id)
         end = await exit_of(world, middle)
-        told.words = f"{middle.name} was killed [killed {middle.id}]. Its znode stays until its session ends."
+        told.words = f"<{middle.name}> was killed [process_killed {middle.id}]. Its znode stays until its session ends."
     async with script.step("Wait until its session ends") as told:
         fired = (
             await world.until(
@@ -37,8 +37,8 @@ async def play(script: Script) -> None:
             )
         )[0]
         told.words = (
-            f"{seconds(fired.at - end)} after the kill, the session of {middle.name} ended [ended {middle.id}], and "
-            f"the watch of {fired.who} fired [fired {fired.who}]."
+            f"{seconds(fired.at - end)} after the kill, the session of <{middle.name}> ended "
+            f"[session_ended {middle.id}], and the watch of <{fired.who}> fired [watch_fired {fired.who}]."
         )
     async with script.step("See the new arrow") as told:
         await world.until(
@@ -47,8 +47,8 @@ async def play(script: Script) -> None:
         await world.until("the figure shows it", lambda: world.node(behind.id).watches == [ahead.id], SOON)
         after, elections = line(world), len(world.said("elected"))
         told.words = (
-            f"After the end of {middle.name}, {behind.name} watched {ahead.name} [watching {behind.id}]. There was "
-            f"{elections or 'no'} election, and {after.leader.name} led as before."
+            f"After the end of <{middle.name}>, <{behind.name}> watched <{ahead.name}> [watch_set {behind.id}]. There "
+            f"was {elections or 'no'} election, and <{after.leader.name}> led as before."
         )
     kept = {node.id: node.watches for node in before.but(middle, behind)}
     moved = [node.name for node in after.nodes if node.id in kept and node.watches != kept[node.id]]

@@ -75,8 +75,8 @@ async def _measured(script: Script, size: int) -> list[str]:
         await _all_serve(world, size)
         again = await _written(world)
         told.words = (
-            f"{seconds(world.now - began)} after the start of the lost servers [started server-{last}], all {size} "
-            f"were up, and a write was {'accepted' if again else 'refused'}."
+            f"{seconds(world.now - began)} after the start of the lost servers [process_started server-{last}], all "
+            f"{size} were up, and a write was {'accepted' if again else 'refused'}."
         )
     script.fact(f"{size} servers, all back: a write", "accepted", "accepted" if again else "refused")
     return [str(size), str(needs), str(spare), str(spare) if written == "accepted" else "fewer", refused]
@@ -84,7 +84,7 @@ async def _measured(script: Script, size: int) -> list[str]:
 
 def _killed(victims: list[str]) -> str:
     """The events of their ends, for the result of a step."""
-    return "".join(f" [killed server-{victim}]" for victim in victims)
+    return "".join(f" [process_killed server-{victim}]" for victim in victims)
 
 
 def _followers(world: World) -> list[str]:

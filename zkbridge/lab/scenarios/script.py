@@ -26,7 +26,7 @@ from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.groups import Groups, Node, NodeState, Stage
 from zkbridge.protocol.lab import Lab
-from zkbridge.protocol.scenarios import Asked, Fact, Play, Seen, Step, Table, Write
+from zkbridge.protocol.scenarios import Asked, Fact, Play, ResultSpan, Step, Table, Write
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import Topic, parse, spell
 from zkbridge.protocol.workload import Workload
@@ -230,16 +230,19 @@ PAUSE = 2.0
 """Seconds between two steps, so that people can follow."""
 
 
-_SEEN = re.compile(r" \[([\w-]+) ([^]]+)\]")
+_MARKUP = re.compile(
+    r" \[(?P<event>\w+) (?P<subject>[^]]+)\]"
+    r"|<(?P<text>(?P<node>node-\d+)|[Ss]erver (?P<server>\d+)|(?P<znode>/[^<>]*)|(?P<other>[^<>]+))>"
+)
 
 
 class StepResult:
     """Set ``words`` to the result of the step. It is the headline for the class until the next result, so it needs no
     other text to be understood. The last one also stays when everything has been put back, so it tells what was.
 
-    '[killed node-3]' in it names an event of the log: its kind, and the process or the path of the znode. A numeral
-    stands there, and in the figure where it happened. '[fired /election/c_1]' means all watches on it that fired, and
-    '[suspended *]' all clients that were.
+    The result can contain markup. '<node-3>', '<server 2>' and '</election>' refer to a node, a server and a znode.
+    '[process_killed node-3]' refers to an event by its tag and its process or path, and is shown as a numeral.
+    '[watch_fired /election/c_1]' matches all watches on that znode, and '[client_suspended *]' matches all clients.
     """
 
     def __init__(self, at: Ms) -> None:
@@ -297,8 +300,8 @@ class Script:
         finally:
             ms = round(self.world.now - at, 1)
             steps = list(self.play.steps)
-            found, seen = result_of(told.words)
-            steps[place] = msgspec.structs.replace(steps[place], state=state, ms=ms, found=found, seen=seen)
+            text, spans = result_of(told.words)
+            steps[place] = msgspec.structs.replace(steps[place], state=state, ms=ms, found=text, spans=spans)
             self._change(steps=steps)
 
     async def pause(self) -> None:
@@ -366,14 +369,22 @@ class Script:
         self._tell(self.play)
 
 
-def result_of(words: str) -> tuple[str, list[Seen]]:
-    """A result without the events that it names, and these."""
-    text, *more = _SEEN.split(words)
-    seen = []
-    for kind, of, after in zip(more[::3], more[1::3], more[2::3], strict=True):
-        seen.append(Seen(len(text), kind, of))
-        text += after
-    return text, seen
+def result_of(markup: str) -> tuple[str, list[ResultSpan]]:
+    """Compile the markup of a `StepResult` to plain text and structured spans."""
+    spans = []
+    position = 0
+    for match in _MARKUP.finditer(markup):
+        spans.append(ResultSpan(markup[position : match.start()]))
+        position = match.end()
+        if match["event"]:
+            spans.append(ResultSpan(kind="event", ref=match["subject"], event=match["event"]))
+        elif match["other"]:  # A client that is not a lab node can be the leader, too.
+            spans.append(ResultSpan(match["other"]))
+        for kind in ("node", "server", "znode"):
+            if match[kind]:
+                spans.append(ResultSpan(match["text"], kind, match[kind]))
+    spans.append(ResultSpan(markup[position:]))
+    return "".join(span.text for span in spans), [span for span in spans if span.text or span.event]
 
 
 def seconds(ms: float) -> str:

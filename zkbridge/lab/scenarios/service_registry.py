@@ -36,7 +36,7 @@ async def play(script: Script) -> None:
         worker = workers[-1]
         entry = entries[worker.id]
         address = await _address(world, entry)
-        told.words = f"{count(len(workers), 'worker')} are registered. Clients find {worker.name} at {address}."
+        told.words = f"{count(len(workers), 'worker')} are registered. Clients find <{worker.name}> at {address}."
     script.fact("Entries of the leader", 0, len(_of(world, before.leader)))
     await script.ask(worker=worker.name, fewer=len(workers) - 1, same=len(workers), more=len(workers) + 1)
     async with script.step(f"Kill {worker.name}, and start a new node at once") as told:
@@ -48,8 +48,8 @@ async def play(script: Script) -> None:
         listed = len(_rows(world))
         young = await _address(world, registered.path.rpartition("/")[2])
         told.words = (
-            f"{worker.name} was killed [killed {worker.id}], but clients are given its address, {address}, until its "
-            f"session ends. {new} is registered too [came {registered.path}], at {young}."
+            f"<{worker.name}> was killed [process_killed {worker.id}], but clients are given its address, {address}, "
+            f"until its session ends. <{new}> is registered too [member_joined {registered.path}], at {young}."
         )
     script.fact("Entries while the old session is still open", "the old and the new one", both)
     script.fact("The address of the new one", f"not {address}", young, young != address)
@@ -57,8 +57,8 @@ async def play(script: Script) -> None:
         await world.until("the old entry is gone", lambda: entry not in _rows(world), PATIENCE)
         gone = _deleted(world, entry)
         told.words = (
-            f"{worker.name} was killed [killed {worker.id}], and clients were given its dead address for "
-            f"{seconds(gone - end)} more, until its session ended [went {CHAIN.registry}/{entry}]."
+            f"<{worker.name}> was killed [process_killed {worker.id}], and clients were given its dead address for "
+            f"{seconds(gone - end)} more, until its session ended [ephemeral_deleted {CHAIN.registry}/{entry}]."
         )
     script.fact(
         "Time from the kill to the end of the entry",

@@ -43,8 +43,8 @@ async def play(script: Script) -> None:
         await world.act("link.heal", **{"from": leader.id, "to": "ensemble"})
         same = world.node(leader.id).session == leader.session
         told.words = (
-            f"For {SLOW_FOR:g} s, the link of {leader.name} was {DELAY} ms slower [slow {leader.id}]. Its session "
-            f"{'stayed open' if same else 'ended'}."
+            f"For {SLOW_FOR:g} s, the link of <{leader.name}> was {DELAY} ms slower [link_slowed {leader.id}]. Its "
+            f"session {'stayed open' if same else 'ended'}."
         )
     script.fact("Its session after the slow link", leader.session, world.node(leader.id).session)
     script.fact("Elections", 0, len(world.said("elected")))
@@ -66,8 +66,8 @@ async def play(script: Script) -> None:
         await asyncio.sleep(max(0.0, (window(world, leader)[1] - (world.now - cut)) / 1000))
         same = world.node(leader.id).session == leader.session
         told.words = (
-            f"The link of {leader.name} was cut for {seconds(healed - cut)} [cut {leader.id}]. Its session "
-            f"{'stayed open' if same else 'ended'}, and {world.node(world.stage().leader).name} led."
+            f"The link of <{leader.name}> was cut for {seconds(healed - cut)} [link_cut {leader.id}]. Its session "
+            f"{'stayed open' if same else 'ended'}, and <{world.node(world.stage().leader).name}> led."
         )
     script.fact("Its session after the short cut", leader.session, world.node(leader.id).session)
     leads = world.node(world.stage().leader).name
@@ -86,8 +86,8 @@ async def _long(script: Script) -> None:
         after = await succession(world, before, cut)
         took = seconds(after.detect + after.elect)
         told.words = (
-            f"The link of {leader.name} was cut [cut {leader.id}]. {took} later, {after.leader} led "
-            f"[leads {after.leader}]."
+            f"The link of <{leader.name}> was cut [link_cut {leader.id}]. {took} later, <{after.leader}> led "
+            f"[leader_elected {after.leader}]."
         )
     script.fact("Who leads now", before.heir.name, after.leader)
     script.fact(
@@ -116,8 +116,9 @@ async def _long(script: Script) -> None:
             PATIENCE,
         )
         told.words = (
-            f"Only {seconds(lost.at - healed)} after the repair, {leader.name} learnt that its session had ended "
-            f"[learnt {leader.id}]. It got a new session, and joined again as number {back.place} in line."
+            f"Only {seconds(lost.at - healed)} after the repair, <{leader.name}> learnt that its session had ended "
+            f"[session_loss_noticed {leader.id}]. It got a new session, and joined again as number {back.place} in "
+            "line."
         )
     script.fact("Its session", f"not {leader.session}", back.session, back.session != leader.session)
     await world.until("it knows who leads", lambda: world.node(leader.id).acknowledges == after.leader, SOON)

@@ -18,7 +18,7 @@ async def play(script: Script) -> None:
         ensemble = await world.until("a server leads, and its epoch is known", lambda: _led(world.ensemble()), PATIENCE)
         nodes = line(world, least=2).nodes
         leader, server, epoch = nodes[0], ensemble.leader, ensemble.epoch or 0
-        told.words = f"{leader.name} leads the application. Server {server} leads the ensemble, in epoch {epoch}."
+        told.words = f"<{leader.name}> leads the application. <Server {server}> leads the ensemble, in epoch {epoch}."
     async with script.step(
         "Predict which server will win: servers compare the epoch, then the zxid, then the id"
     ) as told:
@@ -27,7 +27,7 @@ async def play(script: Script) -> None:
         predicted = max(left, key=left.__getitem__)
         latest = max(vote[1] for vote in left.values())
         by = "its zxid" if sum(vote[1] == latest for vote in left.values()) == 1 else "its id: the zxids are equal"
-        told.words = f"The prediction: server {predicted} will win, because of {by}."
+        told.words = f"The prediction: <server {predicted}> will win, because of {by}."
     await script.ask(server=server, leader=leader.name, heir=nodes[1].name)
     async with script.step(f"Kill server {server}, which leads the ensemble") as told:
         began = world.now
@@ -38,8 +38,8 @@ async def play(script: Script) -> None:
             PATIENCE,
         )
         told.words = (
-            f"Server {server} was killed [killed server-{server}]. Server {after.leader} led the ensemble "
-            f"[leading server-{after.leader}] in epoch {after.epoch}, after {seconds(world.now - began)}."
+            f"<Server {server}> was killed [process_killed server-{server}]. <Server {after.leader}> led the ensemble "
+            f"[server_leading server-{after.leader}] in epoch {after.epoch}, after {seconds(world.now - began)}."
         )
     async with script.step("Wait until all clients are connected to another server") as told:
         await world.until(
@@ -50,10 +50,10 @@ async def play(script: Script) -> None:
         now, leads = world.node(leader.id), world.node(world.stage().leader)
         led = "still led" if leads.id == leader.id else "led"
         connected = world.said("connected", leads.id, since=began)
-        again = f" It only had to connect again [reconnected {leads.id}]." if connected else ""
+        again = f" It only had to connect again [client_reconnected {leads.id}]." if connected else ""
         told.words = (
-            f"After the end of server {server}, server {after.leader} led the ensemble "
-            f"[leading server-{after.leader}], but {leads.name} {led} the application.{again}"
+            f"After the end of <server {server}>, <server {after.leader}> led the ensemble "
+            f"[server_leading server-{after.leader}], but <{leads.name}> {led} the application.{again}"
         )
     script.table(
         "The votes",

@@ -19,8 +19,8 @@ async def play(script: Script) -> None:
         await world.create(f"{ROOT}/e", kind="ephemeral")
         top, ephemeral = await _stat(world, ROOT), await _stat(world, f"{ROOT}/e")
         told.words = (
-            f"{ROOT}/e is ephemeral, and its owner is the session {ephemeral.owner}. {ROOT} is "
-            f"persistent, and its owner is {top.owner}, which means none."
+            f"<{ROOT}/e> is ephemeral, and its owner is the session {ephemeral.owner}. <{ROOT}> is persistent, and its "
+            f"owner is {top.owner}, which means none."
         )
     _show(script, top, ephemeral, "", "")
     script.fact("Owner of a persistent znode", "0x0", top.owner)
@@ -83,7 +83,7 @@ async def _predict(script: Script, when: str, first: Callable[[World], Awaitable
         number = sequence_of(made.path)
         told.words = (
             f"Add cversion and children, and divide by 2: ({stat.cversion} + {stat.children}) / 2 = {expected}. The "
-            f"server created {made.path}."
+            f"server created <{made.path}>."
         )
     return [when, str(stat.cversion), str(stat.children), f"{expected:010d}", f"{number:010d}"]
 

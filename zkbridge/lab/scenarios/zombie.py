@@ -24,18 +24,18 @@ async def play(script: Script) -> None:
         leader = before.leader
         old = await _token(script, leader.znode)
         script.wrote(leader.id, old)
-        told.words = f"{leader.name} leads. With each write to a storage outside ZooKeeper, it sends a fencing token."
+        told.words = f"<{leader.name}> leads. With each write to a storage outside ZooKeeper, it sends a fencing token."
     await script.ask(leader=leader.name, heir=before.heir.name)
     async with script.step(f"Pause {leader.name} with SIGSTOP, in the middle of its work") as told:
         # Measure this before the pause, because the time for the answer does not belong to the pause.
         paused = world.now
         await world.act("node.pause", id=leader.id)
-        told.words = f"{leader.name} was paused [paused {leader.id}]. ZooKeeper hears nothing from it now."
+        told.words = f"<{leader.name}> was paused [process_paused {leader.id}]. ZooKeeper hears nothing from it now."
     async with script.step("Wait until its session ends") as told:
         after = await succession(world, before, paused)
         told.words = (
-            f"{seconds(after.detect + after.elect)} after {leader.name} was paused, {after.leader} led "
-            f"[leads {after.leader}]."
+            f"{seconds(after.detect + after.elect)} after <{leader.name}> was paused, <{after.leader}> led "
+            f"[leader_elected {after.leader}]."
         )
     script.fact("Who leads now", before.heir.name, after.leader, answer=after.leader)
     script.fact(
@@ -49,7 +49,7 @@ async def play(script: Script) -> None:
             await world.until("the storage accepted its write", lambda: world.said("stored", since=paused), SOON)
         )[-1]
         script.wrote(stored.by, stored.token, "accepted")
-        told.words = f"{stored.by} wrote to the storage with its own, higher token. The storage accepted this."
+        told.words = f"<{stored.by}> wrote to the storage with its own, higher token. The storage accepted this."
     script.fact("Who wrote", after.leader, stored.by)
     script.fact("The new token is the czxid of its candidate", await _token(script, stored.path), stored.token)
     script.fact("The new token is higher", f"higher than {old}", stored.token, int(stored.token, 16) > int(old, 16))
@@ -62,8 +62,8 @@ async def play(script: Script) -> None:
         )[0]
         script.wrote(refused.by, refused.token, "refused")
         told.words = (
-            f"{refused.by} continued [resumed {leader.id}], and wrote as if it still led. The storage refused this "
-            f"[refused {refused.by}], because its token is lower than that of {after.leader}."
+            f"<{refused.by}> continued [process_resumed {leader.id}], and wrote as if it still led. The storage "
+            f"refused this [write_refused {refused.by}], because its token is lower than that of <{after.leader}>."
         )
     script.brief(woke)
     script.fact("Whose write was refused", leader.name, refused.by, answer="The storage refuses it")
@@ -73,8 +73,8 @@ async def play(script: Script) -> None:
         await world.until("it says that it was fenced off", lambda: world.said("fenced", leader.id), SOON)
         back = await world.until("it has joined again", lambda: world.in_state(leader.id, "alive"), PATIENCE)
         told.words = (
-            f"The storage refused the write of {leader.name} [refused {leader.id}]. So it noticed that it no longer "
-            f"led, and joined again as number {back.place} in line."
+            f"The storage refused the write of <{leader.name}> [write_refused {leader.id}]. So it noticed that it no "
+            f"longer led, and joined again as number {back.place} in line."
         )
     script.fact("Its session", f"not {leader.session}", back.session, back.session != leader.session)
     script.fact("Who leads at the end", after.leader, world.stage().leader)

@@ -1,0 +1,359 @@
+"""Typed events: a tagged union of structs that hold facts and no text.
+
+`zkbridge.events.words` renders them. The tag of an event is its class name in snake case.
+"""
+
+from __future__ import annotations
+
+import re
+from enum import Enum, auto
+from typing import Literal
+
+import msgspec
+
+from zkbridge.model.members import Shift
+from zkbridge.protocol.base import Hex, Ms, Path
+
+
+def _tag(class_name: str) -> str:
+    return re.sub(r"(?<!^)(?=[A-Z])", "_", class_name).lower()
+
+
+class Event(msgspec.Struct, eq=False, tag=_tag):
+    """The fields that all events share.
+
+    Events are mutable because observations arrive in any order: a later one can correct ``at`` or supply ``cause``.
+    """
+
+    at: Ms
+    who: str = ""
+    """The process ID ('node-1', 'server-2', 'bridge'), or the session ID of a client outside the lab."""
+    path: Path = ""
+    group: Path = ""
+    zxid: Hex = ""
+    count: int = 1
+    """The number of writes or occurrences that this event represents."""
+    found: bool = False
+    """True if the event was discovered at ``at``, and happened at an unknown earlier time."""
+    cause: Event | None = None
+    waits: bool = False
+    """True while the cause is expected but has not been observed."""
+    id: int = 0
+
+    @property
+    def tag(self) -> str:
+        return str(self.__struct_config__.tag)
+
+    @property
+    def since(self) -> Ms:
+        """The milliseconds since the cause, or 0 if no cause is known."""
+        return self.at - self.cause.at if self.cause is not None else 0.0
+
+
+class Action(Event, kw_only=True):
+    """An event that a user can request."""
+
+    user: str = ""
+    is_automatic: bool = False
+    """True if a lab fault was reverted because its time limit passed."""
+
+
+# Processes: nodes, servers and the bridge
+
+
+class StartMode(Enum):
+    FIRST = auto()
+    RESTART = auto()
+    WIPED = auto()
+
+
+class ExitReason(Enum):
+    STOPPED = auto()
+    WIPED = auto()
+    CRASHED = auto()
+
+
+class ProcessStarted(Action, kw_only=True):
+    mode: StartMode = StartMode.FIRST
+
+
+class ProcessStopping(Action):
+    pass
+
+
+class ProcessKilled(Action, kw_only=True):
+    is_external: bool = False
+    """True if the signal was not sent by Zooscope."""
+
+
+class ProcessExited(Action, kw_only=True):
+    reason: ExitReason
+    signal: int | None = None
+    exit_code: int | None = None
+
+
+class ProcessPaused(Action):
+    pass
+
+
+class ProcessResumed(Action):
+    pass
+
+
+# Network faults in the lab
+
+
+class Direction(Enum):
+    """Which traffic a fault affects, from the point of view of ``who``."""
+
+    BOTH = auto()
+    INBOUND = auto()
+    OUTBOUND = auto()
+
+
+class LinkFault(Action, kw_only=True):
+    peer: str
+    """A process ID, or 'ensemble' for all servers."""
+    direction: Direction = Direction.BOTH
+
+
+class LinkCut(LinkFault):
+    pass
+
+
+class LinkSlowed(LinkFault, kw_only=True):
+    latency_ms: float = 0
+    jitter_ms: float = 0
+    rate_kb_per_second: float = 0
+    loss_percent: float = 0
+
+
+class LinkHealed(Action):
+    pass
+
+
+# Clients and sessions
+
+
+class SessionOpened(Event):
+    pass
+
+
+class ClientSuspended(Event):
+    """A client lost its connection. Its session may still be valid."""
+
+
+class ClientReconnected(Event):
+    pass
+
+
+class ExpiryRequested(Action):
+    pass
+
+
+class SessionEnded(Event, kw_only=True):
+    reported_cause: Literal["", "closed", "expired"] = ""
+    """What the servers' session lists show. It is used only if no ``cause`` is known."""
+
+
+class SessionLossNoticed(Event):
+    """A client learned that its session no longer exists."""
+
+
+class WatchSet(Event):
+    pass
+
+
+class WatchFired(Event):
+    pass
+
+
+class LeaderAcknowledged(Event):
+    pass
+
+
+class WriteRefused(Event, kw_only=True):
+    """The lab's external storage rejected a write with a stale fencing token."""
+
+    token: Hex
+    current_token: Hex
+    current_holder: str = ""
+
+
+class TasksInherited(Event, kw_only=True):
+    task_count: int
+
+
+class TasksReassigned(Event):
+    pass
+
+
+# Group membership
+
+
+class MemberJoined(Event, kw_only=True):
+    absence_ms: float | None = None
+    """Set if a member with the same name left shortly before, which is treated as a restart."""
+
+
+class EphemeralDeleted(Event, kw_only=True):
+    was_replaced: bool = False
+    """True if a member with the same name joined immediately afterwards."""
+
+
+class MemberUnregistered(Event):
+    """A lab node reported that it deletes its own registry entry."""
+
+
+class JoinReported(Event):
+    """A lab node reported that it joined before the bridge first read the tree."""
+
+
+class LeaderElected(Event, kw_only=True):
+    previous_leader: str = ""
+    vacancy_ms: float | None = None
+    """Set if the group was leaderless for so long that this election is reported separately."""
+    is_confirmed: bool = False
+    """True if the leader itself reported its election. Otherwise only the tree shows it."""
+
+
+class LeaderLost(Event):
+    """A group has no leader. ``who`` is the previous one, if there was one."""
+
+
+class MemberAbsent(Event, kw_only=True):
+    """A member with a stable name is missing."""
+
+    name: str
+
+
+class GroupRemoved(Event):
+    pass
+
+
+# Znodes that are not group members
+
+
+class CreateMode(Enum):
+    PERSISTENT = auto()
+    PERSISTENT_SEQUENTIAL = auto()
+    EPHEMERAL = auto()
+    EPHEMERAL_SEQUENTIAL = auto()
+
+
+class ZnodeEvent(Event, kw_only=True):
+    """One change, or an aggregate of ``count`` changes whose deepest common ancestor is ``path``."""
+
+    includes_path: bool = True
+    """False if an aggregate covers only descendants of ``path``."""
+
+
+class ZnodeCreated(ZnodeEvent, kw_only=True):
+    modes: dict[CreateMode, int] = {}
+    """The number of znodes created in each mode."""
+
+
+class ZnodeChanged(ZnodeEvent):
+    pass
+
+
+class ZnodeDeleted(ZnodeEvent):
+    pass
+
+
+class AclChanged(ZnodeEvent):
+    pass
+
+
+# The ensemble
+
+
+class ServerDown(Event, kw_only=True):
+    error: str = ""
+    """The error that the probe returned."""
+
+
+class ServerLooking(Event):
+    pass
+
+
+class ServerLeading(Event, kw_only=True):
+    epoch: int | None = None
+
+
+class ServerFollowing(Event, kw_only=True):
+    was_down: bool = False
+
+
+class ServerServing(Event):
+    """An observer or a standalone server accepts clients."""
+
+
+class EnsembleReconfigured(Event, kw_only=True):
+    change: Shift
+
+
+class ReconfigRolledBack(Event):
+    pass
+
+
+class RollingRestartFinished(Action, kw_only=True):
+    server_ids: tuple[str, ...]
+
+
+class QuorumEvent(Event, kw_only=True):
+    is_unconfirmed: bool = False
+    """True if the epoch was the same afterwards, so the quorum may only have been unreachable."""
+
+
+class QuorumLost(QuorumEvent, kw_only=True):
+    duration_ms: float | None = None
+    """None until the quorum is restored."""
+
+
+class QuorumRestored(QuorumEvent):
+    pass
+
+
+class EnsembleReached(Event):
+    """A server responded for the first time."""
+
+
+# Zooscope
+
+
+class BridgeDisconnected(Event):
+    pass
+
+
+class BridgeReconnected(Event):
+    """``count`` is the number of changes that were discovered after the gap."""
+
+
+WorkloadPhase = Literal["ordered", "found", "stopped", "done", "cleared"]
+
+
+class WorkloadReport(msgspec.Struct, frozen=True):
+    """The state of the lab's workload. The phase 'found' means that it was already running when the bridge started."""
+
+    phase: WorkloadPhase
+    at: Ms
+    requested_tasks: int = 0
+    tasks_per_second: int = 0
+    task_duration_ms: int = 0
+    created_tasks: int = 0
+    completed_tasks: int = 0
+    reassigned_tasks: int = 0
+    verified_tasks: int = 0
+    violations: int = 0
+    requested_at: Ms | None = None
+
+
+class WorkloadUpdated(Event, kw_only=True):
+    report: WorkloadReport
+    leader: str = ""
+    worker_count: int = 0
+
+
+BULK_EVENTS = (ZnodeEvent, WorkloadUpdated)
+"""Events that any client can cause in any number. The log stores them separately, so that they evict no others."""
