@@ -7,7 +7,6 @@ from typing import Any
 
 import pytest
 
-from zkbridge.commands import history as module
 from zkbridge.commands.history import HistoryCommand, Rights
 from zkbridge.history.messages import END, Found, PastSubtree, PastZnode, Read, ReadSubtree, Row
 from zkbridge.mirror.tree import FreshTree, Tree
@@ -83,16 +82,10 @@ async def test_what_is_hidden_has_no_history() -> None:
     assert await history.read(path="/hidden/a") == []
 
 
-async def test_an_answer_is_bounded_and_goes_on_from_an_id(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(module, "BUDGET", 7)
-    rows = row(1, "open"), row(2, "open"), row(0x30, "open"), Row(0x30, END, 9, "gap", since=4)
-    assert [change.id for change in await History(*rows).read()] == ["1-0", "2-0"]
-    history = History(*rows)
-    assert [change.id for change in await history.read(latest=True, after="1f-ffffffff")] == [
-        "2-0",
-        "30-0",
-        "30-ffffffff",
-    ]
+async def test_read_continues_from_a_change_id() -> None:
+    history = History(row(2, "open"), row(0x30, "open"), Row(0x30, END, 9, "gap", since=4))
+    changes = await history.read(latest=True, after="1f-ffffffff")
+    assert [change.id for change in changes] == ["2-0", "30-0", "30-ffffffff"]
     assert history.asked[0].after == (0x1F, END)
     for wrong in ({"after": "x"}, {"before": "1"}, {"limit": 0}, {"path": "a"}, {"unknown": 1}):
         with pytest.raises(Refused):

@@ -138,7 +138,7 @@ async def test_a_full_disk_stops_the_history_alone_until_there_is_room(
     recorded.change("/b", 2, random.Random(1).randbytes(1 << 20))
     await until(lambda: recorded.told)
     assert recorded.told[0] is not None
-    assert recorded.told[0].text == "Changes are not recorded: file too large."
+    assert recorded.told[0].text == "Changes are not recorded: the file values.sqlite cannot be used (disk I/O error)."
     recorded.change("/c", 3, b"new")
     await until(lambda: recorded.told[-1] is None and recorded.recorder._complete)
     assert [(name, len(data or b"")) for name, data, _ in await recorded.found()] == [

@@ -197,7 +197,8 @@ def test_the_file_stays_below_its_size(tmp_path: Path) -> None:
         store.keep_up()
         assert sum(file.stat().st_size for file in tmp_path.iterdir()) < size
     found = store.read(Read("/7", limit=10_000, gaps=True)).rows
-    assert found[-1].zxid == times * each - 43 and each // 50 < len(found) < times * each // 50
+    assert found[-1].zxid == times * each - 43
+    assert each // 50 < sum(one.data is not None for one in found) < times * each // 50
     store.close()
 
 

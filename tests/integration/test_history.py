@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import random
 import shutil
 import threading
 import time
@@ -273,3 +274,40 @@ def test_after_a_kill_in_mid_load_it_has_everything_or_a_gap(stack: Stack, ensem
         assert (mine[-1]["version"], base64.b64decode(mine[-1]["data"])) == (stat.version, data)
         # Each row says how many writes it stands for, so none is missing without a word, and none counts twice.
         assert sum(one["writes"] for one in mine if one["kind"] == "data") == stat.version
+
+
+def make_stack(ensemble: RunningEnsemble, learner: str) -> Stack:
+    stack = Stack(ensemble.hosts)
+    stack.environment["ZOOSCOPE_HISTORY"] = str(stack.folder / "kept")
+    if learner:
+        stack.environment["ZOOSCOPE_LEARNER"] = learner
+    return stack
+
+
+@pytest.mark.thorough
+def test_every_version_of_a_large_znode_is_recorded_and_readable(tmp_path: Path) -> None:
+    # Each server keeps its last 500 transactions in memory.
+    with (
+        RunningEnsemble(tmp_path, 2, heap=1_024) as ensemble,
+        make_stack(ensemble, "plain") as stack,
+        ensemble.client() as client,
+    ):
+        viewer = Person(stack.links["viewer"])
+        client.create("/probe")
+
+        def has_session() -> bool:
+            client.set("/probe", b"")
+            return recorded(viewer, "/probe") and history(viewer, "/probe")[-1]["session"] != ""
+
+        wait_for("the learner is connected", has_session, 60 * SCALE)
+        client.create("/large")
+        for version in range(1, 351):
+            client.set("/large", random.Random(version).randbytes(900_000))
+            time.sleep(0.1)  # The write rate, not a wait for a result.
+        latest = "/api/history?path=/large&latest=true&limit=1000"
+        wait_for("the last write is recorded", lambda: viewer.get(latest)[-1]["version"] == 350, 20 * SCALE)
+        changes = history(viewer, "/large")[1:]
+    assert [change["version"] for change in changes] == list(range(1, 351))
+    for change in changes:
+        is_intact = base64.b64decode(change["data"]) == random.Random(change["version"]).randbytes(900_000)
+        assert is_intact, change["version"]

@@ -37,9 +37,6 @@ CHECK = 1.5
 CHECK_ALL = 20.0
 """Seconds to check those of a page of a subtree."""
 
-BUDGET = 4_000_000
-"""Bytes of data in one answer."""
-
 _ID = re.compile(r"0x([0-9a-f]{1,16})|([0-9a-f]{1,16})-([0-9a-f]{1,8})")
 """A zxid, or the id of a change."""
 
@@ -105,6 +102,7 @@ class HistoryCommand:
             wanted.latest,
             wanted.gaps,
             session_of(wanted.session) if wanted.session else 0,
+            wanted.data,
         )
         found = await self._recorder.read(question)
         if not wanted.data:
@@ -112,16 +110,13 @@ class HistoryCommand:
             found = msgspec.structs.replace(found, rows=rows)
         read = {join(row.parent, row.name) for row in found.rows if row.data is not None}
         live = await self._rights.checked(read, CHECK)
-        changes, left = list[PastChange](), BUDGET
+        changes: list[PastChange] = []
         # Nothing hidden is recorded. It is asked for all the same, so that the answer is as for a path without a znode.
         rows = [row for row in found.rows if row.kind == "gap" or not self._hidden.hides(join(row.parent, row.name))]
-        for row in reversed(rows) if wanted.latest else rows:
-            left -= len(row.data or b"")
-            if left < 0 and changes:
-                break
+        for row in rows:
             told = self._told(row, found.closed, live=live)
             changes.append(msgspec.structs.replace(told, client=found.clients.get(row.session, "")))
-        return History(changes[::-1] if wanted.latest else changes)
+        return History(changes)
 
     async def subtree(self, params: Params) -> PastPaged:
         wanted = read_params(params, PastPage)

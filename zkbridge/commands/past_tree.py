@@ -79,12 +79,12 @@ class PastTreeCommand:
     async def read(self, params: Params) -> RecordedTree:
         wanted = read_params(params, ReadTree)
         first, last = (int(min(max(ms, 0.0), 1e15)) for ms in (wanted.since, wanted.until))
-        span = await self._recorder.read_span(ReadSpan(first, last, MOST_ZNODES, MOST_CHANGES))
-        size = sum(len(row.data or b"") for row in (*span.tree, *span.rows))
+        span = await self._recorder.read_span(
+            ReadSpan(first, last, MOST_ZNODES, MOST_CHANGES, znode.PREVIEW, MOST_DATA)
+        )
         for what, count, most in (
             ("znodes", span.znodes, MOST_ZNODES),
             ("changes", span.changes, MOST_CHANGES),
-            ("bytes in znodes", size, MOST_DATA),
         ):
             if count > most:
                 # Without the tree, nobody could tell what of the rest is public.

@@ -60,7 +60,7 @@ class Row(msgspec.Struct, frozen=True, gc=False):
     znode_kind: Kind | Literal[""] = ""
     """Of 'created'; '' if it is not known."""
     size: int = -1
-    """Bytes of the data where they are ``unread``; -1 if it is not known."""
+    """The length of the value in bytes; -1 if it is unknown. It can be -1 if ``data`` has the value."""
     stamp: int = 0
     """When the leader made the change, by its clock; 0 if that is ``ms``, or not known."""
     ttl: int = 0
@@ -151,7 +151,7 @@ class Read(msgspec.Struct, frozen=True, tag=True):
     """Read rows of a znode, and with ``below`` of all below it. ``kind``: only of this kind, or ''. ``text``: only of
     paths that have it, in any case of letters. ``session``: only its changes. ``first`` and ``last``: ms. ``after`` and
     ``before``: only rows beyond these. ``latest``: the last ``limit`` rows of all these, and not the first. ``gaps``:
-    also the gaps among them."""
+    also the gaps among them. ``data``: whether to load values, which can end the page before ``limit``."""
 
     path: Path
     below: bool = False
@@ -165,6 +165,7 @@ class Read(msgspec.Struct, frozen=True, tag=True):
     latest: bool = False
     gaps: bool = False
     session: int = 0
+    data: bool = True
 
 
 class ReadSubtree(msgspec.Struct, frozen=True, tag=True):
@@ -243,6 +244,8 @@ class ReadSpan(msgspec.Struct, frozen=True, tag=True):
     last: int
     znodes: int
     changes: int
+    max_value_bytes: int
+    max_total_bytes: int
 
 
 Question = (
@@ -261,6 +264,7 @@ Question = (
     | ReadSpan
 )
 
+WRITES = Add | Listed | Compare | Ruled
 
 LONG = AddUp | ReadSessions | ReadSpan
 """Questions that can take seconds, because all rows of a long time are read."""
@@ -294,6 +298,13 @@ class Failed(msgspec.Struct, frozen=True, tag=True):
     """The history cannot be used. ``why``: for people, in lower case and without a full stop."""
 
     why: str
+
+
+class QueryFailed(msgspec.Struct, frozen=True, tag=True):
+    """The answer to a read that failed. The process continues. ``is_long``: the read was one of `LONG`."""
+
+    reason: str
+    is_long: bool
 
 
 class PastZnode(msgspec.Struct, frozen=True, gc=False):
@@ -488,6 +499,7 @@ Answer = (
     | FoundSessions
     | PastSpan
     | Failed
+    | QueryFailed
 )
 
 ANSWERS_TO_LONG = AddedUp | FoundSessions | PastSpan

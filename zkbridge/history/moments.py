@@ -22,6 +22,7 @@ from zkbridge.history.messages import (
     ReadSpan,
     Row,
 )
+from zkbridge.history.values import DATA_LENGTH, ValueStore
 from zkbridge.model.znode import Znode, join, owner_of, pack, parent_of, unpack
 from zkbridge.protocol.base import Path
 from zkbridge.topics.children import FADE, numbered
@@ -45,14 +46,12 @@ _MOVED = "kind IN ('created', 'deleted')"
 
 _THERE = f"arg_max(kind, {_PLACE}) FILTER ({_MOVED}) = 'created'"
 
-_LENGTH = "if(unread, size, coalesce(octet_length(data), 0))"
-
 _SORTED_BY = {
     "name": "name",
     "number": "name",
     "newest": f"coalesce(arg_max(zxid, {_PLACE}) FILTER (kind = 'created'), 0) DESC, name",
     "size": f"""
-        greatest(coalesce(arg_max({_LENGTH}, {_PLACE}) FILTER (kind IN ('created', 'data')), 0), 0) DESC, name""",
+        greatest(coalesce(arg_max({DATA_LENGTH}, {_PLACE}) FILTER (kind IN ('created', 'data')), 0), 0) DESC, name""",
 }
 """The orders of `zkbridge.topics.children.ORDERS`. Numbers are compared later."""
 
@@ -123,9 +122,10 @@ class _Asked(NamedTuple):
 class Moments:
     """``columns``: those of a `Row`."""
 
-    def __init__(self, database: duckdb.DuckDBPyConnection, columns: Iterable[str]) -> None:
+    def __init__(self, database: duckdb.DuckDBPyConnection, values: ValueStore, columns: Iterable[str]) -> None:
         self._database = database
-        short = {"data": "NULL", "size": _LENGTH}
+        self._values = values
+        short = {"data": "NULL", "size": DATA_LENGTH}
         self._names = tuple(columns)
         self._columns = ", ".join(short.get(column, column) for column in columns)
         self._listings: OrderedDict[_Asked, tuple[int, list[str]]] = OrderedDict()
@@ -158,7 +158,7 @@ class Moments:
         return PastDirectory(znodes, len(names), self.logged(log), since or 0, kinds)
 
     def span(self, wanted: ReadSpan) -> PastSpan:
-        """Read this."""
+        """Read a span. Rows with large values have their digests as ``data``."""
         at, within = wanted.first, "FROM changes WHERE ms > $at AND if(kind = 'gap', since, ms) <= $last"
         ((znodes,),) = self._asked(
             f"SELECT count(*) FROM (SELECT 1 {_AT} GROUP BY parent, name HAVING {_THERE})", at=at
@@ -166,7 +166,7 @@ class Moments:
         ((changes,),) = self._asked(f"SELECT count(*) {within}", at=at, last=wanted.last)
         if znodes > wanted.znodes or changes > wanted.changes:
             return PastSpan(znodes, changes)
-        sized = ", ".join(_LENGTH if column == "size" else column for column in self._names)
+        sized = ", ".join(DATA_LENGTH if column == "size" else column for column in self._names)
         tree, before = (
             self._ordered(f"SELECT {sized} {_AT} AND {_PLACE} IN ({places})", at=at) for places in (_TREE, _BEFORE)
         )
@@ -244,10 +244,11 @@ class Moments:
     def _whole(self, former: Former, written: Row, at: int) -> Former:
         """With its data, and with the counters of its Stat."""
         znode, row = unpack(former.packed), {"parent": written.parent, "name": written.name}
-        words = (
-            "SELECT data FROM changes WHERE above = key($parent) AND name = $name AND zxid = $zxid AND number = $number"
-        )
-        ((data,),) = self._asked(words, **row, zxid=written.zxid, number=written.number)
+        query = """SELECT data, size FROM changes
+            WHERE above = key($parent) AND name = $name AND zxid = $zxid AND number = $number"""
+        ((stored, size),) = self._asked(query, **row, zxid=written.zxid, number=written.number)
+        data = self._values.resolve(stored, size)
+        unread = written.unread or (data is None and stored is not None)
         words = "FROM counters WHERE parent = $parent AND name = $name AND czxid = $czxid AND ms <= $at"
         counted = self._asked(
             f"SELECT cversion, aversion, pzxid {words} ORDER BY ms DESC LIMIT 1", **row, czxid=znode.czxid, at=at
@@ -259,12 +260,12 @@ class Moments:
         znode = msgspec.structs.replace(
             znode,
             data=data or b"",
-            null=data is None and not written.unread,
+            null=data is None and not unread,
             cversion=cversion + more,
             aversion=max(aversion, znode.aversion),
             pzxid=last or max(pzxid, znode.czxid),
         )
-        return msgspec.structs.replace(former, packed=pack(znode))
+        return msgspec.structs.replace(former, packed=pack(znode), unread=unread)
 
     def _asked(self, words: str, **values: Any) -> list[tuple[Any, ...]]:
         return self._database.execute(words, values).fetchall()

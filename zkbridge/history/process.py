@@ -6,13 +6,18 @@ after it has written everything that the bridge had sent.
 
 from __future__ import annotations
 
+import logging
 import os
 import queue
 import sys
 import threading
 import time
+from collections.abc import Callable
+from functools import partial
 from pathlib import Path
-from typing import BinaryIO
+from typing import BinaryIO, NoReturn
+
+import duckdb
 
 from zkbridge.history import messages
 from zkbridge.history.messages import (
@@ -22,6 +27,7 @@ from zkbridge.history.messages import (
     Done,
     Failed,
     Listed,
+    QueryFailed,
     Read,
     ReadDifferences,
     ReadDirectory,
@@ -41,6 +47,8 @@ PATIENCE = 10.0
 PERIOD = 5.0
 """Seconds between two looks whether there is something to sort or to remove."""
 
+logger = logging.getLogger(__name__)
+
 _speaking = threading.Lock()
 
 Questions = queue.SimpleQueue[messages.Question | None]
@@ -55,29 +63,112 @@ def main() -> None:
     if not isinstance(setup, Setup):
         return  # the bridge has ended already
     store = Store(Path(setup.folder), setup.size, setup.days)
-    broken: list[UnusableFolder] = []
-    ended = threading.Event()
-    long: Questions = queue.SimpleQueue()
-    keeping = threading.Thread(target=_keep_up, args=(store, ended, broken))
     try:
         _open(store, setup)
         _say(store.opened)
-        keeping.start()
-        threading.Thread(target=_answer_long, args=(store, long, broken), daemon=True).start()
-        while (question := questions.get()) is not None:
-            if broken:
-                raise broken[0]
-            if isinstance(question, messages.LONG):
-                long.put(question)
+        Worker(store).run(questions)
+    except UnusableFolder as error:
+        _exit_with(error)
+    os._exit(0)  # the interpreter would first write to a bridge that has gone
+
+
+class Worker:
+    """Run requests, long reads and maintenance, each in its own thread.
+
+    A failed read fails only that read. A failed write ends the process: the bridge then reports the problem, starts a
+    new process, and records the lost interval as a gap.
+    """
+
+    def __init__(self, store: Store) -> None:
+        self._store = store
+        self._long_reads: Questions = queue.SimpleQueue()
+        self._long_read_lock = threading.Lock()
+        self._request_lock = threading.Lock()
+        self._maintenance_lock = threading.Lock()
+        self._maintenance_wakeup = threading.Event()
+        self._stopped = threading.Event()
+
+    def run(self, requests: Questions) -> None:
+        """Answer requests until None arrives, then close the store.
+
+        Raises:
+            UnusableFolder: A write failed.
+        """
+        maintenance = threading.Thread(target=self._run_maintenance, daemon=True)
+        maintenance.start()
+        threading.Thread(target=self._run_long_reads, daemon=True).start()
+        try:
+            self._run_requests(requests)
+        finally:
+            self._stopped.set()
+            self._maintenance_wakeup.set()
+        maintenance.join()
+        self._store.close()
+
+    def _run_requests(self, requests: Questions) -> None:
+        while (request := requests.get()) is not None:
+            if isinstance(request, messages.LONG):
+                self._long_reads.put(request)
+            elif isinstance(request, messages.WRITES):
+                self._write(partial(_answer, self._store, request), self._request_lock)
+                _say(Done())
+                if self._store.is_maintenance_due:
+                    self._maintenance_wakeup.set()
             else:
-                _say(_answer(store, question))
-        ended.set()
-        keeping.join()
-        store.close()
-        os._exit(0)  # the interpreter would first write to a bridge that has gone
-    except UnusableFolder as unusable:
-        _say(Failed(str(unusable)))
-        os._exit(1)  # whatever the other threads do
+                with self._request_lock:
+                    _say(self._read(request))
+
+    def _write(self, operation: Callable[[], object], thread_lock: threading.Lock) -> None:
+        """Run a write. All threads share DuckDB's memory limit, so a write that fails is retried once, alone."""
+        try:
+            with thread_lock:
+                operation()
+        except UnusableFolder as error:
+            if _is_fatal(error):
+                raise
+            logger.warning("retrying a write to the history: %s", error)
+            with self._long_read_lock, self._maintenance_lock, self._request_lock:
+                operation()
+
+    def _read(self, request: messages.Question) -> messages.Answer:
+        try:
+            return _answer(self._store, request)
+        except Exception as error:
+            if isinstance(error, UnusableFolder) and _is_fatal(error):
+                _exit_with(error)
+            logger.exception("the history query %s failed", type(request).__name__)
+            # Other messages can quote paths and values that the user is not allowed to see.
+            is_memory_error = isinstance(error.__cause__ or error, duckdb.OutOfMemoryException | MemoryError)
+            reason = "it needs more memory than the history may use" if is_memory_error else "see Zooscope's log"
+            return QueryFailed(reason, isinstance(request, messages.LONG))
+
+    def _run_long_reads(self) -> None:
+        while (request := self._long_reads.get()) is not None:
+            with self._long_read_lock:
+                _say(self._read(request))
+
+    def _run_maintenance(self) -> None:
+        while True:
+            self._maintenance_wakeup.wait(PERIOD)
+            self._maintenance_wakeup.clear()
+            if self._stopped.is_set():
+                return
+            try:
+                self._write(self._store.keep_up, self._maintenance_lock)
+            except Exception as error:
+                # Without maintenance, the files would outgrow the disk budget.
+                logger.exception("history maintenance failed")
+                _exit_with(error)
+
+
+def _is_fatal(error: UnusableFolder) -> bool:
+    """Return whether DuckDB has invalidated the database, which must then be reopened."""
+    return isinstance(error.__cause__, duckdb.FatalException)
+
+
+def _exit_with(error: Exception) -> NoReturn:
+    _say(Failed(str(error)))
+    os._exit(1)  # whatever the other threads do
 
 
 def _open(store: Store, setup: Setup) -> None:
@@ -136,14 +227,6 @@ def _answer(store: Store, question: messages.Question) -> messages.Answer:
     return Done()
 
 
-def _answer_long(store: Store, questions: Questions, broken: list[UnusableFolder]) -> None:
-    try:
-        while (question := questions.get()) is not None:
-            _say(_answer(store, question))
-    except UnusableFolder as unusable:
-        broken.append(unusable)
-
-
 def _say(answer: messages.Answer) -> None:
     try:
         with _speaking:
@@ -151,15 +234,6 @@ def _say(answer: messages.Answer) -> None:
             sys.stdout.buffer.flush()
     except BrokenPipeError:  # the bridge has ended; what it sent is still to be kept
         pass
-
-
-def _keep_up(store: Store, ended: threading.Event, broken: list[UnusableFolder]) -> None:
-    while not ended.wait(PERIOD):
-        try:
-            store.keep_up()
-        except UnusableFolder as unusable:
-            broken.append(unusable)
-            return
 
 
 if __name__ == "__main__":

@@ -31,6 +31,7 @@ from zkbridge.history.messages import (
     PastLog,
     PastSpan,
     PastSubtree,
+    QueryFailed,
     Read,
     ReadDifferences,
     ReadDirectory,
@@ -403,10 +404,14 @@ class Recorder:
         try:
             async with asyncio.timeout(patience):
                 self._flush()
-                return await self._ask(question)
+                answer = await self._ask(question)
         except (TimeoutError, _Ended):
             problem = self._problem or Problem(CODE, "The history does not answer now.", "Try again soon.")
             raise Refused(problem.code, problem.text, problem.hint) from None
+        if isinstance(answer, QueryFailed):
+            message = f"The history query failed: {answer.reason}."
+            raise Refused("failed", message, "Try a smaller subtree or a shorter time range.")
+        return answer
 
     def _named(self, row: Row) -> Row:
         """With the name of who made the change, as far as it is known now."""
@@ -555,7 +560,10 @@ class Recorder:
                 raise _Ended(ENDED) from None
             if isinstance(answer, Failed):
                 raise _Ended(answer.why)
-            asked = self._asked_long if isinstance(answer, messages.ANSWERS_TO_LONG) else self._asked
+            is_long = (
+                answer.is_long if isinstance(answer, QueryFailed) else isinstance(answer, messages.ANSWERS_TO_LONG)
+            )
+            asked = self._asked_long if is_long else self._asked
             answered, weight = asked.popleft()
             self._owed -= weight
             if not answered.done():

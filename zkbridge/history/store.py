@@ -2,6 +2,7 @@
 
 New rows are appended to the table ``recent``. `Store.keep_up` moves them to the table ``sorted``, in runs that are
 ordered by path. So the rows of one path are in a few places, and are found within milliseconds among many millions.
+Large values are stored separately; see `zkbridge.history.values`.
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ from __future__ import annotations
 import contextlib
 import errno
 import os
+import sqlite3
 import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -48,6 +50,7 @@ from zkbridge.history.messages import (
     Turn,
 )
 from zkbridge.history.moments import Moments
+from zkbridge.history.values import HAS_DIGEST, MAX_INLINE_BYTES, VALUES_FILE, ValueStore
 from zkbridge.model.znode import join, kind_shown, name_of, owner_of, parent_of, unpack
 from zkbridge.monitoring.plot_files import Folder, UnusableFolder
 from zkbridge.protocol.editing import OPEN
@@ -63,8 +66,14 @@ FULL = 0.45
 """The part of the allowed size that rows may take. When old ones are removed, DuckDB writes the others anew, and needs
 as much room again for a moment."""
 
+# Leaves room for SQLite's journal and for the values that arrive while older ones are being deleted.
+VALUES_FILL_RATIO = 0.8
+
 FEWER = 0.2
-"""The part of the rows that is removed at once if the file is full."""
+"""The fraction of the rows, or of the large values, that is removed at once when the disk budget is used up."""
+
+# Each run scans all rows, so age-based retention does not run on every call of `Store.keep_up`.
+RETENTION_INTERVAL_MS = 3_600_000
 
 BASE = 4
 """The data of the whole tree may take one part in so many of the allowed size."""
@@ -80,8 +89,8 @@ PART = 50
 NEAR = 10
 """Transactions among which one change is expected."""
 
-ANSWER = 4_000_000
-"""Bytes of data in one answer, about. A larger znode has an answer of its own."""
+# A page ends with the value that reaches this size. Clients rely on that to detect a truncated page (docs/api.md).
+PAGE_DATA_BYTES = 4_000_000
 
 _COLUMNS = {
     "zxid": "BIGINT",
@@ -105,8 +114,6 @@ _COLUMNS = {
     "stamp": "BIGINT DEFAULT 0",
     "ttl": "BIGINT DEFAULT 0",
 }
-_NEWER = ("znode_kind", "size", "stamp", "ttl")
-"""Columns that the files of earlier versions lack."""
 assert tuple(_COLUMNS) == Row.__struct_fields__
 
 _LISTED = {
@@ -181,21 +188,14 @@ _COUNTERS = {
 
 _CHANGES = {"above": "UINTEGER DEFAULT 0", "own": "UINTEGER DEFAULT 0", **_COLUMNS}
 
-
-def _added(table: str) -> str:
-    return "".join(f"ALTER TABLE {table} ADD COLUMN IF NOT EXISTS {name} {_COLUMNS[name]};\n" for name in _NEWER)
-
-
 _SCHEMA = f"""
 CREATE TABLE IF NOT EXISTS {_table("sorted", _CHANGES)};
 CREATE TABLE IF NOT EXISTS {_table("recent", _CHANGES)};
-{_added("sorted")}{_added("recent")}
 CREATE TABLE IF NOT EXISTS {_table("counters", _COUNTERS)};
 CREATE TABLE IF NOT EXISTS {_table("turns", _TURNS)};
 CREATE TABLE IF NOT EXISTS known (zxid BIGINT, until BIGINT);
 CREATE TABLE IF NOT EXISTS forgotten (zxid BIGINT);
-CREATE TABLE IF NOT EXISTS heard (place BLOB);
-ALTER TABLE heard ADD COLUMN IF NOT EXISTS since BIGINT;
+CREATE TABLE IF NOT EXISTS heard (place BLOB, since BIGINT);
 INSERT INTO known SELECT 0, 0 WHERE NOT EXISTS (FROM known);
 INSERT INTO forgotten SELECT 0 WHERE NOT EXISTS (FROM forgotten);
 INSERT INTO heard SELECT '', 0 WHERE NOT EXISTS (FROM heard);
@@ -310,6 +310,21 @@ DELETE FROM sorted WHERE zxid <= $zxid AND rowid NOT IN (
 """
 """What was replaced until then. The last state of each znode stays, because later rows build on it."""
 
+# Values expire in the order in which they were overwritten or deleted, not written: the value of an old znode that was
+# deleted a minute ago is the one that a user will restore. Current values expire last, largest first.
+_EXPIRE_VALUES = f"""
+UPDATE sorted SET data = NULL, unread = true WHERE {HAS_DIGEST} AND data IN (
+    SELECT digest FROM (
+        SELECT digest, max(replaced_zxid) AS last_used_zxid, max(size) AS bytes FROM (
+            SELECT if({HAS_DIGEST}, data, NULL) AS digest, size,
+                lead(zxid, 1, 1::BIGINT << 62) OVER (PARTITION BY above, own ORDER BY zxid, number) AS replaced_zxid
+            FROM changes WHERE kind IN ('created', 'data', 'deleted')
+                AND own IN (SELECT own FROM sorted WHERE {HAS_DIGEST})
+        ) WHERE digest IS NOT NULL GROUP BY digest
+    ) QUALIFY sum(bytes) OVER (ORDER BY last_used_zxid, bytes DESC, digest) - bytes < sum(bytes) OVER () * {FEWER}
+)
+"""
+
 _PAST = """
 CREATE OR REPLACE TEMP TABLE past AS
 SELECT replace(path(parent, name), '/', chr(1)) AS path, * EXCLUDE (parent, name, kind) FROM (
@@ -392,7 +407,11 @@ class Store:
     def __init__(self, folder: Path, size: int, days: int, clock: Callable[[], float] = time.time) -> None:
         self._folder, self._size, self._days, self._clock = Folder(folder), size, days, clock
         self._database: duckdb.DuckDBPyConnection
+        self._values: ValueStore
         self._moments: Moments
+        self._write_lock = threading.Lock()
+        """Held by `_write_transaction` and `_checkpoint`: CHECKPOINT fails while another thread is writing."""
+        self._next_retention_ms = 0
         self._listed = 0
         """Bytes of data in the table ``listed``."""
         self._past: tuple[str, Place] | None = None
@@ -402,7 +421,7 @@ class Store:
         self._others: tuple[str, int, int] | None = None
         """The subtree and the two moments in the table ``others``."""
         self._added = self._sorted = 0
-        """Bytes of JSON since the start: of all rows, and of those that are sorted."""
+        """Bytes of rows and values since the start: in total, and until rows were last sorted."""
 
     def open(self, hidden: Sequence[str] = (), redacted: Sequence[str] = ()) -> None:
         """Open or create the file. Remove what is now ``hidden``, and data that are now ``redacted``."""
@@ -412,7 +431,8 @@ class Store:
             settings = {"threads": 1, "memory_limit": "256MB", "autoinstall_known_extensions": False}
             self._database = duckdb.connect(str(self._folder.path / FILE), config=settings)
             self._database.execute(_SCHEMA)
-            self._moments = Moments(self._database, _COLUMNS)
+            self._values = ValueStore(self._folder.path)
+            self._moments = Moments(self._database, self._values, _COLUMNS)
             for path in hidden:
                 for table in ("sorted", "recent", "counters"):
                     self._database.execute(f"DELETE FROM {table} WHERE {_AT}", _of(path))
@@ -421,18 +441,44 @@ class Store:
                     where = "true" if path == "/" else _AT
                     words = f"UPDATE {table} SET data = NULL, unread = true WHERE data IS NOT NULL AND {where}"
                     self._database.execute(words, {} if path == "/" else _of(path))
+            self._sweep_values(self._database)
 
     def close(self) -> None:
         self._database.close()
+        self._values.close()
         self._folder.close()
+
+    @contextlib.contextmanager
+    def _write_transaction(self) -> Iterator[None]:
+        with self._write_lock, _whole(self._database):
+            yield
+
+    def _checkpoint(self, database: duckdb.DuckDBPyConnection) -> None:
+        with self._write_lock:
+            database.execute("CHECKPOINT")
+
+    def _store_values(self, values: Sequence[bytes | None]) -> list[bytes | None]:
+        """Move large values to the value store, and return the ``data`` column for each value.
+
+        Call it inside `_write_transaction`, so that no sweep begins before the rows are committed.
+        """
+        large = [value for value in values if value and len(value) > MAX_INLINE_BYTES]
+        digests = iter(self._values.add(large))
+        self._added += sum(map(len, large))
+        return [next(digests) if value and len(value) > MAX_INLINE_BYTES else value for value in values]
+
+    def _load_value(self, row: Row) -> Row:
+        """Replace the digest in a row with its value."""
+        if row.data is None or row.size <= MAX_INLINE_BYTES:
+            return row
+        value = self._values.resolve(row.data, row.size)
+        return msgspec.structs.replace(row, data=value, unread=value is None)
 
     @property
     def opened(self) -> Opened:
         """How far the leader had told when `add` was called last."""
         with _explained():
-            # A file of an earlier version does not say since when. Then none of its gaps is removed.
-            words = "SELECT place, coalesce(since, until) FROM heard, known"
-            ((place, since),) = self._database.execute(words).fetchall()
+            ((place, since),) = self._database.execute("SELECT place, since FROM heard").fetchall()
             found = self._database.execute(_SPECIAL).fetchall() if place else []
             return Opened(place, {path: owner_of(kind, 0, ttl) for path, kind, ttl in found}, since)
 
@@ -449,14 +495,20 @@ class Store:
         `zkbridge.history.messages.Add`."""
         self._moments.renew(0 if anew else min((row.ms for row in rows), default=until))
         moving = self._moving if anew else contextlib.nullcontext()
-        with _explained(), moving, _whole(self._database):
+        with _explained(), moving, self._write_transaction():
             if anew:
                 self._database.execute("DELETE FROM turns WHERE zxid >= ?", [anew])
                 for table in ("sorted", "recent"):
                     self._database.execute(f"DELETE FROM {table} WHERE zxid >= ? OR since > ?", [anew, since])
                 self._database.execute("UPDATE known SET zxid = least(zxid, ?)", [anew - 1])
             if rows:
-                text = msgspec.json.encode(rows).decode()
+                stored_rows = [
+                    msgspec.structs.replace(row, data=data, size=len(row.data))
+                    if row.data and data is not row.data
+                    else row
+                    for row, data in zip(rows, self._store_values([row.data for row in rows]), strict=True)
+                ]
+                text = msgspec.json.encode(stored_rows).decode()
                 self._database.execute(_ADD, [text])
                 self._added += len(text)
             if turns:
@@ -470,7 +522,7 @@ class Store:
         """Some znodes as they are now; see `compare`."""
         if part.first:
             self._forget_listed()
-        found = []
+        found: list[dict[str, Any]] = []
         for path, packed in part.znodes.items():
             znode = unpack(packed, locked=path in part.locked)
             self._listed += len(znode.data)
@@ -496,13 +548,15 @@ class Store:
                     "size": znode.data_length,
                 }
             )
-        with _explained():
+        with _explained(), self._write_transaction():
+            for record, data in zip(found, self._store_values([record["data"] for record in found]), strict=True):
+                record["data"] = data
             self._database.execute(_LIST, [msgspec.json.encode(found).decode()])
 
     def compare(self, now: Compare) -> None:
         """Add what is different between the history and the tree from `listed`, and the gap before that."""
         self._moments.renew()
-        with _explained(), _whole(self._database):
+        with _explained(), self._write_transaction():
             last, until = self._database.execute("FROM known").fetchall()[0]
             self._database.execute(_NOW, {"zxid": now.zxid, "ms": now.ms, "since": until, "known": last})
             gap = Row(last, END, max(now.ms, until), "gap", since=until)
@@ -527,7 +581,7 @@ class Store:
             {"parent": parent_of(path), "name": name_of(path), **msgspec.structs.asdict(rule)}
             for path, rule in ruled.rules.items()
         ]
-        with _explained(), self._moving, _whole(self._database):
+        with _explained(), self._moving, self._write_transaction():
             self._database.execute(f"CREATE TEMP TABLE {_table('rule', _RULES)}")
             self._database.execute(f"INSERT INTO rule {_from_json(_RULES)}", [msgspec.json.encode(rules).decode()])
             self._database.execute(_UNRULED, {"zxid": ruled.zxid, "open": msgspec.json.encode(OPEN).decode()})
@@ -585,12 +639,26 @@ class Store:
                 rows += [Row(*row) for row in self._database.execute(words, known).fetchall()]
             rows.sort(key=lambda row: (row.zxid, row.number))
             rows = rows[-wanted.limit :] if wanted.latest else rows[: wanted.limit]
+            rows = self._load_page(rows, wanted)
             closed = self._closed({join(row.parent, row.name) for row in rows if row.kind != "gap"})
             words = (
                 "SELECT session, max(client) FROM turns WHERE client <> '' AND session IN (SELECT unnest(?)) GROUP BY 1"
             )
             clients = self._database.execute(words, [list({row.session for row in rows})]).fetchall()
             return Found(rows, closed, dict(clients))
+
+    def _load_page(self, rows: list[Row], request: Read) -> list[Row]:
+        """Load the values of the rows, and drop the rows beyond `PAGE_DATA_BYTES`."""
+        if not request.data:
+            return [msgspec.structs.replace(row, data=None) for row in rows]
+        page: list[Row] = []
+        page_bytes = 0
+        for row in reversed(rows) if request.latest else rows:
+            page.append(self._load_value(row))
+            page_bytes += len(page[-1].data or b"")
+            if page_bytes >= PAGE_DATA_BYTES:
+                break
+        return page[::-1] if request.latest else page
 
     def _ends(self, wanted: Read, where: str, values: dict[str, Any]) -> tuple[int, int]:
         """The first and the last transaction of the rows that are ``wanted``."""
@@ -627,11 +695,13 @@ class Store:
             words = f"FROM past WHERE path > ? ORDER BY path LIMIT {wanted.limit + 1:d}"
             found = self._database.execute(words, [wanted.after.replace("/", "\1")]).fetchall()
             more, found = len(found) > wanted.limit, found[: wanted.limit]
-            znodes, size = list[PastZnode](), 0
-            while len(znodes) < len(found) and size < ANSWER:
-                part = self._with_data(found[len(znodes) : len(znodes) + PART])
-                znodes += part
-                size += sum(len(znode.data or b"") for znode in part)
+            znodes: list[PastZnode] = []
+            page_bytes = 0
+            for znode in self._load_znodes(found):
+                znodes.append(znode)
+                page_bytes += len(znode.data or b"")
+                if page_bytes >= PAGE_DATA_BYTES:
+                    break
             closed = self._closed({znode.path for znode in znodes})
             return PastSubtree(znodes, before, more or len(znodes) < len(found), closed)
 
@@ -643,29 +713,46 @@ class Store:
 
     def read_log(self, wanted: ReadLog) -> PastLog:
         """The last changes at a moment."""
-        found = self.read(Read(wanted.path, True, last=wanted.at, limit=wanted.limit, latest=True, gaps=True))
+        request = Read(wanted.path, True, last=wanted.at, limit=wanted.limit, latest=True, gaps=True, data=False)
+        rows = self.read(request).rows
         with _explained():
-            rows = [msgspec.structs.replace(row, data=None) for row in found.rows]
             return PastLog(self._moments.logged(rows), *self._moments.count(wanted.at))
 
     def read_span(self, wanted: ReadSpan) -> PastSpan:
-        """The whole tree at a moment, and the changes after it."""
-        with _explained(), contextlib.closing(self._database.cursor()) as database:
-            return Moments(database, _COLUMNS).span(wanted)
+        """Read the whole tree at a point in time, and the changes after it.
 
-    def _with_data(self, found: Sequence[tuple[Any, ...]]) -> list[PastZnode]:
-        """These rows of the table ``past``, with the last write of each."""
-        # DuckDB finds few rows by numbers in the query much faster than by a join.
-        above = ", ".join({f"{above:d}" for _, above, *_ in found})
-        zxids = ", ".join({f"{place >> 32:d}" for _, _, place, *_ in found})
-        words = f"""SELECT place(zxid, number), zxid, version, data, unread FROM changes
-            WHERE above IN ({above}) AND zxid IN ({zxids}) AND kind NOT IN ('acl', 'gap')"""
-        writes = {place: write for place, *write in self._database.execute(words).fetchall()}
-        return [
-            # It may have been removed meanwhile.
-            PastZnode(path.replace("\1", "/"), kind, owner, acl, ttl, *writes.get(place, (place >> 32, -1, None, True)))
-            for path, _, place, kind, owner, acl, ttl in found
-        ]
+        Values beyond the size limits of the request are left out, largest first.
+        """
+        with _explained(), contextlib.closing(self._database.cursor()) as database:
+            span = Moments(database, self._values, _COLUMNS).span(wanted)
+            rows = [*span.tree, *span.rows]
+            total_bytes = 0
+            for index, row in sorted(enumerate(rows), key=lambda entry: entry[1].size):
+                if row.data is None:
+                    continue
+                total_bytes += row.size
+                if row.size <= wanted.max_value_bytes and total_bytes <= wanted.max_total_bytes:
+                    rows[index] = self._load_value(row)
+                else:
+                    rows[index] = msgspec.structs.replace(row, data=None, unread=True)
+            return msgspec.structs.replace(span, tree=rows[: len(span.tree)], rows=rows[len(span.tree) :])
+
+    def _load_znodes(self, states: Sequence[tuple[Any, ...]]) -> Iterator[PastZnode]:
+        """Yield a znode for each row of the table ``past``, loading one value at a time."""
+        for start in range(0, len(states), PART):
+            batch = states[start : start + PART]
+            # DuckDB finds a few rows much faster by literals than by a join.
+            parent_keys = ", ".join({f"{above:d}" for _, above, *_ in batch})
+            zxids = ", ".join({f"{place >> 32:d}" for _, _, place, *_ in batch})
+            query = f"""SELECT place(zxid, number), version, data, size, unread FROM changes
+                WHERE above IN ({parent_keys}) AND zxid IN ({zxids}) AND kind NOT IN ('acl', 'gap')"""
+            writes = {place: write for place, *write in self._database.execute(query).fetchall()}
+            for path, _, place, kind, owner, acl, ttl in batch:
+                # Retention may have removed the row or its value since the table was built.
+                version, data, size, unread = writes.get(place, (-1, None, -1, True))
+                value = self._values.resolve(data, size)
+                unread = unread or (value is None and data is not None)
+                yield PastZnode(path.replace("\1", "/"), kind, owner, acl, ttl, place >> 32, version, value, unread)
 
     def read_differences(self, wanted: ReadDifferences) -> Differences:
         """The znodes that were others at a second moment. It takes as long as there were changes between the two."""
@@ -684,25 +771,22 @@ class Store:
             words = f"FROM others WHERE path > ? ORDER BY path LIMIT {wanted.limit + 1:d}"
             found = self._database.execute(words, [wanted.after.replace("/", "\1")]).fetchall()
             more, found = len(found) > wanted.limit, found[: wanted.limit]
-            pairs, size = list[tuple[PastZnode | None, PastZnode | None]](), 0
-            while len(pairs) < len(found) and size < ANSWER:
-                part = found[len(pairs) : len(pairs) + PART]
-                then, now = (
-                    {
-                        znode.path: znode
-                        for znode in self._with_data(
-                            [
-                                (row[0], row[1], row[at], *row[at + 2 : at + 6])
-                                for row in part
-                                if row[at + 1] != "deleted"
-                            ]
-                        )
-                    }
-                    for at in (2, 8)
+            # The states at the two points in time begin at columns 2 and 8.
+            old_znodes, new_znodes = (
+                self._load_znodes(
+                    [(*row[:2], row[at], *row[at + 2 : at + 6]) for row in found if row[at + 1] != "deleted"]
                 )
-                paths = [row[0].replace("\1", "/") for row in part]
-                pairs += [(then.get(path), now.get(path)) for path in paths]
-                size += sum(len(znode.data or b"") for znode in (*then.values(), *now.values()))
+                for at in (2, 8)
+            )
+            pairs: list[tuple[PastZnode | None, PastZnode | None]] = []
+            page_bytes = 0
+            for row in found:
+                old = None if row[3] == "deleted" else next(old_znodes)
+                new = None if row[9] == "deleted" else next(new_znodes)
+                pairs.append((old, new))
+                page_bytes += sum(len(znode.data or b"") for znode in (old, new) if znode is not None)
+                if page_bytes >= PAGE_DATA_BYTES:
+                    break
             since = _number(self._database, f"SELECT max(ms) FROM changes WHERE {_GAP} AND since = 0")
             at = f"{first:d} BETWEEN since AND ms OR {last:d} BETWEEN since AND ms"
             words = f"SELECT since, ms FROM changes WHERE {_GAP} AND since > 0 AND ({at})"
@@ -740,26 +824,65 @@ class Store:
         found = self._database.execute(_CLOSED.format(suspects=suspects), {"paths": list(paths)}).fetchall()
         return dict(found)
 
+    @property
+    def is_maintenance_due(self) -> bool:
+        """Whether so much was written that `keep_up` must run now to stay within the disk budget."""
+        return self._added - self._sorted > self._size // PARTS
+
     def keep_up(self) -> None:
-        """Sort new rows if there are many. Remove old ones if the file is full, or if their days are over. Call it now
-        and then."""
+        """Sort new rows if there are many, and apply retention by age and by size. Call it periodically."""
         with _explained(), self._moving, contextlib.closing(self._database.cursor()) as database:
-            added = self._added
-            large = added - self._sorted > self._size // PARTS
-            if large or _number(database, "SELECT count(*) FROM recent") > RUN:
-                with _whole(database):
-                    database.execute("INSERT INTO sorted SELECT * FROM recent ORDER BY above, own, zxid, number")
-                    database.execute("DELETE FROM recent")
-                database.execute("CHECKPOINT")
-                self._sorted = added
-            first = int(self._clock() * 1000) - self._days * DAY
-            self._forget(database, _number(database, f"SELECT max(zxid) FROM {_REST} AND ms < {first}"))
-            while _number(database, _USED) > self._size * FULL:
-                if not self._forget(database, _number(database, f"SELECT approx_quantile(zxid, {FEWER}) FROM {_REST}")):
-                    # What is left is the last state of each znode.
-                    database.execute("UPDATE sorted SET data = NULL, unread = true WHERE data IS NOT NULL")
-                    database.execute("CHECKPOINT")
-                    break
+            if self.is_maintenance_due or _number(database, "SELECT count(*) FROM recent") > RUN:
+                self._sort_recent(database)
+            now_ms = int(self._clock() * 1000)
+            if now_ms >= self._next_retention_ms:
+                expired = f"zxid > (SELECT zxid FROM forgotten) AND ms < {now_ms - self._days * DAY}"
+                if zxid := _number(database, f"SELECT max(zxid) FROM changes WHERE {expired}"):
+                    self._sort_recent(database)
+                    self._forget(database, zxid)
+                self._next_retention_ms = now_ms + RETENTION_INTERVAL_MS
+            while self._free_space(database):
+                pass
+
+    def _sort_recent(self, database: duckdb.DuckDBPyConnection) -> None:
+        added = self._added
+        if _number(database, "SELECT count(*) FROM recent"):
+            with _whole(database):
+                database.execute("INSERT INTO sorted SELECT * FROM recent ORDER BY above, own, zxid, number")
+                database.execute("DELETE FROM recent")
+            self._checkpoint(database)
+        self._sorted = added
+
+    def _free_space(self, database: duckdb.DuckDBPyConnection) -> bool:
+        """If the disk budget is used up, shrink the larger of the two files. Return whether to check again.
+
+        A burst of large values thus cannot evict the record of who changed what, nor the reverse.
+        """
+        row_bytes = _number(database, _USED) / FULL
+        value_bytes = self._values.size_bytes / VALUES_FILL_RATIO
+        if row_bytes + value_bytes <= self._size:
+            return False
+        if value_bytes > row_bytes:
+            self._sort_recent(database)
+            expired_count = _number(database, _EXPIRE_VALUES)
+            self._sweep_values(database)
+            return expired_count > 0 and not self._listed
+        if self._forget(database, _number(database, f"SELECT approx_quantile(zxid, {FEWER}) FROM {_REST}")):
+            return True
+        # Only the last state of each znode is left.
+        database.execute(f"UPDATE sorted SET data = NULL, unread = true WHERE data IS NOT NULL AND NOT {HAS_DIGEST}")
+        self._checkpoint(database)
+        return False
+
+    def _sweep_values(self, database: duckdb.DuckDBPyConnection) -> None:
+        """Delete the large values that no row refers to."""
+        with self._write_lock:
+            if self._listed:  # The temporary table of a running comparison refers to values too.
+                return
+            self._values.begin_sweep()
+        result = database.execute(f"SELECT DISTINCT data FROM changes WHERE {HAS_DIGEST} ORDER BY data")
+        self._values.sweep(digest for (digest,) in iter(result.fetchone, None))
+        result.fetchall()  # An unfinished result would keep its transaction open.
 
     def _forget(self, database: duckdb.DuckDBPyConnection, zxid: int) -> bool:
         """Remove what was replaced until ``zxid``, and record a gap there. False if there is nothing to remove."""
@@ -773,7 +896,8 @@ class Store:
             database.execute(f"INSERT INTO sorted BY NAME SELECT {values}")
             database.execute("DELETE FROM turns WHERE zxid <= ?", [zxid])
             database.execute("UPDATE forgotten SET zxid = ?", [zxid])
-        database.execute("CHECKPOINT")
+        self._checkpoint(database)
+        self._sweep_values(database)
         return True
 
 
@@ -797,9 +921,11 @@ def _whole(database: duckdb.DuckDBPyConnection) -> Iterator[None]:
 
 @contextlib.contextmanager
 def _explained() -> Iterator[None]:
-    """Raises `UnusableFolder` for errors of DuckDB."""
+    """Convert errors of DuckDB and SQLite to `UnusableFolder`."""
     try:
         yield
+    except sqlite3.Error as error:
+        raise UnusableFolder(f"the file {VALUES_FILE} cannot be used ({error})") from error
     except duckdb.Error as error:
         words = str(error)
         for full in (errno.ENOSPC, errno.EDQUOT, errno.EFBIG):

@@ -8,6 +8,7 @@ import duckdb
 import msgspec
 
 from zkbridge.history.messages import AddedUp, AddUp, FoundSessions, PastSession, ReadSessions, Writes, Written
+from zkbridge.history.values import DATA_LENGTH
 from zkbridge.model.weights import PART, Weights
 from zkbridge.model.znode import parent_of
 
@@ -44,14 +45,15 @@ _AT = f"""CREATE OR REPLACE TEMP TABLE itself AS
 """What was written to some znodes themselves."""
 
 
-_GROWN = """
-SELECT {by}, sum(
-    if(kind = 'deleted', 0, $each + strlen(path(parent, name)) + if(unread, size, coalesce(octet_length(data), 0)))
+_GROWN = f"""
+SELECT {{by}}, sum(
+    if(kind = 'deleted', 0, $each + strlen(path(parent, name)) + {DATA_LENGTH})
     * if(place(zxid, number) = now, 1, -1)
 )::BIGINT
 FROM changes JOIN (
     SELECT above, own, max(place(zxid, number)) AS now, max(place(zxid, number)) FILTER (ms < $first) AS before
-    FROM changes WHERE kind IN ('created', 'data', 'deleted') AND (NOT unread OR size >= 0) AND ms <= $last AND {where}
+    FROM changes WHERE kind IN ('created', 'data', 'deleted') AND (NOT unread OR size >= 0) AND ms <= $last
+        AND {{where}}
     GROUP BY above, own HAVING max(ms) >= $first
 ) AS last ON changes.above = last.above AND changes.own = last.own AND place(zxid, number) IN (now, before)
 GROUP BY ALL"""

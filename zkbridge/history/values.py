@@ -1,0 +1,120 @@
+"""Storage for the znode values that are too large for the history's DuckDB tables.
+
+DuckDB scans, sorts and checkpoints thousands of rows at a time, so a few hundred 1 MB values in a column exhaust its
+memory limit. Larger values are therefore stored in SQLite, which reads one at a time, and the ``data`` column holds
+their SHA-256 digest. Equal values are stored once.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import sqlite3
+import threading
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+
+VALUES_FILE = "values.sqlite"
+
+# A DuckDB row group has 122,880 rows, so this limits the values in one group to about 30 MB.
+MAX_INLINE_BYTES = 256
+
+# SQL condition for rows whose `data` is a digest. Setting `data` to NULL releases the value for the next sweep.
+HAS_DIGEST = f"(data IS NOT NULL AND size > {MAX_INLINE_BYTES})"
+
+# SQL expression for the length of a row's value in bytes, or -1 if it is unknown.
+DATA_LENGTH = f"if(unread OR {HAS_DIGEST}, size, coalesce(octet_length(data), 0))"
+
+# Bounds the rollback journal, and the time for which a sweep blocks reads and writes.
+MAX_DELETE_BATCH_BYTES = 2_000_000
+
+SWEEP_PAGE_ROWS = 5_000
+
+# auto_vacuum returns free pages to the file system. secure_delete overwrites them, since values can be secrets.
+_SCHEMA = """
+PRAGMA auto_vacuum = FULL;
+PRAGMA secure_delete = ON;
+CREATE TABLE IF NOT EXISTS blobs (digest BLOB NOT NULL UNIQUE, data BLOB NOT NULL);
+"""
+
+
+class ValueStore:
+    """A thread-safe, content-addressed store. Methods raise `sqlite3.Error` if the file is unusable."""
+
+    def __init__(self, directory: Path) -> None:
+        self._path = directory / VALUES_FILE
+        self._connection = sqlite3.connect(self._path, check_same_thread=False)
+        self._connection.executescript(_SCHEMA)
+        self._lock = threading.Lock()
+        self._added_during_sweep: set[bytes] | None = None
+
+    def close(self) -> None:
+        self._connection.close()
+
+    @property
+    def size_bytes(self) -> int:
+        return self._path.stat().st_size
+
+    def add(self, values: Iterable[bytes]) -> list[bytes]:
+        """Store the values in one transaction, and return their digests."""
+        entries = [(hashlib.sha256(value).digest(), value) for value in values]
+        digests = [digest for digest, _ in entries]
+        with self._lock, self._connection:
+            self._connection.executemany("INSERT OR IGNORE INTO blobs VALUES (?, ?)", entries)
+            if self._added_during_sweep is not None:
+                self._added_during_sweep.update(digests)
+        return digests
+
+    def resolve(self, data: bytes | None, size: int) -> bytes | None:
+        """Return the value for a row's ``data`` and ``size`` columns, or None if it is null or no longer stored."""
+        if data is None or size <= MAX_INLINE_BYTES:
+            return data
+        with self._lock:
+            matches = self._connection.execute("SELECT data FROM blobs WHERE digest = ?", [data]).fetchall()
+        return matches[0][0] if matches else None
+
+    def begin_sweep(self) -> None:
+        """Protect values added from now on, whose rows the caller of `sweep` may not see yet."""
+        with self._lock:
+            self._added_during_sweep = set()
+
+    def sweep(self, referenced: Iterator[bytes]) -> None:
+        """Delete unreferenced values.
+
+        Args:
+            referenced: The digests in use, in ascending order, queried after `begin_sweep`.
+        """
+        batch: list[bytes] = []
+        batch_bytes = 0
+        next_referenced = next(referenced, None)
+        for digest, size in self._list_digests():
+            while next_referenced is not None and next_referenced < digest:
+                next_referenced = next(referenced, None)
+            if digest == next_referenced:
+                continue
+            batch.append(digest)
+            batch_bytes += size
+            if batch_bytes >= MAX_DELETE_BATCH_BYTES:
+                self._delete(batch)
+                batch = []
+                batch_bytes = 0
+        self._delete(batch)
+        with self._lock:
+            self._added_during_sweep = None
+
+    def _list_digests(self) -> Iterator[tuple[bytes, int]]:
+        """Yield each digest in ascending order, with the size of its value."""
+        query = "SELECT digest, length(data) FROM blobs WHERE digest > ? ORDER BY digest LIMIT ?"
+        after = b""
+        while True:
+            with self._lock:
+                page = self._connection.execute(query, [after, SWEEP_PAGE_ROWS]).fetchall()
+            if not page:
+                return
+            yield from page
+            after = page[-1][0]
+
+    def _delete(self, digests: list[bytes]) -> None:
+        with self._lock, self._connection:
+            assert self._added_during_sweep is not None
+            unused = [[digest] for digest in digests if digest not in self._added_during_sweep]
+            self._connection.executemany("DELETE FROM blobs WHERE digest = ?", unused)
