@@ -12,7 +12,7 @@ from django.conf import settings
 from django.http import HttpRequest
 from msgspec.structs import replace
 
-from zkbridge.protocol.clusters import BadConfig, Cluster, from_variables, is_redis, parse
+from zkbridge.protocol.clusters import BadConfig, Cluster, from_variables, is_redis, parse, reject_cluster_variables
 from zkbridge.protocol.clusters import place as setting
 
 LARGEST = 1_048_576
@@ -59,9 +59,15 @@ def load(environ: Mapping[str, str], title: str, socket: Path, run: Path) -> tup
     file = environ.get("ZOOSCOPE_CONFIG", "").strip()
     if not file:
         return (replace(from_variables(environ, title, str(Path.cwd())), socket=str(socket)),)
+    reject_variables_beside_file(environ)
     return tuple(
         replace(cluster, socket=cluster.socket or str(run / f"{cluster.name}.sock")) for cluster in read(Path(file))
     )
+
+
+def reject_variables_beside_file(environ: Mapping[str, str]) -> None:
+    """Raise `BadConfig` if the environment has cluster settings, which a configuration file does not inherit."""
+    reject_cluster_variables(environ, "with a configuration file", "Set it in the file, for each cluster, or unset it.")
 
 
 def with_redis(cluster: Cluster, file: str = "") -> Cluster:

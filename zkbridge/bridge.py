@@ -619,7 +619,14 @@ class Bridge:
     # what the rooms ask
 
     def _hello(self) -> Hello:
-        return Hello(self._run, self._name, clock(), lab=self._lab is not None)
+        return Hello(
+            self._run,
+            self._name,
+            clock(),
+            lab=self._lab is not None,
+            hidden=list(self._hidden.hidden),
+            redacted=list(self._hidden.redacted),
+        )
 
     def _standing(self) -> Status:
         """How far the ensemble can be believed, as pages are told."""

@@ -16,6 +16,7 @@ import msgspec
 from websockets.asyncio.client import ClientConnection, connect, unix_connect
 from websockets.exceptions import ConnectionClosed, InvalidHandshake, InvalidMessage
 
+from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Ms, Problem, Request
 from zkbridge.protocol.calls import PATIENCE
 from zkbridge.protocol.clusters import Bridges, Cluster
@@ -93,7 +94,9 @@ class BridgeConnection:
         self._known = asyncio.Event()
         bridges = cluster.bridges if cluster.bridges is not None and cluster.bridges.addresses else None
         addresses = bridges.addresses if bridges is not None else [cluster.socket]
-        self._lines = [_Line(address, bridges, len(addresses) == 1, self._take, self._choose) for address in addresses]
+        self._lines = [
+            _Line(address, bridges, len(addresses) == 1, self._take, self._choose, cluster) for address in addresses
+        ]
         self._used: _Line | None = None
         self._on_frame = on_frame
         self._on_state = on_state
@@ -224,6 +227,13 @@ class BridgeConnection:
             self._used.put(frame)
 
 
+def _enforces_visibility(hello: Hello, cluster: Cluster) -> bool:
+    """The bridge removes hidden znodes and redacted data, so settings in the web process alone protect nothing."""
+    return all(prefixes.at(hello.hidden, path) for path in cluster.hidden) and all(
+        prefixes.at([*hello.hidden, *hello.redacted], path) for path in cluster.redacted
+    )
+
+
 class _Line:
     """Connects to the bridge at ``address``, again and again: ``HOST:PORT`` with the certificates of ``bridges``, or
     without them a Unix socket. It is ``alone`` if the cluster has no other bridge.
@@ -238,7 +248,9 @@ class _Line:
         alone: bool,
         on_frame: Callable[[_Line, BridgeFrame, str], None],
         on_change: Callable[[], None],
+        cluster: Cluster,
     ) -> None:
+        self._cluster = cluster
         self.tried = False
         """Whether the bridge has answered, or could not be reached."""
         self.state: State = "gone"
@@ -356,6 +368,11 @@ class _Line:
                 return f"it sent a frame that cannot be read. Is it of another version? {error}"
             if isinstance(frame, Hello) and frame.protocol != PROTOCOL:
                 return "it is of another version of Zooscope. Upgrade both"
+            if isinstance(frame, Hello):
+                if not _enforces_visibility(frame, self._cluster):
+                    return "it does not hide or redact all the paths configured here. Give both the same settings"
+                frame = msgspec.structs.replace(frame, hidden=[], redacted=[])
+                message = _encoder.encode(frame).decode()
             if isinstance(frame, Result):
                 self._answer(frame)
                 continue

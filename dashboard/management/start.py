@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, Literal
 
@@ -158,25 +158,21 @@ def one(
     return replace(found, allow_changes=found.allow_changes or allow_changes)
 
 
+def reject_cluster_options(given: Mapping[str, Any], beside: str) -> None:
+    """Raise `BadConfig` if an option for one cluster is given, because the option ``beside`` would override it."""
+    for key in ("zookeeper", "name", "preview", "history", "history_size", "history_days", "learner", "allow_changes"):
+        if given.get(key):
+            option = f"--{key.replace('_', '-')}"
+            raise BadConfig(f"{option} cannot be used with {beside}. Set it in the file, for each cluster.")
+
+
 def chosen(*, config: str, zookeeper: str, **others: Any) -> tuple[Cluster, ...]:
     """The clusters from the file, or the one from the options and the environment. All their settings have been
     checked. Raise `BadConfig`, `BadHosts` or `BadOption`."""
     file = config or ("" if zookeeper else os.environ.get("ZOOSCOPE_CONFIG", "").strip())
     if file:
-        for key in (
-            "zookeeper",
-            "name",
-            "preview",
-            "history",
-            "history_size",
-            "history_days",
-            "learner",
-            "allow_changes",
-        ):
-            if {"zookeeper": zookeeper, **others}.get(key):
-                raise BadConfig(
-                    f"--{key.replace('_', '-')} cannot be used with --config. Set it in the file, for each cluster."
-                )
+        reject_cluster_options({"zookeeper": zookeeper, **others}, "--config")
+        clusters.reject_variables_beside_file(os.environ)
         found = clusters.read(Path(file))
     else:
         zookeeper = zookeeper or os.environ.get("ZOOSCOPE_ZOOKEEPER", "").strip()

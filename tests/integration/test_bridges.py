@@ -50,6 +50,7 @@ class TwoBridges(Stack):
 
     def __init__(self, hosts: str, folder: Path, more: str = "", settings: str = "") -> None:
         super().__init__(hosts)
+        del self.environment["ZOOSCOPE_ALLOW_CHANGES"]
         authority = Authority(folder / "certificates")
         certificate, key = authority.issue("host", "127.0.0.1")
         addresses = [f"127.0.0.1:{port}" for port in free_ports(2)]

@@ -46,6 +46,7 @@ class Bridge:
         (self._stack.folder / "web").mkdir(mode=0o700)
         file = self._stack.folder / "zooscope.toml"
         file.write_text(CONFIGURATION.format(hosts=hosts, election=ELECTION, url=self.receiver.url, workers=WORKERS))
+        del self._stack.environment["ZOOSCOPE_ALLOW_CHANGES"]
         self._stack.environment["ZOOSCOPE_CONFIG"] = str(file)
         self.start()
 

@@ -38,6 +38,8 @@ class FakeBridge:
     def __init__(self, path: Path) -> None:
         self.path = path
         self.run = "run-1"
+        self.hidden: list[str] = []
+        self.redacted: list[str] = []
         self.beating = True
         self.asked: list[str] = []
         self.ended: list[str] = []
@@ -65,7 +67,8 @@ class FakeBridge:
         self._connections.add(connection)
         beats = asyncio.create_task(self._beat(connection))
         try:
-            await connection.send(msgspec.json.encode(Hello(self.run, "fake", time.time() * 1000, lab=True)), text=True)
+            hello = Hello(self.run, "fake", time.time() * 1000, lab=True, hidden=self.hidden, redacted=self.redacted)
+            await connection.send(msgspec.json.encode(hello), text=True)
             async for message in connection:
                 frame = msgspec.json.decode(message, type=HubFrame)
                 if isinstance(frame, Subscribe):

@@ -9,7 +9,9 @@ from typing import Any
 import pytest
 from django.core.management import CommandError, call_command
 
+from dashboard import clusters
 from dashboard.management import start
+from dashboard.management.commands import demo
 from zkbridge.model.connect_string import BadHosts
 from zkbridge.protocol.clusters import BadConfig, Cluster
 
@@ -147,3 +149,36 @@ def test_a_full_disk_is_no_reason_not_to_begin(monkeypatch: pytest.MonkeyPatch, 
 
     monkeypatch.setattr("tempfile.TemporaryFile", full)
     assert chosen(zookeeper="zk", history=str(tmp_path / "kept"))[0].history == str(tmp_path / "kept")
+
+
+@pytest.mark.parametrize(
+    ("name", "value"),
+    [
+        ("ZOOSCOPE_HIDDEN", "/a"),
+        ("ZOOSCOPE_REDACTED", "/a"),
+        ("ZOOSCOPE_PROTECTED", "/a"),
+        ("ZOOSCOPE_PRIVATE", "true"),
+        ("ZOOSCOPE_ALLOW_CHANGES", "false"),
+        ("ZOOSCOPE_HISTORY_SIZE", "0"),
+        ("ZOOSCOPE_TLS_CA", "ca.pem"),
+    ],
+)
+def test_variable_is_rejected_where_it_would_be_ignored(monkeypatch: pytest.MonkeyPatch, name: str, value: str) -> None:
+    Path("z.toml").write_text("[clusters.a]\nzookeeper='zk1'")
+    monkeypatch.setenv(name, value)
+    assert refusal(config="z.toml").startswith(f"{name} would have no effect with a configuration file.")
+    with pytest.raises(BadConfig, match=name):
+        clusters.load({"ZOOSCOPE_CONFIG": "z.toml", name: value}, "", Path("/bridge.sock"), Path("/run"))
+    with pytest.raises(BadConfig, match=f"{name} would have no effect in the demo"):
+        demo.Command().prepare()
+
+
+def test_demo_rejects_a_configuration_file(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("ZOOSCOPE_CONFIG", "z.toml")
+    with pytest.raises(BadConfig, match="ZOOSCOPE_CONFIG"):
+        demo.Command().prepare()
+
+
+def test_bridge_rejects_options_beside_a_named_cluster() -> None:
+    with pytest.raises(CommandError, match="--history-size cannot be used with --cluster"):
+        call_command("bridge", "--cluster", "prod", "--history-size", "0")

@@ -25,7 +25,7 @@ from zkbridge.launcher.supervisor import Ended, Program, Supervisor
 from zkbridge.launcher.terminal import Terminal
 from zkbridge.model.observations import spell_address
 from zkbridge.protocol.base import Refused
-from zkbridge.protocol.clusters import Cluster
+from zkbridge.protocol.clusters import Cluster, cluster_variables
 from zkbridge.protocol.status import Status
 
 NAME = "clusters.json"
@@ -312,7 +312,9 @@ class Site(ABC):
             "ZOOSCOPE_ORIGINS": self.address.origins,
         }
         log = self.run_dir.logs / f"{name}.log"
-        others = tuple({DATABASE, *(name for one in self.watched for name in one.secrets)} - set(keeps))
+        secrets = {DATABASE, *(name for one in self.watched for name in one.secrets)}
+        # The cluster variables are already part of the written configuration, and are rejected next to a file.
+        others = tuple({*secrets, *cluster_variables()} - set(keeps))
         return Program(name, "helper", command, log, environment, others, self.manage.parent, respawn, grace=1.5)
 
     def _blame(self, name: str, what: str) -> str:

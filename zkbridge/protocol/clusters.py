@@ -163,6 +163,7 @@ _PARTS: dict[str, type[Tls | Sasl | Webhook | Notices | Bridges]] = {
     "notices": Notices,
 }
 _ALERTS = "alerts"
+_NOT_FROM_VARIABLES = (*_PARTS, _ALERTS, "name", "title", "socket")
 _PATHS = (
     "digest_file",
     "socket",
@@ -222,7 +223,7 @@ def from_variables(environ: Mapping[str, str], title: str, folder: str) -> Clust
     try:
         for key in Cluster.__struct_fields__:
             value = environ.get(_variable(key), "").strip()
-            if value and key not in (*_PARTS, _ALERTS, "name", "title", "socket"):
+            if value and key not in _NOT_FROM_VARIABLES:
                 table[key] = _value(key, value)
         for part, kind in _PARTS.items():
             values = {key: environ.get(_variable(key, part), "").strip() for key in kind.__struct_fields__}
@@ -232,6 +233,23 @@ def from_variables(environ: Mapping[str, str], title: str, folder: str) -> Clust
         return _cluster(plain, table, folder)
     except _Wrong as wrong:
         raise BadConfig(f"{place('', plain, wrong.key, wrong.part)}: {wrong.words}") from None
+
+
+def cluster_variables() -> list[str]:
+    """Return the environment variables that configure a cluster if there is no configuration file.
+
+    Variables that hold secrets are excluded, because a file can refer to them.
+    """
+    names = [_variable(key) for key in Cluster.__struct_fields__ if key not in _NOT_FROM_VARIABLES]
+    names += [_variable(key, part) for part, kind in _PARTS.items() for key in kind.__struct_fields__]
+    return [name for name in names if name not in ("ZOOSCOPE_WEBHOOK_URL", "ZOOSCOPE_BRIDGES_PUBLISH")]
+
+
+def reject_cluster_variables(environ: Mapping[str, str], context: str, advice: str) -> None:
+    """Raise `BadConfig` if one of `cluster_variables` is set, because it would be ignored ``context``."""
+    ignored = [name for name in cluster_variables() if environ.get(name, "").strip()]
+    if ignored:
+        raise BadConfig(f"{', '.join(ignored)} would have no effect {context}. {advice}")
 
 
 def place(where: str, name: str, key: str, part: str = "") -> str:

@@ -120,6 +120,9 @@ class Hello(Message, frozen=True, tag_field="type", tag="hello"):
     """The name of this cluster in addresses, if there are several."""
     clusters: list[ClusterTitle] = []
     """All clusters that the user may look at; empty if there is only one."""
+    hidden: list[str] = []
+    redacted: list[str] = []
+    """The paths that the bridge hides and redacts. Only web processes receive them, never browsers."""
 
 
 class Beat(Message, frozen=True, tag_field="type", tag="beat"):

@@ -67,6 +67,8 @@ class Command(BaseCommand):
                 else "Name the cluster: --cluster NAME, with its file in ZOOSCOPE_CONFIG, or --zookeeper and --socket."
             )
         try:
+            if cluster:
+                start.reject_cluster_options(asked, "--cluster")
             found = self._named(cluster) if cluster else start.one(**asked)
             where = connect_string.parse(found.zookeeper)
             if not cluster and socket is None:

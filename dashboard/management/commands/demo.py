@@ -8,7 +8,7 @@ from zkbridge.lab import java
 from zkbridge.lab.demo import MOST_NODES, Demo
 from zkbridge.lab.servers import SIZES
 from zkbridge.launcher import options
-from zkbridge.protocol.clusters import PREVIEW, PREVIEWS
+from zkbridge.protocol.clusters import PREVIEW, PREVIEWS, BadConfig, reject_cluster_variables
 
 
 class Command(SiteCommand):
@@ -20,6 +20,10 @@ class Command(SiteCommand):
     kind = "demo"
 
     def prepare(self, **_: Any) -> Maker:
+        advice = "Unset it, or use 'zooscope serve'."
+        if os.environ.get("ZOOSCOPE_CONFIG", "").strip():
+            raise BadConfig(f"ZOOSCOPE_CONFIG would have no effect in the demo. {advice}")
+        reject_cluster_variables(os.environ, "in the demo", advice)
         servers = options.number(os.environ, "SERVERS", 3, SIZES)
         nodes = options.number(os.environ, "NODES", 5, range(MOST_NODES + 1))
         preview = options.number(os.environ, "PREVIEW", PREVIEW, PREVIEWS)
