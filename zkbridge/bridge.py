@@ -571,7 +571,7 @@ class Bridge:
         with self._safely():
             self._recorder.on_transactions(seen, self._session.hosts.chroot, self._may_read)
         with self._safely():
-            self._cluster_state.on_transactions(seen, self._session.hosts.chroot)
+            self._cluster_state.on_transactions(seen, self._session.hosts.chroot, clock())
         assert self._learner is not None
         self._mirror.hear(seen, self._learner.until)
         self._server.wake()

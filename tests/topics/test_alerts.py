@@ -6,7 +6,7 @@ from typing import Any
 
 import msgspec
 
-from tests.topics.world import World, seen
+from tests.topics.world import World
 from zkbridge.model.observations import Details, Member, Probe, SessionFacts, Tally
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.alerts import Alerts
@@ -209,54 +209,6 @@ def test_the_bridges_own_connection() -> None:
     )
     fresh.wait(4_000)
     assert fresh.said == ["Zooscope has no connection to the ensemble yet."]
-
-
-def test_sessions_that_end_by_the_tree() -> None:
-    world = Watched({"flapping": Rule("sessions", hold=0, clear_for=0, above=2)}).nodes(0)
-    for number in range(4):
-        world.put(f"/a/n{number}", owner=100 + number)
-    world.wait(1_000)
-    world.delete(*(f"/a/n{number}" for number in range(4)))
-    world.wait(2_000)
-    world.put("/a/again", owner=100)
-    world.wait(2_000)
-    assert world.said == [], "some may come back"
-    world.wait(3_000)
-    assert world.said == ["3 sessions ended within a minute, more than 2."], "one of them only released a lock"
-    world.wait(70_000)
-    assert world.said == []
-
-
-def test_sessions_that_ended_go_on_counting_when_the_bridge_itself_connects_anew() -> None:
-    world = Watched({"flapping": Rule("sessions", hold=0, clear_for=0, above=2)}).nodes(0)
-    for number in range(5):
-        world.put(f"/a/n{number}", owner=100 + number)
-    world.wait(1_000)
-    world.delete(*(f"/a/n{number}" for number in range(3)))
-    world.wait(7_000)
-    world.delete("/a/n3", "/a/n4")
-    world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
-    world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
-    world.wait(8_000)
-    assert world.said == ["3 sessions ended within a minute, more than 2."], "the last two may have come back unseen"
-
-
-def test_sessions_that_the_servers_tell_of() -> None:
-    world = Watched({"flapping": Rule("sessions", hold=0, clear_for=0, above=1)})
-
-    def told(seconds: int, *sessions: int) -> None:
-        for _ in range(seconds):
-            world.seconds(1, sessions=tuple(seen(session, world.now) for session in sessions))
-
-    told(2, 1, 2, 3, 4)
-    told(4, 1)
-    assert world.said == []
-    told(3, 1)
-    assert world.said == ["3 sessions ended within a minute, more than 1."]
-    told(1, 1, 2, 3, 4)
-    assert world.alerts.rules["flapping"].state != "firing", "they are back"
-    world.seconds(30)
-    assert world.alerts.rules["flapping"].state != "firing", "what no server tells is not an end"
 
 
 def test_without_rules_nothing_is_said() -> None:

@@ -239,7 +239,9 @@ def test_changes_have_the_authors_that_the_leader_told() -> None:
         return [(one.zxid, one.sure, one.session) for one in world.value("changes").changes.values()][1:]
 
     def hear(zxid: int, kind: Literal["data", "deleted"], session: int) -> None:
-        world.cluster_state.on_transactions([Transaction(zxid, 0, session, (Write(kind, "/app/a"),))], "/app")
+        world.cluster_state.on_transactions(
+            [Transaction(zxid, 0, session, (Write(kind, "/app/a"),))], "/app", world.now
+        )
 
     hear(written, "data", 0x100000000000001)
     hear(written + 2, "deleted", 0x200000000000002)
@@ -250,7 +252,7 @@ def test_changes_have_the_authors_that_the_leader_told() -> None:
     world.log.append(Entry("deleted", "/a", world.now, written + 7))
     hear(written + 7, "deleted", 0)
     assert told()[2] == (hexadecimal(written + 7), True, ""), "a server did it, as its TTL was over"
-    world.cluster_state.on_transactions([Missed(written + 7, written + 20)], "/app")
+    world.cluster_state.on_transactions([Missed(written + 7, written + 20)], "/app", world.now)
     world.log.append(Entry("deleted", "/a", world.now, written + 15, sure=False))
     assert told()[3] == (hexadecimal(written + 15), False, ""), "this one was missed, and is none of those before"
 

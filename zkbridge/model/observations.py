@@ -167,6 +167,19 @@ class Tally(msgspec.Struct, frozen=True):
     total: float
 
 
+class SessionCounters(msgspec.Struct, frozen=True):
+    """The session metrics of one server. ``opened`` and ``closed`` are cumulative; the counts are current values."""
+
+    is_leader: bool
+    """Whether it is the leader or a standalone server."""
+    opened: int
+    """Requests for a new session on this server. Reconnects and four-letter words are not included."""
+    closed: int
+    """Global sessions of the whole ensemble that were closed or expired. Only the leader counts them."""
+    global_count: int
+    local_count: int
+
+
 class Details(msgspec.Struct, frozen=True):
     """What a server reports besides ``srvr``. None: it does not report this."""
 
@@ -196,6 +209,7 @@ class Details(msgspec.Struct, frozen=True):
     snapshot_at: Ms | None = None
     """By the server's own clock."""
     lacks: tuple[Lack, ...] = ()
+    session_counters: SessionCounters | None = None
 
 
 class LabFacts(msgspec.Struct, frozen=True):

@@ -88,6 +88,16 @@ class Departed(Message, frozen=True):
     """Who ended it."""
 
 
+class SessionChurn(Message, frozen=True):
+    """How many sessions ended in the last minute, including those too short-lived to be listed."""
+
+    ended: int
+    complete: bool
+    """Whether the whole minute was observed. Otherwise ``ended`` is a lower bound."""
+    estimated: bool = False
+    """Whether ``ended`` includes local sessions, which can only be estimated."""
+
+
 class Sessions(Message, frozen=True):
     """A window on all sessions. ``order`` has the ids of ``sessions`` in the order that was asked for."""
 
@@ -113,6 +123,8 @@ class Sessions(Message, frozen=True):
     """What the servers do not report, and the setting that would help."""
     watched: Ms | None = None
     """When servers were asked last who watches what; absent if nobody has asked."""
+    churn: SessionChurn | None = None
+    """Absent without the learner and without the leader's ``mntr`` or AdminServer."""
 
 
 class Loss(Message, frozen=True):

@@ -9,6 +9,7 @@ from zkbridge.protocol import topics
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.base import Message, Ms, Problem
 from zkbridge.protocol.ensemble import Ensemble
+from zkbridge.protocol.sessions import SessionChurn
 from zkbridge.protocol.status import CURRENT
 from zkbridge.protocol.topics import Topic
 from zkbridge.topics.alert_rules import Figures
@@ -28,13 +29,12 @@ class AlertMonitor:
         self,
         rules: Mapping[str, Rule],
         members: Callable[[str], int],
-        ended: Callable[[Ms], int],
         untold: Container[str] = (),
         passing: Container[str] = (),
         restarting: Collection[str] = (),
     ) -> None:
         self.plots, self.alerts = Plots(), Alerts(rules)
-        self._members, self._ended = members, ended
+        self._members = members
         self._untold = untold
         """Servers that tell no more of latency than the average since they began."""
         self._restarting = restarting
@@ -46,16 +46,25 @@ class AlertMonitor:
         """What a round of probes has shown."""
         return self._stamped(self.plots.add(measured(ensemble.servers.values(), self._untold, self._passing), now))
 
-    def second(self, facts: SessionFacts, ensemble: Ensemble | None, no_quorum: bool, rate: int, now: Ms) -> list[str]:
+    def second(
+        self,
+        facts: SessionFacts,
+        ensemble: Ensemble | None,
+        no_quorum: bool,
+        rate: int,
+        churn: SessionChurn | None,
+        now: Ms,
+    ) -> list[str]:
         """A second is over, in which there were ``rate`` changes."""
         servers = ensemble.servers.values() if ensemble is not None else ()
         samples = measured(servers, self._untold, self._passing)
         if facts.state in CURRENT:
             samples[WHOLE] = float(rate)
+        if churn is not None and churn.complete:
+            samples["sessions", ""] = float(churn.ended)
         differ = self._stamped(self.plots.add(samples, now))
-        ended = self._ended(now)
         figures = Figures(
-            facts, ensemble, no_quorum, self._members, ended, self._untold, self._passing, self._restarting
+            facts, ensemble, no_quorum, self._members, churn, self._untold, self._passing, self._restarting
         )
         return [*differ, "alerts"] if self.alerts.step(figures, now) else differ
 

@@ -12,6 +12,7 @@ from zkbridge.model.text import clean, count, duration
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import Ensemble, Server
+from zkbridge.protocol.sessions import SessionChurn
 from zkbridge.topics.alarm import IDLE, UNKNOWN, Finding
 
 LEADS = frozenset({"leading", "standalone"})
@@ -19,13 +20,13 @@ LEADS = frozenset({"leading", "standalone"})
 
 class Figures(msgspec.Struct, frozen=True):
     """All that rules look at. ``ensemble`` is None until servers were asked; ``no_quorum`` says that it is known to be
-    lost; ``members(path)`` counts a group; ``ended`` is sessions that ended within a minute."""
+    lost; ``members(path)`` counts a group; ``churn`` is None if no source counts sessions."""
 
     session: SessionFacts
     ensemble: Ensemble | None
     no_quorum: bool
     members: Callable[[str], int]
-    ended: int
+    churn: SessionChurn | None
     untold: Container[str] = ()
     """Servers that tell no more of latency than the average since they began."""
     passing: Container[str] = ()
@@ -112,10 +113,14 @@ def _members(rule: Rule, figures: Figures) -> Findings | None:
 
 
 def _sessions(rule: Rule, figures: Figures) -> Findings | None:
-    if not figures.session.served:
+    churn = figures.churn
+    if churn is None:
         return None
-    words = f"{count(figures.ended, 'session')} ended within a minute, more than {_number(rule.above)}."
-    return {"": _above(rule, figures.ended, words)}
+    qualifier = "About " if churn.estimated else "" if churn.complete else "At least "
+    message = f"{qualifier}{count(churn.ended, 'session')} ended within a minute, more than {_number(rule.above)}."
+    finding = _above(rule, churn.ended, message)
+    # A lower bound can show that the threshold is exceeded, but not that it is met.
+    return {"": finding if finding.wrong or churn.complete else UNKNOWN}
 
 
 def _stale(rule: Rule, figures: Figures) -> Findings | None:

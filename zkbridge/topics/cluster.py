@@ -115,7 +115,6 @@ class ClusterState:
         self.alert_monitor = AlertMonitor(
             rules,
             self._finder.count,
-            sessions.ended,
             self._ensemble_state.paces.untold,
             self._ensemble_state.passing,
             self.restart_plan.restarting,
@@ -181,6 +180,7 @@ class ClusterState:
         if facts.transactions != before.transactions:
             self._stamps.touch_all_paths()  # the kinds of all znodes are known now
         self.session_topics.on_session(facts)
+        self.session_topics.churn.set_streaming(facts.transactions and facts.served, now)
         self._stamps.touch("status", "timeline")
         self._settle(now)
 
@@ -237,6 +237,7 @@ class ClusterState:
     def on_details(self, details: Details, now: Ms) -> None:
         """What one server reports besides ``srvr``."""
         self._server_details.take(details)
+        self.session_topics.churn.add_counters(details)
         self._stamps.touch("servers", "ensemble")
 
     def on_watches(self, lists: ListedWatches) -> None:
@@ -249,9 +250,10 @@ class ClusterState:
         """Whether the stage shows somebody who does not report its own watches."""
         return self._stages.strangers
 
-    def on_transactions(self, heard: Sequence[Transaction | Missed], chroot: Path) -> None:
+    def on_transactions(self, heard: Sequence[Transaction | Missed], chroot: Path, now: Ms) -> None:
         """The leader told these. Their paths have the ``chroot``."""
         self._authors.take(heard, chroot)
+        self.session_topics.churn.add_transactions(heard, now)
         self._stamps.touch("changes")
 
     def on_learner(self, problem: Problem | None) -> None:
@@ -501,7 +503,12 @@ class ClusterState:
         """A second is over: measure, and look whether anything is wrong."""
         ensemble = self._ensemble_state.value(now) if self._ensemble_state.known else None
         lost = self._ensemble_state.quorum_lost is not None
-        self._stamps.touch(*self.alert_monitor.second(self._facts, ensemble, lost, self._rates.count(now), now))
+        servers = ensemble.servers.values() if ensemble is not None else ()
+        churn = self.session_topics.churn
+        # The "sessions" topic picks up the new value with the next round of probes.
+        churn.update([server.id for server in servers if server.role not in ("down", "looking")], now)
+        rate = self._rates.count(now)
+        self._stamps.touch(*self.alert_monitor.second(self._facts, ensemble, lost, rate, churn.value, now))
 
     def _tell_tasks(self) -> None:
         """What is new of the workload, for the story."""
@@ -518,7 +525,6 @@ class ClusterState:
         """The whole tree was read anew, and what came and went meanwhile was not seen."""
         self._children.forget()
         self._delayed = []
-        self._sessions.reconnected(now)
         self._chronicle.tree((), self._stages.rescan(now), now, first=first)
         self.session_topics.changed()
         self._workload.rescan()

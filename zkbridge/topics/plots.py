@@ -16,8 +16,8 @@ from zkbridge.protocol.plots import Plots as Value
 Key = tuple[str, str]
 """A line: (kind, id of the server or '')."""
 
-MOST_LINES = 321
-"""Lines that are kept: five for each of 64 servers, and one for the ensemble."""
+MOST_LINES = 322
+"""Lines that are kept: five for each of 64 servers, and two for the ensemble."""
 
 GAP = "-"
 

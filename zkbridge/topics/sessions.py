@@ -24,6 +24,7 @@ from zkbridge.protocol.topics import BadTopic, Topic
 from zkbridge.systems.finder import Finder
 from zkbridge.topics import session_end
 from zkbridge.topics.ensemble import EnsembleState
+from zkbridge.topics.session_churn import ChurnTracker
 from zkbridge.topics.stamps import Stamps
 
 
@@ -53,15 +54,6 @@ SHOWN = 8_000.0
 """ms for which an ended session is still shown."""
 
 MOST_GONE = 100
-
-COUNTED = 60_000.0
-"""ms for which an ended session counts as one that ended lately."""
-
-GRACE = 5_000.0
-"""ms after which it counts. Where servers do not list their sessions, one that owns something again by then has only
-released a lock."""
-
-MOST_COUNTED = 10_000
 
 SAME = 50.0
 """ms by which two readings of one moment differ, for clocks do."""
@@ -144,10 +136,6 @@ class SessionRegistry:
         self.missing = ""
         self.addresses: dict[str, str] = {}
         """host:port to the id of the server."""
-        self._ended: dict[int, Ms] = {}
-        """When sessions were seen to end, for `ended`."""
-        self._away = False
-        """Whether Zooscope was away since the last round, so that it did not see what ended."""
         self._ensemble, self._chronicle = ensemble, chronicle
         self._on: dict[str, tuple[Ms, tuple[SessionSeen, ...]]] = {}
         self._expiries: tuple[Ms, dict[int, Ms]] | None = None
@@ -219,19 +207,19 @@ class SessionRegistry:
         for session in living:
             known = self.sessions.get(session)
             if known is None:
-                self._returns(session)
+                self.gone.pop(session, None)
                 known = self.sessions[session] = Known(session, now if self.begun else None)
             known.owns = session in owning
             self._note(known, connected.get(session))
         for session in self.sessions.keys() - living:
             self._miss(self.sessions[session], expiries, now)
-        self.begun, self._away = self.begun or any(probe.mode for probe in probes), False
+        self.begun = self.begun or any(probe.mode for probe in probes)
 
     def refresh(self, owners: Iterable[int], now: Ms) -> bool:
         """Between two rounds: sessions that are known only from the tree. True if one is new."""
         new = [session for session in owners if session not in self.sessions]
         for session in new:
-            self._returns(session)
+            self.gone.pop(session, None)
             self.sessions[session] = Known(session, now if self.begun else None, owns=True)
         return bool(new)
 
@@ -242,22 +230,7 @@ class SessionRegistry:
             del self.gone[session]
         return bool(old)
 
-    def reconnected(self, now: Ms) -> None:
-        """Zooscope was away: what ended meanwhile was not seen, nor whether it came back within `GRACE`."""
-        self._away = True
-        self._ended = {session: at for session, at in self._ended.items() if now - at >= GRACE}
-
-    def ended(self, now: Ms) -> int:
-        """How many sessions were seen to end lately."""
-        self._ended = {session: at for session, at in self._ended.items() if 0 <= now - at <= COUNTED + GRACE}
-        return sum(now - at >= GRACE for at in self._ended.values())
-
     # ---- inside ----
-
-    def _returns(self, session: int) -> None:
-        """It is there again, or for the first time."""
-        self.gone.pop(session, None)
-        self._ended.pop(session, None)
 
     def _listen(self, probes: tuple[Probe, ...], now: Ms) -> None:
         self.addresses = {probe.member.address: probe.member.id for probe in probes}
@@ -320,8 +293,6 @@ class SessionRegistry:
         del self.sessions[known.session]
         if known.connected is None and not known.owns:
             return  # its server lists no sessions any more: nobody knows whether it ended
-        if not self._away and len(self._ended) < MOST_COUNTED:
-            self._ended[known.session] = now
         seen = self._cause(known, expiries is not None, now)
         self.gone[known.session] = Gone(known, now, *self._chronicle.parted(hexadecimal(known.session), seen, now))
         while len(self.gone) > MOST_GONE:
@@ -444,6 +415,7 @@ class SessionTopics:
         self._rows: list[Row] = []
         self._read = -1
         self._watches = WatchCounts()
+        self.churn = ChurnTracker()
 
     def on_session(self, facts: SessionFacts) -> None:
         """The bridge's own."""
@@ -521,6 +493,7 @@ class SessionTopics:
             session_registry.countdowns,
             session_registry.missing,
             self._watches.at,
+            churn=self.churn.value,
         )
 
     def parting(self, ident: str) -> Parting:

@@ -9,11 +9,11 @@ from typing import Any
 
 import msgspec
 
-from zkbridge.model.observations import Details, Tally
+from zkbridge.model.observations import Details, SessionCounters, Tally
 from zkbridge.protocol.base import Ms
 
 _LINE = re.compile(r"^zk_([a-z_]{1,60})\t([^\n\r]{1,400})\r?$", re.MULTILINE)
-_WANTED = (
+_GAUGES = (
     "server_state",
     "watch_count",
     "ephemerals_count",
@@ -24,15 +24,20 @@ _WANTED = (
     "synced_followers",
     "synced_observers",
     "leader_uptime",
-    "cnt_election_time",
-    "sum_election_time",
-    "cnt_leader_unavailable_time",
-    "sum_leader_unavailable_time",
-    "cnt_readlatency",
-    "sum_readlatency",
-    "cnt_updatelatency",
-    "sum_updatelatency",
+    "global_sessions",
+    "local_sessions",
 )
+_COUNTERS = ("connection_request_count", "connection_revalidate_count")
+_SUMMARIES = ("election_time", "leader_unavailable_time", "readlatency", "updatelatency", "close_session_prep_time")
+
+# Maps every reported name to that of DefaultMetricsProvider. PrometheusMetricsProvider uses suffixes for summaries, and
+# its client library appends "_total" to counters in some versions.
+_CANONICAL_NAMES = {
+    **{name: name for name in _GAUGES},
+    **{alias: name for name in _COUNTERS for alias in (name, f"{name}_total")},
+    **{alias: f"cnt_{name}" for name in _SUMMARIES for alias in (f"cnt_{name}", f"{name}_count")},
+    **{alias: f"sum_{name}" for name in _SUMMARIES for alias in (f"sum_{name}", f"{name}_sum")},
+}
 _MOST = 2**63
 
 
@@ -45,16 +50,16 @@ def of_mntr(answer: bytes) -> dict[str, Any]:
     found = dict(_LINE.findall(answer.decode(errors="replace")))
     if "server_state" not in found:
         raise BadAnswer("it names no zk_server_state")
-    return {name: found[name] for name in _WANTED if name in found}
+    return {canonical: found[name] for name, canonical in _CANONICAL_NAMES.items() if name in found}
 
 
 def of_json(answer: Mapping[str, msgspec.Raw]) -> dict[str, Any]:
     """Read a decoded object whose values are still JSON. Raise `BadAnswer`."""
     found = {}
-    for name in _WANTED:
+    for name, canonical in _CANONICAL_NAMES.items():
         if name in answer:
             try:
-                found[name] = msgspec.json.decode(answer[name], type=int | float | str | None)
+                found[canonical] = msgspec.json.decode(answer[name], type=int | float | str | None)
             except (msgspec.MsgspecError, UnicodeDecodeError):
                 raise BadAnswer(f"its {name} is no number") from None
     if not isinstance(found.get("server_state"), str):
@@ -84,6 +89,17 @@ def details(server: str, at: Ms, source: Any, told: Mapping[str, Any]) -> Detail
         count, total = whole(f"cnt_{name}"), number(f"sum_{name}")
         return Tally(count, total) if count is not None and total is not None else None
 
+    def session_counters() -> SessionCounters | None:
+        requests = whole("connection_request_count")
+        reconnects = whole("connection_revalidate_count")
+        # PrepRequestProcessor times every closeSession transaction, whether the session was closed or expired.
+        closed = whole("cnt_close_session_prep_time")
+        if requests is None or reconnects is None or closed is None:
+            return None
+        is_leader = told.get("server_state") in ("leader", "standalone")
+        global_count = whole("global_sessions") or 0
+        return SessionCounters(is_leader, requests - reconnects, closed, global_count, whole("local_sessions") or 0)
+
     # Pings count as reads, what a server does for its own sake as neither.
     return Details(
         server,
@@ -101,6 +117,7 @@ def details(server: str, at: Ms, source: Any, told: Mapping[str, Any]) -> Detail
         tally("election_time"),
         tally("leader_unavailable_time"),
         _both(tally("readlatency"), tally("updatelatency")),
+        session_counters=session_counters(),
     )
 
 

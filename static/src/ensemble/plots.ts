@@ -31,10 +31,11 @@ const SPANS: readonly { span: Span; words: string; brief: string }[] = [
 const TITLES: Record<Kind, { title: string; unit: string; says: string }> = {
   rate: { title: "Changes", unit: "per second", says: "Changes of the tree per second." },
   latency: { title: "Latency", unit: "ms, of the last 5 s", says: "The average latency of requests in the last five seconds, as each server reports it (mntr or AdminServer)." },
-  average: { title: "Latency", unit: "ms, average since the server got its role", says: "The average latency since the server got its role (leader, follower or observer), as it reports to srvr. Short spikes hardly show. Allow mntr or AdminServer to see the last five seconds." },
+  average: { title: "Latency", unit: "ms, average since the server got its role", says: "The average latency since the server got its role (leader, follower or observer), as it reports to srvr. Short spikes hardly show. The last five seconds need the readlatency and updatelatency metrics from mntr or AdminServer." },
   lag: { title: "Lag", unit: "transactions", says: "How far each server is behind the ensemble’s leader." },
   connections: { title: "Connections", unit: "", says: "Clients that are connected to each server. Without cons and AdminServer, other monitoring tools may be counted too." },
   outstanding: { title: "Waiting", unit: "requests", says: "Requests that each server has not answered yet." },
+  sessions: { title: "Session churn", unit: "sessions ended per minute", says: "Sessions that were closed or expired in the preceding minute. Local sessions are estimated." },
 };
 
 /** Marks on the plots that are not on the page: their colours, for the canvas. */

@@ -29,7 +29,7 @@ export interface Picture {
   known: boolean[];
 }
 
-const KINDS: readonly Kind[] = ["rate", "latency", "average", "lag", "connections", "outstanding"];
+const KINDS: readonly Kind[] = ["rate", "latency", "average", "lag", "connections", "outstanding", "sessions"];
 
 /** The span that ends at `now`, ms on the bridge's clock. */
 export function pictureOf(plots: Plots, now: number): Picture {

@@ -16,7 +16,7 @@ import { clientsView, lensOf } from "./clients";
 import { ExpireDialog } from "./expire_dialog";
 import { watchedBy, Watching, watchPage } from "../znode/watches";
 import { LifeList, livesView } from "./lives";
-import { clientWords, expiryWords, goneWords, timeLeft, runsOut, summary } from "./words";
+import { clientWords, expiryWords, formatChurn, goneWords, timeLeft, runsOut, summary } from "./words";
 
 // The state of the page `Sessions`: the rows that it follows, and sessions that have just begun or ended.
 
@@ -350,6 +350,7 @@ export function sessionsPage(view: FullView): TemplateResult {
       <div>
         <h1 class="title">Sessions</h1>
         <p class="why">${value ? summary(value, value.held !== false) : list.problem || "Reading."}</p>
+        ${value ? html`<p class="why">${formatChurn(value.churn)}</p>` : nothing}
       </div>
       ${tabs(view, list)}
     </header>

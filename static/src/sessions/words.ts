@@ -1,6 +1,6 @@
 // Sessions in words: the time until one expires, why it ended, and who it belongs to. Pure.
 import { countdown, plural, visible } from "../lib/format";
-import type { Departed, Session, Sessions } from "../protocol";
+import type { Departed, Session, SessionChurn, Sessions } from "../protocol";
 
 /** How much of its time a session has left, from 1 to 0; null where that is not known. */
 export function timeLeft(session: Session, now: number): { ms: number; part: number } | null {
@@ -42,6 +42,13 @@ export function summary(value: Sessions, quorum = true): string {
   const parts = [`${plural(total, "session")} and ${plural(ephemerals, "ephemeral znode")}`];
   if (unconnected) parts.push(`${plural(unconnected, "session has", "sessions have")} no connection${quorum ? " and will expire" : ""}`);
   return `${parts.join("; ")}.`;
+}
+
+export function formatChurn(churn: SessionChurn | undefined): string {
+  if (!churn) return "Session churn: no data. It requires the learner, or mntr or AdminServer on the leader.";
+  if (!churn.complete && !churn.ended) return "Session churn: none so far, but the last minute was not fully observed.";
+  const qualifier = churn.estimated ? "about " : churn.complete ? "" : "at least ";
+  return `Session churn: ${qualifier}${plural(churn.ended, "session")} ended in the last minute.`;
 }
 
 /** When it ends, as a screen reader and a title have it. */

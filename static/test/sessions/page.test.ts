@@ -8,7 +8,7 @@ import { Toasts } from "../../src/lib/toasts";
 import { nodePane } from "../../src/app/node_pane";
 import { ExpireDialog } from "../../src/sessions/expire_dialog";
 import { linesOf, sessionsPage } from "../../src/sessions/page";
-import { expiryWords, goneWords, timeLeft, summary } from "../../src/sessions/words";
+import { expiryWords, formatChurn, goneWords, timeLeft, summary } from "../../src/sessions/words";
 import type { Session } from "../../src/protocol";
 import type { FullView } from "../../src/znode/dialog";
 
@@ -75,6 +75,15 @@ describe("the list", () => {
     expect(rows[1]!.textContent).toContain("no connection");
     expect(room.text(".why")).toContain("9 sessions and 14 ephemeral znodes; 1 session has no connection");
     expect(room.text()).toContain("Zooscope’s own");
+  });
+
+  it("shows session churn, and labels missing data, lower bounds and estimates", async () => {
+    const room = new Room(1, "bare");
+    await room.draw();
+    expect(room.text(".ss-head")).toContain("Session churn: no data.");
+    expect(formatChurn({ ended: 2_000, complete: true })).toBe("Session churn: 2,000 sessions ended in the last minute.");
+    expect(formatChurn({ ended: 5, complete: false })).toContain("at least 5 sessions");
+    expect(formatChurn({ ended: 5, complete: true, estimated: true })).toContain("about 5 sessions");
   });
 
   it("counts the ephemerals of a session in one group", async () => {

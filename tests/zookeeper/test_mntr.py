@@ -1,0 +1,45 @@
+"""Both metrics providers yield the same details."""
+
+from __future__ import annotations
+
+import msgspec
+import pytest
+
+from zkbridge.model.observations import SessionCounters, Tally
+from zkbridge.zookeeper import mntr
+
+DEFAULT_PROVIDER = {
+    "cnt_readlatency": "600",
+    "sum_readlatency": "12000000",
+    "cnt_updatelatency": "22",
+    "sum_updatelatency": "50",
+    "cnt_close_session_prep_time": "22",
+    "connection_request_count": "12",
+    "connection_revalidate_count": "1",
+}
+
+# As written by PrometheusMetricsProvider.dump: every value is a Java double.
+PROMETHEUS_PROVIDER = {
+    'readlatency{quantile="0.5"}': "NaN",
+    "readlatency_count": "600.0",
+    "readlatency_sum": "1.2E7",
+    "updatelatency_count": "22.0",
+    "updatelatency_sum": "50.0",
+    "close_session_prep_time_count": "22.0",
+    "connection_request_count": "12.0",
+    "connection_revalidate_count_total": "1.0",
+}
+
+
+@pytest.mark.parametrize("metrics", [DEFAULT_PROVIDER, PROMETHEUS_PROVIDER])
+@pytest.mark.parametrize("source", ["mntr", "AdminServer"])
+def test_latency_and_session_counters_are_read(metrics: dict[str, str], source: str) -> None:
+    if source == "mntr":
+        lines = [f"zk_{name}\t{value}\n" for name, value in {"server_state": "leader", **metrics}.items()]
+        values = mntr.of_mntr("".join(lines).encode())
+    else:
+        fields = {name: msgspec.Raw(value) for name, value in {"server_state": '"leader"', **metrics}.items()}
+        values = mntr.of_json(fields)
+    details = mntr.details("1", 0, source, values)
+    assert details.requests == Tally(622, 12_000_050)
+    assert details.session_counters == SessionCounters(True, opened=11, closed=22, global_count=0, local_count=0)

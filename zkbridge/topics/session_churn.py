@@ -1,0 +1,139 @@
+"""Counts the sessions that ended in the last minute.
+
+Session lists and the tree are sampled, so they miss short-lived sessions. Only two sources see every session: the
+leader's transactions and the servers' cumulative counters. Without either, the count is unknown.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Collection, Iterable
+from typing import NamedTuple
+
+from zkbridge.model.observations import Details, SessionCounters
+from zkbridge.model.transactions import Missed, Transaction
+from zkbridge.protocol.base import Ms
+from zkbridge.protocol.sessions import SessionChurn
+
+WINDOW_MS = 60_000
+
+# Counters are polled every 5 s, so this tolerates two failed polls.
+MAX_SAMPLE_GAP_MS = 20_000
+
+# The start time is derived from the uptime and the time of the reply, so it varies between samples.
+MAX_START_TIME_JITTER_MS = 2_500
+
+
+class _Sample(NamedTuple):
+    at_ms: Ms
+    started_at_ms: Ms
+    counters: SessionCounters
+
+    def continues(self, previous: _Sample) -> bool:
+        """Return whether both samples come from one server in one role, without a gap or a counter reset."""
+        return (
+            0 <= self.at_ms - previous.at_ms <= MAX_SAMPLE_GAP_MS
+            and abs(self.started_at_ms - previous.started_at_ms) <= MAX_START_TIME_JITTER_MS
+            and self.counters.is_leader == previous.counters.is_leader
+            and self.counters.opened >= previous.counters.opened
+            and self.counters.closed >= previous.counters.closed
+        )
+
+
+class _Interval(NamedTuple):
+    """The counters of one server at both ends of the window, or of the part that was observed."""
+
+    first: SessionCounters
+    last: SessionCounters
+    covers_window: bool
+
+
+class ChurnTracker:
+    """Combine both sources into `value`, which is None while neither is available."""
+
+    def __init__(self) -> None:
+        self.value: SessionChurn | None = None
+        self._streaming_since_ms: Ms | None = None
+        self._closed_by_second: dict[int, int] = {}
+        self._samples: dict[str, deque[_Sample]] = {}
+
+    def set_streaming(self, is_streaming: bool, now_ms: Ms) -> None:
+        """Record whether transactions arrive as they are committed, as opposed to being replayed or not at all."""
+        if not is_streaming:
+            self._streaming_since_ms = None
+        elif self._streaming_since_ms is None:
+            self._streaming_since_ms = now_ms
+
+    def add_transactions(self, transactions: Iterable[Transaction | Missed], now_ms: Ms) -> None:
+        if self._streaming_since_ms is None:
+            return
+        second = int(now_ms // 1000)
+        for transaction in transactions:
+            if isinstance(transaction, Missed):
+                self._streaming_since_ms = now_ms
+            elif transaction.closed:
+                self._closed_by_second[second] = self._closed_by_second.get(second, 0) + 1
+
+    def add_counters(self, details: Details) -> None:
+        if details.session_counters is None or details.serving is None:
+            return
+        sample = _Sample(details.at, details.serving, details.session_counters)
+        samples = self._samples.setdefault(details.server, deque())
+        if samples and not sample.continues(samples[-1]):
+            samples.clear()
+        samples.append(sample)
+        # Keep the sample that is closest to the start of the window.
+        while len(samples) > 1 and samples[0].at_ms + samples[1].at_ms <= 2 * (sample.at_ms - WINDOW_MS):
+            samples.popleft()
+
+    def update(self, serving: Collection[str], now_ms: Ms) -> None:
+        """Recompute `value`. ``serving`` has the IDs of the servers that may have clients."""
+        now_second = now_ms // 1000
+        self._closed_by_second = {
+            second: closed
+            for second, closed in self._closed_by_second.items()
+            if 0 <= now_second - second < WINDOW_MS // 1000
+        }
+        self._samples = {
+            server: samples
+            for server, samples in self._samples.items()
+            if server in serving and now_ms - samples[-1].at_ms <= MAX_SAMPLE_GAP_MS
+        }
+        intervals = [_interval(samples) for samples in self._samples.values()]
+        self.value = self._count_global_sessions(intervals, now_ms)
+        if any(sample.counters.local_count for samples in self._samples.values() for sample in samples):
+            ended = max(_estimate_ended_sessions(intervals), self.value.ended if self.value else 0)
+            is_complete = sum(interval.covers_window for interval in intervals) == len(serving)
+            self.value = SessionChurn(ended, is_complete, estimated=True)
+
+    def _count_global_sessions(self, intervals: list[_Interval], now_ms: Ms) -> SessionChurn | None:
+        counts = [
+            SessionChurn(interval.last.closed - interval.first.closed, interval.covers_window)
+            for interval in intervals
+            if interval.last.is_leader
+        ]
+        if self._streaming_since_ms is not None:
+            is_complete = now_ms - self._streaming_since_ms >= WINDOW_MS
+            counts.append(SessionChurn(sum(self._closed_by_second.values()), is_complete))
+        # Of two complete counts, prefer the transactions: they are exact to the second.
+        complete_counts = [count for count in counts if count.complete]
+        return complete_counts[-1] if complete_counts else max(counts, key=lambda count: count.ended, default=None)
+
+
+def _interval(samples: deque[_Sample]) -> _Interval:
+    # Polls are not aligned with the window, so allow for about one polling period.
+    covers_window = samples[-1].at_ms - samples[0].at_ms >= 0.9 * WINDOW_MS
+    return _Interval(samples[0].counters, samples[-1].counters, covers_window)
+
+
+def _estimate_ended_sessions(intervals: list[_Interval]) -> int:
+    """Return the sessions opened minus the growth in live sessions.
+
+    A local session (``localSessionsEnabled``) ends without a transaction, and no counter records that. The result is an
+    estimate because servers are sampled at different times and refused session requests count as opened.
+    """
+    ended = 0
+    for first, last, _ in intervals:
+        ended += last.opened - first.opened - (last.local_count - first.local_count)
+    # Every server reports all global sessions, so count their growth only once.
+    return ended - max(last.global_count - first.global_count for first, last, _ in intervals)
