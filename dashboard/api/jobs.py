@@ -58,12 +58,25 @@ class Difference(Schema):
     differs: list[str] = []
 
 
+class CounterReset(Schema):
+    """The next sequential child of ``path`` gets the number ``next``, although numbers up to ``highest`` were used.
+    ``breaks_order``: it can sort before an existing child."""
+
+    path: str
+    next: int
+    highest: int
+    breaks_order: bool
+
+
 class Report(Schema):
-    """``more``: whether there are more differences than listed."""
+    """``more``: whether there are more differences than listed. ``counter_resets``: the first of the
+    ``counter_reset_count`` parents whose sequence counter is not preserved."""
 
     counts: dict[str, int]
     differences: list[Difference]
     more: bool
+    counter_resets: list[CounterReset] = []
+    counter_reset_count: int = 0
 
 
 class Job(Schema):
@@ -144,6 +157,8 @@ class CopyWanted(PlaceWanted):
 class MoveWanted(PlaceWanted):
     confirm: ZnodePath
     """The old path, typed again."""
+    dry_run: bool = False
+    """Only report what would be created at the new path."""
 
 
 class AclWanted(WorkWanted):
@@ -222,10 +237,13 @@ async def move(request: HttpRequest, body: MoveWanted) -> HttpResponse:
     _apart(body.path, body.to)
     for path in (body.path, body.to):
         await permissions.check(request.auth, "subtree.move", _not_root(path), below=True)
-    parameters = _recorded(body)
+    parameters = {**_recorded(body), **({"dry_run": True} if body.dry_run else {})}
     above = await _highest(request.auth, "subtree.move", body.to, body.parents)
 
-    def make(context: JobContext) -> Moving:
+    def make(context: JobContext) -> JobWork:
+        if body.dry_run:
+            source = Subtree(context.asking, body.path, acl=body.acl)
+            return Transfer(context, source, body.to, body.rules, "Moved", dry=True, highest=above)
         return Moving(context, body.path, body.to, body.rules, above)
 
     return await begin(request, "subtree.move", body.path, parameters, make)

@@ -108,6 +108,14 @@ class Moving:
 
     async def run(self) -> Outcome:
         await self._copy.look_ahead()
+        outcome = await self._move()
+        counters = self._copy.counters
+        if not counters.message():
+            return outcome
+        report = (outcome.report or self._staying.report(self._removed)) | counters.report()
+        return Outcome(outcome.state, outcome.words + counters.message(), outcome.problem, report)
+
+    async def _move(self) -> Outcome:
         if self._copy.all_new <= AT_ONCE and await self._at_once():
             return Outcome("done", f"Moved {znodes(self._removed)} to {self._to}, in one transaction.")
         await self._copy.do()

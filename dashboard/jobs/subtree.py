@@ -30,6 +30,8 @@ class Item(msgspec.Struct, frozen=True, gc=False):
     mzxid: int = 0
     unlisted: int = 0
     untold: Literal["", "null", "all"] = ""
+    sequence_counter: int = 0
+    """The number of its next sequential child. Exports and the history do not have it, and give 0."""
 
 
 def of(entry: Entry, top: str, *, masks: bool = False) -> Item:
@@ -46,6 +48,7 @@ def of(entry: Entry, top: str, *, masks: bool = False) -> Item:
         entry.aversion,
         int(entry.mzxid, 16),
         entry.unlisted,
+        sequence_counter=entry.sequence_counter,
     )
 
 

@@ -28,6 +28,7 @@ from dashboard.jobs.context import (
     weight_of,
     znodes,
 )
+from dashboard.jobs.sequence_counters import SequenceCounterCheck
 from dashboard.jobs.sources import Source
 from dashboard.jobs.subtree import Item, at, is_below, parent_of, same_acl, secret, side_by_side, with_next, withheld
 from dashboard.live.bridge_connection import CallFailed
@@ -251,6 +252,8 @@ class Transfer:
         self._on = f" on {cluster}" if cluster else ""
         self.parents: list[Op] = []
         """What creates the missing parents, once `look_ahead` has found them."""
+        self.counters = SequenceCounterCheck("/", 0)
+        """Replaced and filled by `look_ahead`."""
         self._named: list[str] = []
         """The first new znodes."""
         self._steps = Steps(context)
@@ -275,16 +278,25 @@ class Transfer:
     async def run(self) -> Outcome:
         await self.look_ahead()
         if self._dry:
-            return Outcome("done", f"{self._ahead()} Nothing was changed.", report=self._report.plain(*KINDS))
-        await self.do()
-        return Outcome("done", f"{self.told()}.{self._besides()}", report=self._report.plain(*KINDS))
+            summary = f"{self._ahead()} Nothing was changed."
+        else:
+            await self.do()
+            summary = f"{self.told()}.{self._besides()}"
+        return Outcome(
+            "done", summary + self.counters.message(), report=self._report.plain(*KINDS) | self.counters.report()
+        )
 
     async def look_ahead(self) -> None:
         """Find out everything that must be done. Raise `Stopped` if it is not possible. Nothing has been written
         then."""
         self.parents = await self._missing_parents()
+        parent_path = parent_of(self._to) or "/"
+        parent = await self._context.asking.one(parent_path)
+        self.counters = SequenceCounterCheck(parent_path, parent.sequence_counter if parent else 0)
         heaviest: Op | None = None
         async for plan, there in self._plans():
+            is_created = plan.what in ("create", "no-acl") and there is None
+            self.counters.add(at(self._to, plan.wanted.path), plan.wanted, there, is_created=is_created)
             if plan.what == "create":
                 self._check_length(plan.wanted.path)
                 if len(self._named) < NAMED:
@@ -298,6 +310,7 @@ class Transfer:
             if self._report.total % 100 == 0:
                 self._context.go_on()
                 self._context.words = f"Looked at {znodes(self._report.total)}"
+        self.counters.finish()
         if not self._report.total:
             raise Stopped(Problem("no-znode", "The znode does not exist."))
         self._context.total = self._report.total

@@ -413,3 +413,19 @@ def test_what_may_not_be_listed_is_told_as_such(caller: Caller, client: KazooCli
     client.set_acls("/app/mid", [*LOCKED, ACL(Permissions.DELETE, Id("world", "anyone"))])
     done = caller.finished(deletion(caller, "/app", 4))
     assert done["state"] == "done" and client.exists("/app") is None, done
+
+
+def test_warning_predicts_the_next_sequence_number(client: KazooClient, caller: Caller) -> None:
+    paths = [client.create("/queue/e-", sequence=True, makepath=True) for _ in range(10)]
+    for path in paths[:7]:
+        client.delete(path)
+    move = {"path": "/queue", "to": "/moved", "confirm": "/queue"}
+    for body in ({**move, "dry_run": True}, move):
+        job = caller.finished(caller.post("/api/jobs/move", body))
+        assert job["report"]["counter_resets"] == [{"path": "/moved", "next": 3, "highest": 9, "breaks_order": True}]
+    assert client.create("/moved/e-", sequence=True) == "/moved/e-0000000003"
+    # An existing parent keeps its counter, including what its deleted children added.
+    for _ in range(7):
+        client.delete(client.create("/ahead/e-", sequence=True, makepath=True))
+    job = caller.finished(caller.post("/api/jobs/copy", {"path": "/moved", "to": "/ahead"}))
+    assert job["state"] == "done" and "counter_resets" not in job["report"]

@@ -35,6 +35,7 @@ class Node(msgspec.Struct):
     mzxid: int = 1
     locked: bool = False
     unlisted: int = 0
+    sequence_counter: int = 0
 
 
 class Forest:
@@ -164,6 +165,7 @@ class Forest:
             node.acl if asked.acl and not node.locked else None,
             node.locked,
             node.unlisted,
+            node.sequence_counter,
         )
 
     def _check(self, ops: Sequence[Op]) -> Applied:

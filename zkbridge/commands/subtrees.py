@@ -20,7 +20,7 @@ from zkbridge.mirror.tree import Tree
 from zkbridge.mirror.walk import MOST_CHARACTERS
 from zkbridge.model.hidden import NOTHING, Hidden
 from zkbridge.model.observations import hexadecimal
-from zkbridge.model.znode import Znode, join, kind_of, unpack
+from zkbridge.model.znode import Znode, join, kind_of, next_number, unpack
 from zkbridge.protocol.base import Refused
 from zkbridge.protocol.editing import Ace, Count, Counted, Entry, Named, Names, Page, Paged
 from zkbridge.zookeeper import errors
@@ -296,6 +296,7 @@ class Subtrees:
             found.acl,
             unreadable,
             self._unlisted(found.path, znode),
+            next_number(znode.cversion, znode.num_children),
         )
 
 

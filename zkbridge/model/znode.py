@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import struct
 from typing import Literal
 
@@ -10,6 +9,7 @@ import msgspec
 
 from zkbridge.model.observations import hexadecimal
 from zkbridge.protocol.znodes import Kind, ShownKind, Stat
+from zkbridge.protocol.znodes import sequence_of as sequence_of  # Defined there because jobs need it too.
 
 CONTAINER_OWNER = -(1 << 63)
 """ephemeralOwner of a container znode (EphemeralType.CONTAINER in ZooKeeper's source)."""
@@ -34,9 +34,6 @@ NULL = struct.pack("!i", -1)
 _HALF = 1 << 31
 
 _LONG, _INT = struct.Struct("!q"), struct.Struct("!i")
-
-_SEQUENCE = re.compile(r"(?<![^\W_])-(?:[12]\d{9}|\d{9})$|(?<!(?<!\d)1[5-9]\d)\d{10}$")
-"""A time in ms, as HBase and others write it at the end of names, has 13 digits and is no such number."""
 
 
 class Znode(msgspec.Struct, frozen=True, gc=False):
@@ -189,16 +186,6 @@ def name_of(path: str) -> str:
 
 def join(parent: str, name: str) -> str:
     return f"/{name}" if parent == "/" else f"{parent}/{name}"
-
-
-def sequence_of(name: str) -> int | None:
-    """The number at the end of a sequential znode's name; None for other names.
-
-    It is a signed 32-bit number, written with `%010d`: a negative one has a sign and nine or ten digits. A '-' after a
-    letter or a digit is part of the name: 'lock-0000000003' is 3, and 'c_-2147483648' is negative.
-    """
-    found = _SEQUENCE.search(name, len(name) - 12)  # a name can have a million letters
-    return int(found.group()) if found else None
 
 
 def told(znode: Znode) -> Stat:

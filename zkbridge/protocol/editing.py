@@ -290,6 +290,8 @@ class Entry(Message, frozen=True):
     acl: list[Ace] | None = None
     locked: bool = False
     unlisted: int = 0
+    sequence_counter: int = 0
+    """The number of its next sequential child; 0 if that is not known."""
 
 
 class Paged(Message, frozen=True):

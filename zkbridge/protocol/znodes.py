@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Literal
 
 from zkbridge.protocol.base import Hex, Message, Ms, Path, Problem
@@ -165,3 +166,17 @@ class Changes(Message, frozen=True):
     znodes."""
     problem: Problem | None = None
     """Why it is not known who makes the changes, although Zooscope was told to ask the leader."""
+
+
+_SEQUENCE = re.compile(r"(?<![^\W_])-(?:[12]\d{9}|\d{9})$|(?<!(?<!\d)1[5-9]\d)\d{10}$")
+"""A time in ms, as HBase and others write it at the end of names, has 13 digits and is no such number."""
+
+
+def sequence_of(name: str) -> int | None:
+    """The number at the end of a sequential znode's name; None for other names.
+
+    It is a signed 32-bit number, written with `%010d`: a negative one has a sign and nine or ten digits. A '-' after a
+    letter or a digit is part of the name: 'lock-0000000003' is 3, and 'c_-2147483648' is negative.
+    """
+    found = _SEQUENCE.search(name, len(name) - 12)  # a name can have a million letters
+    return int(found.group()) if found else None

@@ -5,7 +5,7 @@ import { note, pathHeading, type Submit } from "../lib/form";
 import { brief, listed, plural, znodePath } from "../lib/format";
 import { parentOf } from "../lib/paths";
 import type { DialogContext } from "./dialog";
-import { jobId, type Report, reportIn } from "./jobs";
+import { counterWarning, jobId, type Report, reportIn } from "./jobs";
 import { Gaze } from "./live_znode";
 import { TransferForm } from "./transfer_form";
 
@@ -45,6 +45,7 @@ export class BringBackDialog extends TransferForm {
     const { report, problem, parent } = this;
     return html`${pathHeading("Bring back", this.path)}
       ${parent.exists === false ? this.orphan() : report ? this.told(report) : problem ? nothing : html`<p role="status">Reading the history.</p>`}
+      ${counterWarning(report)}
       <details ?open=${this.options}>
         <summary>Options</summary>
         ${this.existingField()} ${this.ephemeralsField()} ${this.aclField()}

@@ -6,7 +6,7 @@ import { ofCluster } from "../lib/addresses";
 import { type Actions, type Outcome, withQuery } from "../lib/api";
 import { type Dialog, type DialogContext, FormDialog, type FullView } from "./dialog";
 import { tellFailure } from "../lib/failures";
-import { closeButton, pathHeading, message, problemNote } from "../lib/form";
+import { closeButton, pathHeading, message, note, problemNote } from "../lib/form";
 import { brief, count, visible, znodePath } from "../lib/format";
 import { icon, styles } from "../lib/icons";
 import { momentWords } from "../lib/moment";
@@ -178,6 +178,25 @@ export interface Report {
   differences: readonly Difference[];
   /** There are more differences than are listed. */
   more: boolean;
+  /** The first of the `counterResetCount` parents whose sequence counter is not preserved. */
+  counterResets: readonly CounterReset[];
+  counterResetCount: number;
+}
+
+interface CounterReset {
+  path: string;
+  next: number;
+  highest: number;
+  breaks_order: boolean;
+}
+
+export function counterWarning(report: Report | null): TemplateResult | typeof nothing {
+  if (!report?.counterResets.length) return nothing;
+  const unlisted = report.counterResetCount - report.counterResets.length;
+  const lines = report.counterResets.map(
+    ({ path, next, highest, breaks_order }) => html`<br /><span class="mono">${visible(path)}</span>: continues at ${count(next)} instead of ${count(highest + 1)}${breaks_order ? ", which breaks the order" : ""}.`,
+  );
+  return note("unknown", html`<b>Sequence counters are reset.</b> Queues and locks rely on them. Before clients use these parents, advance each counter by creating and deleting children.${lines}${unlisted ? html`<br />And ${count(unlisted)} more.` : nothing}`);
 }
 
 /** A sign and words for each kind of what was found, in the order in which they are told. */
@@ -371,10 +390,10 @@ export function placeOf(job: Job, path: string, what: string): string | null {
 }
 
 export function reportIn(value: Record<string, unknown> | null): Report | null {
-  const { counts, differences, more } = value ?? {};
+  const { counts, differences, more, counter_resets: resets, counter_reset_count: resetCount } = value ?? {};
   if (typeof counts !== "object" || counts === null || !Array.isArray(differences)) return null;
   const found = differences.map((one: Partial<Difference>) => ({ path: String(one.path), what: String(one.what), differs: Array.isArray(one.differs) ? one.differs.map(String) : [] }));
-  return { counts: counts as Report["counts"], differences: found, more: more === true };
+  return { counts: counts as Report["counts"], differences: found, more: more === true, counterResets: Array.isArray(resets) ? resets : [], counterResetCount: Number(resetCount ?? 0) };
 }
 
 // One job: its progress, the button that cancels it, and its result.
@@ -416,7 +435,7 @@ export class JobDialog implements Dialog {
       ${heading(job)}
       ${progress(job)}
       <p class="job-words" aria-live="polite" data-state=${job.state}><b>${stateWords(job)}</b> ${job.words}</p>
-      ${problemNote(job.problem)}
+      ${problemNote(job.problem)} ${counterWarning(reportIn(job.report))}
       ${this.reading.view(job)}
       <div class="answers">
         ${runs

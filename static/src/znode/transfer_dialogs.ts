@@ -42,6 +42,7 @@ abstract class PreviewForm extends TransferForm {
     const { create = 0, overwrite = 0, conflict = 0, "no-acl": impossible = 0 } = reportIn(job.report)?.counts ?? {};
     const back = { label: "Change the options…", look: "quiet" as const, act: again };
     if (job.state !== "done" || conflict || impossible || create + overwrite === 0) return [back];
+    if (job.kind === "subtree.move") return [back, { label: "Move", look: "grave", act: () => (again(), void this.run(false)) }];
     const words = overwrite ? `Create ${count(create)}, overwrite ${count(overwrite)}` : `Create ${plural(create, "znode")}`;
     return [back, { label: words, look: overwrite ? "grave" : "main", act: () => (again(), void this.run(false)) }];
   }
@@ -116,7 +117,7 @@ export class TransferDialog extends PreviewForm {
 
   protected submit(): Submit {
     const grave = this.way !== "copy";
-    return { label: VERBS[this.way], grave, ...(grave ? {} : { beside: { label: "Dry run", act: () => void this.run(true) } }) };
+    return { label: VERBS[this.way], grave, beside: { label: "Dry run", act: () => void this.run(true) } };
   }
 
   protected ready(): boolean {
@@ -126,7 +127,7 @@ export class TransferDialog extends PreviewForm {
   protected send(): Promise<Outcome> {
     const { path, to, confirm, rules, dry } = this;
     const body = { path, to: to.path, ...rules, parents: true };
-    return this.way === "copy" ? this.begin("/api/jobs/copy", {}, { ...body, cluster: to.cluster, dry_run: dry }) : this.begin("/api/jobs/move", {}, { ...body, confirm });
+    return this.way === "copy" ? this.begin("/api/jobs/copy", {}, { ...body, cluster: to.cluster, dry_run: dry }) : this.begin("/api/jobs/move", {}, { ...body, confirm, ...(dry ? { dry_run: true } : {}) });
   }
 
   /** The clusters to which this person may copy; nothing if there is only this one. */

@@ -471,6 +471,16 @@ describe("Import", () => {
     expect(bench.office.asked.at(-1)?.query.get("dry_run")).toBe("false");
   });
 
+  it("shows the parents whose sequence counter is reset", async () => {
+    const report = { counts: { create: 4 }, differences: [], more: false, counter_resets: [{ path: "/app/q", next: 3, highest: 49, breaks_order: true }], counter_reset_count: 3 };
+    const bench = await Bench.operator(({ address }) => (address === "/api/jobs/import" ? [202, { job: done(report) }] : undefined));
+    await bench.open("import", "/app");
+    await choose(bench);
+    await bench.press("Dry run");
+    expect(bench.text()).toContain("/app/q: continues at 3 instead of 50, which breaks the order.");
+    expect(bench.text()).toContain("And 2 more.");
+  });
+
   it("goes where the file says, and back to where it was with one click", async () => {
     const bench = await Bench.operator();
     bench.forest.add("/app");

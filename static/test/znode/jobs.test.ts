@@ -99,7 +99,7 @@ describe("A report", () => {
     expect(reportIn(null)).toBeNull();
     expect(reportIn({ counts: { same: 1 } })).toBeNull();
     expect(reportIn({ counts: { same: 1 }, differences: [{ path: "x", what: "create" }], more: false })).toEqual({
-      counts: { same: 1 }, differences: [{ path: "x", what: "create", differs: [] }], more: false,
+      counts: { same: 1 }, differences: [{ path: "x", what: "create", differs: [] }], more: false, counterResets: [], counterResetCount: 0,
     });
   });
 

@@ -1,0 +1,107 @@
+"""Detects parents whose sequence counter a copy, move, import or restore sets back.
+
+ZooKeeper numbers a sequential znode with the count of children ever created under its parent. Clients cannot set that
+counter, so a new parent counts only the children that the job creates.
+"""
+
+from __future__ import annotations
+
+import heapq
+import posixpath
+from dataclasses import dataclass
+from typing import Any
+
+import msgspec
+
+from dashboard.jobs.subtree import Item
+from zkbridge.protocol.znodes import sequence_of
+
+MAX_LISTED = 20
+MAX_NAMED_IN_MESSAGE = 3
+
+
+class CounterReset(msgspec.Struct, frozen=True):
+    """The next sequential child of ``path`` gets the number ``next``, although numbers up to ``highest`` were used.
+
+    ``breaks_order``: a child with that number or a higher one will exist there. Otherwise numbers are only reused.
+    """
+
+    path: str
+    next: int
+    highest: int
+    breaks_order: bool
+
+
+@dataclass
+class _Parent:
+    path: str
+    target_counter: int
+    source_counter: int = 0
+    has_children: bool = False
+    highest_in_source: int = -1
+    highest_in_target: int = -1
+
+
+class SequenceCounterCheck:
+    """Follow a job's plan, parents first. Memory grows with the depth of the tree, not with its size.
+
+    Args:
+        parent: The parent of the job's target, which is affected if the target itself has a sequential name.
+        counter: That parent's sequence counter.
+    """
+
+    def __init__(self, parent: str, counter: int) -> None:
+        self._ancestors = [_Parent(parent, counter)]
+        self._resets: list[CounterReset] = []
+        self._reset_count = 0
+
+    def add(self, path: str, source: Item, target: Item | None, *, is_created: bool) -> None:
+        """Record one source znode. ``path`` is its full target path, and ``target`` what is there now."""
+        while len(self._ancestors) > 1 and not path.startswith(self._ancestors[-1].path.rstrip("/") + "/"):
+            self._close(self._ancestors.pop())
+        will_exist = is_created or target is not None
+        parent = self._ancestors[-1]
+        if path != "/" and parent.path == posixpath.dirname(path):
+            parent.has_children = True
+            parent.target_counter += is_created
+            if (number := sequence_of(posixpath.basename(path))) is not None:
+                parent.highest_in_source = max(parent.highest_in_source, number)
+                if will_exist:
+                    parent.highest_in_target = max(parent.highest_in_target, number)
+        if will_exist:
+            self._ancestors.append(_Parent(path, target.sequence_counter if target else 0, source.sequence_counter))
+
+    def finish(self) -> None:
+        while self._ancestors:
+            self._close(self._ancestors.pop())
+
+    def _close(self, parent: _Parent) -> None:
+        if parent.has_children and parent.highest_in_source < 0:
+            return  # Its children are not sequential. A parent without children may be a drained queue.
+        highest = max(parent.highest_in_source, parent.source_counter - 1)
+        if parent.target_counter > highest:
+            return
+        breaks_order = parent.target_counter <= parent.highest_in_target
+        resets = [*self._resets, CounterReset(parent.path, parent.target_counter, highest, breaks_order)]
+        self._resets = heapq.nsmallest(MAX_LISTED, resets, key=lambda reset: not reset.breaks_order)
+        self._reset_count += 1
+
+    def message(self) -> str:
+        """Return the sentences to append to the job's summary, with a leading space; '' if nothing is affected."""
+        if not self._resets:
+            return ""
+        parents = ", ".join(reset.path for reset in self._resets[:MAX_NAMED_IN_MESSAGE])
+        if self._reset_count > MAX_NAMED_IN_MESSAGE:
+            parents += f" and {self._reset_count - MAX_NAMED_IN_MESSAGE:,} more"
+        effect = (
+            "New sequential children can sort before existing ones, which breaks queues and locks."
+            if self._resets[0].breaks_order
+            else "If clients create sequential children there, earlier numbers are used again."
+        )
+        return f" Warning: the sequence counter is not preserved for {parents}. {effect}"
+
+    def report(self) -> dict[str, Any]:
+        """Return the fields to add to the job's report; none if nothing is affected."""
+        if not self._resets:
+            return {}
+        return {"counter_resets": msgspec.to_builtins(self._resets), "counter_reset_count": self._reset_count}

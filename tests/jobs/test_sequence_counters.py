@@ -1,0 +1,73 @@
+"""Jobs warn when they set back a parent's sequence counter."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any
+
+import pytest
+
+from dashboard.jobs.context import Outcome
+from dashboard.jobs.move import Moving
+from dashboard.jobs.sequence_counters import MAX_LISTED
+from dashboard.jobs.transfer import Rules
+from tests.jobs.forest import Forest
+from tests.jobs.support import copying, exported, importing, working
+
+
+def add_queue(forest: Forest, path: str, numbers: Iterable[int], counter: int, **child_fields: Any) -> Forest:
+    forest.plant(path, sequence_counter=counter)
+    for number in numbers:
+        forest.plant(f"{path}/e-{number:010}", **child_fields)
+    return forest
+
+
+def resets(outcome: Outcome) -> list[tuple[Any, ...]]:
+    return [tuple(reset.values()) for reset in outcome.report.get("counter_resets", [])]
+
+
+@pytest.mark.parametrize("job", ["dry run", "copy", "move", "import"])
+async def test_job_names_the_affected_parent(job: str) -> None:
+    forest = add_queue(Forest("/a/q-plain/x"), "/a/q", range(47, 50), 50)
+    if job == "move":
+        outcome = await Moving(working(forest), "/a", "/copy", Rules()).run()
+    elif job == "import":
+        outcome = await importing(forest, await exported(forest, "/a"), "/copy").run()
+    else:
+        outcome = await copying(forest, dry=job == "dry run").run()
+    assert resets(outcome) == [("/copy/q", 3, 49, True)]
+    assert "not preserved for /copy/q. New sequential children can sort before" in outcome.words
+
+
+@pytest.mark.parametrize(
+    ("numbers", "counter", "kind", "expected"),
+    [
+        (range(3), 3, "persistent", []),
+        (range(1, 3), 3, "persistent", [("/copy", 2, 2, True)]),
+        (range(3), 9, "persistent", [("/copy", 3, 8, False)]),
+        ((), 9, "persistent", [("/copy", 0, 8, False)]),
+        (range(3), 3, "ephemeral", [("/copy", 0, 2, False)]),
+    ],
+    ids=["complete", "one consumed", "newest deleted", "drained", "lock holders skipped"],
+)
+async def test_warning_distinguishes_broken_order_from_reused_numbers(
+    numbers: Iterable[int], counter: int, kind: str, expected: list[Any]
+) -> None:
+    forest = add_queue(Forest(), "/a", numbers, counter, kind=kind)
+    assert resets(await copying(forest).run()) == expected
+
+
+@pytest.mark.parametrize(("counter", "expected"), [(49, []), (5, [("/q", 6, 49, True)])])
+async def test_copy_of_one_child_uses_the_counter_of_the_existing_parent(counter: int, expected: list[Any]) -> None:
+    forest = add_queue(add_queue(Forest(), "/a", [49], 50), "/q", (), counter)
+    assert resets(await copying(forest, "/q/e-0000000049", source="/a/e-0000000049", dry=True).run()) == expected
+    assert resets(await copying(forest, "/q", dry=True).run()) == expected
+
+
+async def test_list_is_bounded_and_starts_with_broken_order() -> None:
+    forest = Forest()
+    for number in range(30):
+        add_queue(forest, f"/a/drained-{number}", (), 5)
+    outcome = await copying(add_queue(forest, "/a/z", [7], 8), dry=True).run()
+    assert len(resets(outcome)) == MAX_LISTED and resets(outcome)[0][0] == "/copy/z"
+    assert outcome.report["counter_reset_count"] == 31 and "and 28 more" in outcome.words
