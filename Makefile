@@ -44,7 +44,8 @@ help:
 	@echo "A cluster that exists: .venv/bin/zooscope serve --zookeeper host:port,host:port[/chroot]"
 
 demo: .venv/.zooscope .venv/.java $(DIST)
-	@exec .venv/bin/python manage.py demo
+	@exec .venv/bin/python manage.py demo $(if $(HOST),--host '$(HOST)') $(if $(PORT),--port '$(PORT)') \
+		$(if $(SERVERS),--servers '$(SERVERS)') $(if $(NODES),--nodes '$(NODES)') $(if $(PREVIEW),--preview '$(PREVIEW)')
 
 # With the commit in the version: pip does not replace an installed Zooscope by one of the same version.
 # Without build/, from which setuptools would take files that are no longer here.

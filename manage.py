@@ -1,24 +1,5 @@
 #!/usr/bin/env python
-"""Usage: zooscope COMMAND, or python manage.py COMMAND
-
-  demo      start a ZooKeeper ensemble, nodes and the dashboard on this machine
-  serve     watch clusters that exist: --zookeeper host:port,host:port
-  lens      the same for one cluster, and see what each client does: --zookeeper host:port
-  replay    show a recording that was saved as a file
-  scenario  show a class what happens when something breaks
-  links     print new links to join
-  people    manage people with a password, their permissions and their tokens
-  audit     show the last rows of the audit log
-  accept    follow an ensemble that was restored to an older state
-
-For a service manager (docs/deploy), instead of 'serve':
-
-  migrate   create the database, or bring it up to date
-  bridge    watch one cluster of the file ZOOSCOPE_CONFIG: --cluster NAME
-  web       serve the pages
-
-COMMAND --help lists the options of each. 'help' lists all commands, Django's too.
-"""
+"""The ``zooscope`` command. In a checkout it also runs as ``python manage.py``."""
 
 import os
 import sys
@@ -27,23 +8,60 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 
+USAGE = """\
+usage: zooscope COMMAND [options]
+
+A live web dashboard for Apache ZooKeeper.
+
+commands:
+  demo      start a local ensemble, sample clients and the dashboard
+  serve     start the dashboard for existing clusters
+  trace     like serve, plus a proxy that traces client requests
+  replay    view a saved recording
+  scenario  run a failure scenario against the demo
+  links     print new login and invite links
+  users     manage users, roles, permissions and API tokens
+  audit     show or prune the audit log
+  accept    accept the state of an ensemble that was restored from a backup
+
+commands for service managers, instead of serve:
+  migrate   create or upgrade the database
+  bridge    run the bridge process of one cluster
+  web       run the web process
+
+options:
+  -h, --help  show this help message and exit
+  --version   show the version and exit
+
+examples:
+  zooscope demo --servers 5 --port 9000
+  zooscope serve --zookeeper zk1:2181,zk2:2181,zk3:2181
+  zooscope users add ann --role admin
+
+Run 'zooscope COMMAND --help' for the options of a command."""
+
 
 def main() -> None:
-    """Run the command that the arguments name."""
-    if len(sys.argv) == 1:
-        sys.exit(__doc__.strip())
+    # Django would print its own version and commands here, and would need valid settings to do so.
+    match sys.argv[1:]:
+        case []:
+            sys.exit(USAGE)
+        case ["-h" | "--help", *_] | ["help"]:
+            print(USAGE)
+            return
+        case ["--version" | "version", *_]:
+            print(version("zooscope"))
+            return
+
     # A wheel has this file and all packages in the one folder 'zooscope', so that they meet no others of their names.
     sys.path.insert(0, str(HERE))
-    # Not setdefault: whoever has a Django project may have set it, to that one's settings.
+    # Not setdefault: the user may have set this variable for another Django project.
     os.environ["DJANGO_SETTINGS_MODULE"] = "dashboard.settings"
 
-    import django
     from django.core.exceptions import ImproperlyConfigured
     from django.core.management import execute_from_command_line
     from django.db import InterfaceError, OperationalError, ProgrammingError
 
-    # Every command has --version, and would print Django's.
-    django.get_version = lambda: version("zooscope")
     try:
         execute_from_command_line(sys.argv)
     except ImproperlyConfigured as error:

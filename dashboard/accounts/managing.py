@@ -27,7 +27,7 @@ from dashboard.models import ApiToken, ProvidedGroup
 MANAGE = "people.manage"
 
 ACTS = ("add", "role", "grant", "withdraw", "password", "activate", "deactivate", "revoke")
-"""The methods of `Manager` that change something. They are called as in ``zooscope people``."""
+"""The methods of `Manager` that change something. They are called as in ``zooscope users``."""
 
 
 class NobodyLeft(CannotChange):

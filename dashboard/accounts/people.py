@@ -127,7 +127,7 @@ def withdraw(to: AbstractUser | Group, permission: str, prefix: str, cluster: st
     gone, _ = Grant.objects.filter(permission=permission, prefix=prefix, cluster=cluster, **whom(to)).delete()
     if not gone:
         raise CannotChange(
-            f"{_name(to)} has no such grant. 'people list' shows all grants. What a group may do can be "
+            f"{_name(to)} has no such grant. 'zooscope users list' shows all grants. What a group may do can be "
             "changed only for the whole group."
         )
     audit_log.note(by, "people.withdraw", _name(to), _about(permission, prefix, cluster))

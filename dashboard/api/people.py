@@ -1,4 +1,4 @@
-"""/api/people: who may come in, and what they may do. The same as ``zooscope people``, for people with
+"""/api/people: who may come in, and what they may do. The same as ``zooscope users``, for people with
 ``people.manage``."""
 
 from datetime import datetime

@@ -9,10 +9,11 @@ from pathlib import Path
 from typing import Any, Literal
 
 from django.conf import settings
-from django.core.management.base import BaseCommand, CommandParser
+from django.core.management.base import CommandParser
 from msgspec.structs import replace
 
 from dashboard import clusters
+from dashboard.management.base import ZooscopeCommand
 from zkbridge.history.recorder import Kept
 from zkbridge.lab import java
 from zkbridge.launcher import options, run_dir, site
@@ -42,38 +43,43 @@ from zkbridge.zookeeper.auth import Identity
 from zkbridge.zookeeper.secret_files import BadSetting
 from zkbridge.zookeeper.tls import TlsContext
 
+DEFAULT_HOST = "127.0.0.1"
+DEFAULT_PORT = 8000
+
 Maker = Callable[[run_dir.RunDirectory, site.Address, Path, Terminal], site.Site]
 
 
-class SiteCommand(BaseCommand):
+class SiteCommand(ZooscopeCommand):
     """Runs the site from `prepare`. If it cannot start, it prints one line and ends with code 2."""
 
     kind = ""
     """The beginning of the names of its run directories."""
     keeps = False
     """Whether people and the audit log are kept after the run."""
-    requires_system_checks: list[str] = []
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        add_address_arguments(parser)
 
     def prepare(self, **_: Any) -> Maker:
         """Check all options, before anything is created or ended."""
         raise NotImplementedError
 
-    def handle(self, **asked: Any) -> None:
+    def handle(self, *, host: str, port: str, **arguments: Any) -> None:
         terminal = Terminal()
         try:
             if settings.PREFIX:
                 from dashboard import urls  # it loads the whole API, which takes a while
 
                 urls.check(settings.PREFIX)
-            make = self.prepare(**asked)
-            host, port = options.host(os.environ), options.number(os.environ, "PORT", 8000, range(1, 65_536))
-            # Each port has people of its own, who know its address. So a port that somebody has chosen must not move.
-            moves = not (self.keeps and (os.environ.get("PORT", "").strip() or settings.URL))
+            make = self.prepare(**arguments)
+            requested_port = read_port(port)
+            # Users and tokens are stored per port, so falling back from a chosen port would appear to lose them.
+            is_port_fixed = self.keeps and (options.read_text("--port", port) or settings.URL)
             named = settings.ORIGINS if settings.URL or os.environ.get("ZOOSCOPE_ORIGINS") else ()
             run, ended = run_dir.create(settings.HOME, self.kind)
             try:
                 # Only now: the processes that an earlier run left hold the port that people have the links of.
-                address = site.listen(host, port, terminal, named, moves)
+                address = site.listen(read_host(host), requested_port, terminal, named, moves=not is_port_fixed)
                 if self.keeps:
                     run.keep_web(address.port)
             except (site.Failed, run_dir.BadHome):
@@ -90,7 +96,7 @@ class SiteCommand(BaseCommand):
             self.stderr.write(str(error))
             raise SystemExit(2) from None
         if ended:
-            terminal.say(f"  Ended {len(ended)} processes that were left from an earlier run.")
+            terminal.say(f"  Stopped {len(ended)} processes left over from a previous run.")
 
         async def main() -> int:
             return await make(run, address, settings.BASE_DIR / "manage.py", terminal).run()
@@ -98,31 +104,65 @@ class SiteCommand(BaseCommand):
         raise SystemExit(asyncio.run(main()))
 
 
-# What `serve` and `bridge` are told to watch, from their options and the environment. All is looked at first.
+def add_option(parser: CommandParser, flag: str, metavar: str, summary: str, default: object = None) -> None:
+    """Add a flag that falls back to its ``ZOOSCOPE_`` variable. ``default`` only appears in the help."""
+    notes = [] if default is None else [f"default: {default}"]
+    notes.append(f"env: {options.get_variable_name(flag)}")
+    parser.add_argument(flag, default="", metavar=metavar, help=f"{summary} ({'; '.join(notes)})")
 
 
-def add_arguments(parser: CommandParser) -> None:
-    """The options for one cluster."""
-    parser.add_argument("--zookeeper", default="", help="host:port,host:port[/chroot]")
-    parser.add_argument("--name", default="", help="name of the cluster on pages (its first host)")
-    parser.add_argument("--preview", default="", help=f"bytes of data kept of each znode ({PREVIEW:,})")
+def add_address_arguments(parser: CommandParser) -> None:
+    add_option(parser, "--host", "ADDRESS", "address to listen on; 0.0.0.0 allows remote access", DEFAULT_HOST)
+    add_option(parser, "--port", "PORT", "HTTP port of the dashboard", DEFAULT_PORT)
+
+
+def add_trace_port_argument(parser: CommandParser) -> None:
+    summary = "port of the tracing proxy for ZooKeeper clients; the next free one is used if it is taken"
+    add_option(parser, "--trace-port", "PORT", summary, site.DEFAULT_TRACE_PORT)
+
+
+def add_preview_argument(parser: CommandParser) -> None:
+    add_option(parser, "--preview", "BYTES", "bytes of each znode's data to keep in memory for search", PREVIEW)
+
+
+def add_cluster_arguments(parser: CommandParser) -> None:
+    """Add the options that describe a single cluster without a configuration file."""
+    add_option(parser, "--zookeeper", "HOSTS", "connect string: host:port,host:port[/chroot]")
+    add_option(parser, "--name", "NAME", "display name of the cluster", "its first server")
     parser.add_argument(
-        "--history",
-        default="",
-        help="folder for plots and for the history of changes (history: Zooscope's own folder; plots: only in memory)",
+        "--allow-changes",
+        action="store_true",
+        help="allow users with permission to write to the cluster (default: read-only; env: ZOOSCOPE_ALLOW_CHANGES)",
     )
     parser.add_argument(
         "--learner",
         default="",
         choices=["plain", "tls"],
-        help="hear every transaction from the leader, and who made it; see docs/clusters.md for what this trusts",
+        help="stream transactions from the leader's quorum port, which shows the session behind each change; "
+        "see docs/clusters.md for the security implications (env: ZOOSCOPE_LEARNER)",
     )
-    parser.add_argument(
-        "--history-size",
-        default="",
-        help=f"MB that the history of changes may have on disk, 0 for none ({HISTORY_SIZE:,})",
+    add_preview_argument(parser)
+    add_option(
+        parser,
+        "--history",
+        "DIR",
+        "directory for the change history and chart data",
+        "history in Zooscope's data directory, charts in memory",
     )
-    parser.add_argument("--history-days", default="", help="days after which old changes are removed (30)")
+    add_option(parser, "--history-size", "MB", "disk limit of the change history; 0 disables it", HISTORY_SIZE)
+    add_option(parser, "--history-days", "DAYS", "retention of the change history", 30)
+
+
+def read_host(flag_value: str) -> str:
+    return options.read_text("--host", flag_value) or DEFAULT_HOST
+
+
+def read_port(flag_value: str) -> int:
+    return options.read_integer("--port", flag_value, options.PORT_RANGE, DEFAULT_PORT)
+
+
+def read_trace_port(flag_value: str) -> int:
+    return options.read_integer("--trace-port", flag_value, options.PORT_RANGE, site.DEFAULT_TRACE_PORT)
 
 
 def one(
@@ -139,7 +179,7 @@ def one(
 ) -> Cluster:
     """The cluster from the options and the environment. Raise `BadConfig`, `BadHosts` or `BadOption`."""
     where = connect_string.parse(zookeeper)
-    kept = options.number({"--preview": preview}, "--preview", PREVIEW, PREVIEWS) if preview else None
+    kept = options.parse_integer("--preview", preview, PREVIEWS) if preview else None
     title = (name or os.environ.get("ZOOSCOPE_NAME", "").strip() or spell_address(*where.servers[0]))[:60]
     found = replace(from_variables(os.environ, title, str(Path.cwd())), zookeeper=zookeeper)
     if kept is not None:
@@ -147,11 +187,10 @@ def one(
     if history:
         found = replace(found, history=str(Path(history).absolute()))
     if history_size:
-        asked = {"--history-size": history_size}
-        size = 0 if history_size == "0" else options.number(asked, "--history-size", HISTORY_SIZE, HISTORY_SIZES)
+        size = 0 if history_size == "0" else options.parse_integer("--history-size", history_size, HISTORY_SIZES)
         found = replace(found, history_size=size)
     if history_days:
-        days = options.number({"--history-days": history_days}, "--history-days", found.history_days, HISTORY_DAYS)
+        days = options.parse_integer("--history-days", history_days, HISTORY_DAYS)
         found = replace(found, history_days=days)
     if learner:
         found = replace(found, learner=learner)
@@ -177,7 +216,7 @@ def chosen(*, config: str, zookeeper: str, **others: Any) -> tuple[Cluster, ...]
     else:
         zookeeper = zookeeper or os.environ.get("ZOOSCOPE_ZOOKEEPER", "").strip()
         if not zookeeper:
-            raise BadConfig("Name the clusters: --config FILE, or --zookeeper host:port,host:port[/chroot].")
+            raise BadConfig("No cluster specified. Use --zookeeper host:port,host:port[/chroot] or --config FILE.")
         found = (one(zookeeper=zookeeper, **others),)
     for cluster in found:
         examine(cluster, file)
@@ -193,7 +232,7 @@ def monitoring(cluster: Cluster, alerts: str = "") -> Monitoring:
     if webhook is not None and webhook.url_env:
         url = secret_files.variable("webhook.url_env", webhook.url_env, os.environ)
         if not is_web(url):
-            raise BadSetting("webhook.url_env", f"{webhook.url_env} must be an address https://… or http://….")
+            raise BadSetting("webhook.url_env", f"{webhook.url_env} must be an http:// or https:// URL.")
     addresses = _addresses(cluster.notices) if cluster.notices is not None else ()
     book = str(_own(cluster, alerts)) if alerts else ""
     return Monitoring(cluster.name, rules, cluster.history, book, url, addresses, cluster.election)

@@ -44,6 +44,8 @@ spec:
       labels: {app: zooscope}
     spec:
       automountServiceAccountToken: false
+      # Otherwise Kubernetes sets ZOOSCOPE_PORT to the URL of the Service named zooscope.
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 65534
@@ -80,7 +82,7 @@ spec:
             requests: {cpu: 100m, memory: 512Mi}
         - name: web
           image: *image
-          args: [web, --listen, "0.0.0.0:8000"]
+          args: [web, --host, 0.0.0.0, --port, "8000"]
           env: *environment
           securityContext: *locked
           volumeMounts: *mounts

@@ -11,7 +11,7 @@ const KNOWN: readonly [name: string, title: string, shows: string, hindered?: st
 ];
 
 const known = (more: Partial<Scenario> = {}): Record<string, Scenario> =>
-  Object.fromEntries(KNOWN.map(([name, title, shows, hindered]) => [name, { name, title, shows, needs: "any number of servers", ...(hindered ? { hindered, commands: ["SERVERS=1 zooscope demo", `zooscope scenario ${name}`] } : {}), ...more }]));
+  Object.fromEntries(KNOWN.map(([name, title, shows, hindered]) => [name, { name, title, shows, needs: "any number of servers", ...(hindered ? { hindered, commands: ["zooscope demo --servers 1", `zooscope scenario ${name}`] } : {}), ...more }]));
 
 const began = NOW - 9_400;
 

@@ -34,7 +34,7 @@ def rounds() -> Rounds:
 
 def crowded() -> Rounds:
     """The largest lab: seven servers and forty nodes, and one page that shows what they take."""
-    for bridge, web, relay in demos("lab", SERVERS="7", NODES="40"):
+    for bridge, web, relay in demos("lab", ZOOSCOPE_SERVERS="7", ZOOSCOPE_NODES="40"):
         yield [
             Figure("idle bridge, 7 servers and 40 nodes", bridge, "% of a core", 10.0),
             Figure("idle web process, 7 servers and 40 nodes", web, "% of a core", 10.0),

@@ -48,7 +48,7 @@ def rounds() -> Rounds:
 def figures(browser: Browser, home: str) -> list[Figure]:
     """Start a demo, and take its leader away, by stop and by kill."""
     began = time.monotonic()
-    demo = Command(Path(home), "demo", NODES="4")
+    demo = Command(Path(home), "demo", ZOOSCOPE_NODES="4")
     context = browser.new_context()
     try:
         demo.wait_until_ready()

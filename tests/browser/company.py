@@ -121,7 +121,7 @@ class _Processes(TwoBridges):
         if name in BRIDGES:
             super().begin(name)
         else:
-            self._launch(name, *MANAGE, "web", "--listen", f"127.0.0.1:{self.ports[name]}")
+            self._launch(name, *MANAGE, "web", "--port", str(self.ports[name]))
 
     def listens(self, name: str) -> bool:
         return super().listens(name) if name in BRIDGES else not is_free("127.0.0.1", self.ports[name])

@@ -27,7 +27,9 @@ class Demo(Running):
         """Start it, and wait for the links that it prints."""
         (port,) = free_ports(1)
         self.base = f"http://127.0.0.1:{port}/zooscope"
-        self._command = Command(self.home, "demo", PORT=str(port), NODES=str(self.nodes), ZOOSCOPE_URL=self.base)
+        self._command = Command(
+            self.home, "demo", ZOOSCOPE_PORT=str(port), ZOOSCOPE_NODES=str(self.nodes), ZOOSCOPE_URL=self.base
+        )
         self._command.wait_until_ready()
         self.operator, self.viewer = self._command.link("Operator"), self._command.link("Viewers")
 

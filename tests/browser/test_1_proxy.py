@@ -35,7 +35,7 @@ def links(demo: Demo, tmp_path: Path) -> Iterator[dict[str, str]]:
         "--zookeeper",
         demo.lab.hosts + CHROOT,
         "--allow-changes",
-        PORT=str(port),
+        ZOOSCOPE_PORT=str(port),
         ZOOSCOPE_URL=f"https://{HOST}:{nginx.passing}/zooscope/",
         ZOOSCOPE_ORIGINS=other,
     )

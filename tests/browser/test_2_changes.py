@@ -105,9 +105,9 @@ def test_a_znode_is_created_and_deleted_by_keyboard(operator: Page, demo: Demo) 
 
 @pytest.mark.thorough
 def test_who_may_change_one_path_alone_does_so_there_and_is_told_so_elsewhere(open_page: Opener, demo: Demo) -> None:
-    demo.manage("people", "add", "ann", "--password-file", "-", typed="a long sentence for ann\n")
+    demo.manage("users", "add", "ann", "--password-file", "-", typed="a long sentence for ann\n")
     for permission in ("znode.create", "znode.set", "znode.delete"):
-        demo.manage("people", "grant", "ann", permission, "--below", TOP)
+        demo.manage("users", "grant", "ann", permission, "--path", TOP)
     ann = open_page(None)
     ann.tab.goto(f"{ann.base}/login")
     ann.find("#name").fill("ann")

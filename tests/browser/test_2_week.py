@@ -66,8 +66,8 @@ def log_in(page: Page, name: str) -> Page:
 @pytest.fixture
 def admin(open_page: Opener, demo: Demo) -> Iterator[Page]:
     """The tab of vera, who manages people."""
-    if "vera" not in demo.manage("people", "list"):
-        demo.manage("people", "add", "vera", "--role", "admin", typed=PASSWORD)
+    if "vera" not in demo.manage("users", "list"):
+        demo.manage("users", "add", "vera", "--role", "admin", typed=PASSWORD)
     yield log_in(open_page(None), "vera")
 
 
@@ -391,7 +391,7 @@ def several(demo: Demo, top: KazooClient, chromium: Browser, tmp_path: Path) -> 
     config = tmp_path / "zooscope.toml"
     config.write_text(CLUSTERS.format(hosts=demo.lab.hosts, top=TOP))
     (port,) = free_ports(1)
-    command = Command(tmp_path, "serve", "--config", str(config), PORT=str(port))
+    command = Command(tmp_path, "serve", "--config", str(config), ZOOSCOPE_PORT=str(port))
     try:
         command.wait_until_ready()
         base = f"http://127.0.0.1:{port}"

@@ -75,7 +75,7 @@ class Command:
         on_terminal = [sys.executable, "-c", ON_TERMINAL] if terminal else []
         own = {key: value for key, value in os.environ.items() if not key.startswith("ZOOSCOPE_")}
         port = readiness.free_ports(1)[0] if "serve" in arguments else 18600  # serve does not take the next free one
-        own |= {readiness.SETTING: own_ports(), "ZOOSCOPE_HOME": str(home), "PORT": str(port)}
+        own |= {readiness.SETTING: own_ports(), "ZOOSCOPE_HOME": str(home), "ZOOSCOPE_PORT": str(port)}
         self.process = subprocess.Popen(
             [*on_terminal, *program, *arguments],
             stdin=theirs if terminal else subprocess.DEVNULL,
@@ -118,7 +118,7 @@ class Command:
         assert words in self.said, self.said
 
     def wait_until_ready(self) -> None:
-        self.wait_for_words("Ctrl-C ends everything")
+        self.wait_for_words("Press Ctrl-C to stop")
 
     @property
     def path(self) -> Path:

@@ -1,4 +1,4 @@
-"""A `zooscope lens`, and somebody who asks it what clients do."""
+"""A `zooscope trace`, and somebody who asks it what clients do."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ class Lens:
 
 @contextmanager
 def running(home: Path, hosts: str) -> Iterator[Lens]:
-    command = Command(home, "lens", "--zookeeper", hosts, LENS_PORT="18700")
+    command = Command(home, "trace", "--zookeeper", hosts, "--trace-port", "18700")
     try:
         command.wait_until_ready()
         assert "'ip:' ACLs and maxClientCnxns" in command.said

@@ -142,7 +142,7 @@ def _empty() -> tuple[Path, dict[str, str]]:
     run.mkdir(mode=0o700)
     environment = {**os.environ, "ZOOSCOPE_RUN": str(run)}
     links: dict[str, str] = {}
-    for line in _manage(environment, "tokens", "--migrate", "--base", base).splitlines():
+    for line in _manage(environment, "links", "--migrate", "--base", base).splitlines():
         links |= json.loads(line)
     (run / "origin").unlink()
     return run, {role: link.removeprefix(base) for role, link in links.items()}

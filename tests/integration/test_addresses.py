@@ -29,11 +29,11 @@ async def first_frame(place: str, origin: str, cookie: str) -> str:
 @pytest.mark.thorough
 async def test_pages_are_live_wherever_they_may_be_opened(tmp_path: Path) -> None:
     (port,) = free_ports(1)
-    command = Command(tmp_path, "serve", "--zookeeper", "127.0.0.1:1", PORT=str(port), ZOOSCOPE_ORIGINS=NAMED)
+    command = Command(tmp_path, "serve", "--zookeeper", "127.0.0.1:1", ZOOSCOPE_PORT=str(port), ZOOSCOPE_ORIGINS=NAMED)
     try:
         command.wait_until_ready()
         link, own = command.link("Viewers"), f"127.0.0.1:{port}"
-        assert link.startswith(f"{NAMED}/join/") and f"listens on http://{own}" in command.said
+        assert link.startswith(f"{NAMED}/join/") and f"listening on http://{own}" in command.said
         cookie = Person(link.replace(NAMED, f"http://{own}")).cookie
         async with proxied(port) as tunnel:
             far = f"127.0.0.1:{tunnel.port}"

@@ -78,7 +78,7 @@ class TwoBridges(Stack):
 
     def launch_web(self, port: int = 0) -> subprocess.Popen[bytes]:
         name = f"web-{port}" if port else "web"
-        return self._launch(name, *MANAGE, "web", "--listen", f"127.0.0.1:{port or self.port}")
+        return self._launch(name, *MANAGE, "web", "--port", str(port or self.port))
 
 
 @pytest.fixture

@@ -73,7 +73,7 @@ def serve(shared_ensemble: RunningEnsemble, tmp_path: Path) -> Iterator[Command]
         "serve",
         "--config",
         str(tmp_path / "zooscope.toml"),
-        PORT="28540",
+        ZOOSCOPE_PORT="28540",
         ZOOSCOPE_LOG="DEBUG",
         SPARE_DIGEST=f"ann:{IN_THE_ENVIRONMENT}",
     )
@@ -146,7 +146,7 @@ async def test_each_cluster_has_its_bridge_and_its_addresses_and_no_secret_is_to
     await asyncio.to_thread(serve.wait_until_ready)
     await asyncio.to_thread(serve.wait_for_words, "prod     live", 60)
     await asyncio.to_thread(serve.wait_for_words, "gone     connecting: 127.0.0.1:1: nothing is listening", 60)
-    assert "Nobody can change the trees of spare, gone" in serve.said
+    assert "Read-only clusters: spare, gone" in serve.said
     running = serve.running()
     assert running.keys() == {"bridge-prod", "bridge-spare", "bridge-gone", "web"}
 
@@ -184,7 +184,7 @@ async def test_who_may_see_more_uses_a_second_entry_and_alerts_are_sent_once(
         client.ensure_path("/hush")
     config = TWO_ENTRIES.format(hosts=shared_ensemble.hosts, hook=receiver.url)
     (tmp_path / "z.toml").write_text(config + RULE.format(name="prod") + RULE.format(name="whole"))
-    serve = Command(tmp_path / "home", "serve", "--config", str(tmp_path / "z.toml"), PORT="28560")
+    serve = Command(tmp_path / "home", "serve", "--config", str(tmp_path / "z.toml"), ZOOSCOPE_PORT="28560")
     children, whole = "/c/prod/api/children?path=/", "/c/whole/api/children?path=/"
     try:
         await asyncio.to_thread(serve.wait_until_ready)
@@ -192,7 +192,7 @@ async def test_who_may_see_more_uses_a_second_entry_and_alerts_are_sent_once(
         await visitor.watch("prod", lambda frame: frame.get("data", {}).get("state") == "live")
         assert await asyncio.to_thread(visitor.get, children) == 200
         assert await asyncio.to_thread(visitor.get, whole) == 403 and "hush" not in visitor.seen
-        grant = ("people", "grant", "viewers", "cluster.view", "--group", "--cluster", "whole")
+        grant = ("users", "grant", "viewers", "cluster.view", "--group", "--cluster", "whole")
         assert Command(tmp_path / "home", *grant).process.wait(60 * SCALE) == 0
         await visitor.watch("whole", lambda frame: frame.get("data", {}).get("state") == "live")
         assert await asyncio.to_thread(visitor.get, whole) == 200 and "hush" in visitor.seen

@@ -140,7 +140,7 @@ def shell(stack: Stack, tmp_path: Path) -> Iterator[Shell]:
 
     wait_for("changes are recorded", recorded)
     scopes = [word for scope in SCOPES for word in ("--scope", scope)]
-    token = stack.manage("people", "token", "operator", "--for", "curl", *scopes).strip()
+    token = stack.manage("users", "token", "operator", "--name", "curl", *scopes).strip()
     shell = Shell(tmp_path, stack.origin, token)
     yield shell
     shell.close()

@@ -76,8 +76,10 @@ def test_the_container_needs_to_write_only_its_volume(folder: Path, ensemble: Ru
     pod, origin = deployment["spec"]["template"]["spec"], f"http://127.0.0.1:{port}"
 
     def here(text: str) -> str:
+        if text in ("0.0.0.0", "8000"):
+            return "127.0.0.1" if text == "0.0.0.0" else str(port)
         moved = text.replace("/data", str(volume)).replace("/etc/zooscope", str(folder / "etc"))
-        return moved.replace("0.0.0.0:8000", f"127.0.0.1:{port}").replace("https://zoo.example", origin)
+        return moved.replace("https://zoo.example", origin)
 
     def command(container: dict[str, Any], *arguments: str) -> tuple[list[str], dict[str, str]]:
         """In which every file but those of the volume is read-only. The one right that is left is to read everything,

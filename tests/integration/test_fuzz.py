@@ -93,7 +93,7 @@ def planted(ensemble: RunningEnsemble) -> Iterator[None]:
 @pytest.fixture
 def admin(stack: Stack) -> Caller:
     caller = Caller(stack)
-    stack.manage("people", "role", "operator", "admin")
+    stack.manage("users", "role", "operator", "admin")
     return caller
 
 
@@ -119,7 +119,7 @@ def operations(admin: Caller) -> set[str]:
 def ask_as_script(stack: Stack, admin: Caller, folder: Path, every: set[str]) -> None:
     """With a token that may do everything but make tokens."""
     scopes = [word for name in PERMISSIONS for word in ("--scope", name)]
-    token = stack.manage("people", "token", "operator", "--for", "fuzz", *scopes).strip()
+    token = stack.manage("users", "token", "operator", "--name", "fuzz", *scopes).strip()
     # What it would make up of an ensemble's members is a seventh of all, and has tests of its own.
     members = {operation for operation in every if "/api/ensemble" in operation}
     short = ("--exclude-path-regex", "^/api/ensemble", "--mode", "positive")

@@ -63,9 +63,9 @@ def ask(stack: Stack, token: str, address: str) -> tuple[int, str]:
 async def test_what_is_hidden_or_redacted_reaches_nobody(stack: Stack, ensemble: RunningEnsemble) -> None:
     """Not even somebody who may do everything."""
     admin = Person(stack.links["operator"])
-    stack.manage("people", "role", "operator", "admin")
+    stack.manage("users", "role", "operator", "admin")
     scopes = [word for name in PERMISSIONS for word in ("--scope", name)]
-    token = stack.manage("people", "token", "operator", "--for", "a", *scopes).strip()
+    token = stack.manage("users", "token", "operator", "--name", "a", *scopes).strip()
     with ensemble.client() as client:
 
         def at_first() -> None:

@@ -23,7 +23,7 @@ NOWHERE = "127.0.0.1:1"
 
 
 def serve(home: Path, port: int, *options: str, terminal: bool = False) -> Command:
-    command = Command(home, "serve", "--zookeeper", NOWHERE, *options, terminal=terminal, PORT=str(port))
+    command = Command(home, "serve", "--zookeeper", NOWHERE, *options, terminal=terminal, ZOOSCOPE_PORT=str(port))
     command.wait_until_ready()
     return command
 
@@ -32,7 +32,7 @@ def test_a_port_that_somebody_has_chosen_does_not_move(tmp_path: Path) -> None:
     """At another one, people and tokens would seem to be lost."""
     with socket.create_server(("127.0.0.1", 0)) as holder:
         port = holder.getsockname()[1]
-        command = Command(tmp_path, "serve", "--zookeeper", NOWHERE, PORT=str(port))
+        command = Command(tmp_path, "serve", "--zookeeper", NOWHERE, ZOOSCOPE_PORT=str(port))
         command.wait_for_words(f"Port {port} on 127.0.0.1 is in use")
         assert command.process.wait(30 * SCALE) == 2
     assert [entry.name for entry in tmp_path.iterdir()] == [".lock"]
@@ -46,13 +46,13 @@ def test_people_and_who_is_signed_in_outlive_the_run_however_it_ends(tmp_path: P
     first = serve(tmp_path, port)
     try:
         person = Person(first.link("Operator"))
-        manage(tmp_path, "people", "add", "ann", "--role", "admin", typed="a long sentence for ann\n")
+        manage(tmp_path, "users", "add", "ann", "--role", "admin", typed="a long sentence for ann\n")
         web = first.path.parent / f"kept-{port}/web"
-        assert f"are kept in {web}." in first.said
+        assert f"are stored in {web}." in first.said
         assert stat.S_IMODE(web.parent.stat().st_mode) == stat.S_IMODE(web.stat().st_mode) == 0o700
         assert first.finish(signal.SIGTERM) == 0
         assert sorted(entry.name for entry in tmp_path.iterdir()) == [".lock", f"kept-{port}"]
-        assert "ann" in manage(tmp_path, "people", "list"), "it can be asked for while nothing runs"
+        assert "ann" in manage(tmp_path, "users", "list"), "it can be asked for while nothing runs"
     finally:
         first.destroy()
     second = serve(tmp_path, port)
@@ -60,7 +60,7 @@ def test_people_and_who_is_signed_in_outlive_the_run_however_it_ends(tmp_path: P
         me = person.get("/api/me")
         assert me["role"] == "operator", "nobody was logged out"
         assert me["read_only"] and "znode.set" not in me["permissions"]
-        assert "Nobody can change the tree" in second.said
+        assert "Read-only mode" in second.said
         path, left = second.path, second.running()
         second.kill()
         assert left.keys() == {"bridge", "web"} and all(start_of(pid) for pid in left.values())
@@ -69,12 +69,12 @@ def test_people_and_who_is_signed_in_outlive_the_run_however_it_ends(tmp_path: P
     finally:
         second.destroy()
     try:
-        assert "Ended 2 processes" in third.said and not any(start_of(pid) for pid in left.values())
-        assert not path.exists() and "Nobody can change the tree" not in third.said
+        assert "Stopped 2 processes" in third.said and not any(start_of(pid) for pid in left.values())
+        assert not path.exists() and "Read-only mode" not in third.said
         me = person.get("/api/me")
-        assert me["role"] == "operator" and "ann" in manage(tmp_path, "people", "list")
+        assert me["role"] == "operator" and "ann" in manage(tmp_path, "users", "list")
         assert not me["read_only"] and "znode.set" in me["permissions"]
-        assert f":{port}/" in manage(tmp_path, "tokens"), "one that runs is meant rather than one that is kept"
+        assert f":{port}/" in manage(tmp_path, "links"), "one that runs is meant rather than one that is kept"
         left = third.running()
         third.hang_up()
         third.process.wait(5 * SCALE)

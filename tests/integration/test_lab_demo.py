@@ -24,7 +24,7 @@ Run = Callable[..., Command]
 
 @pytest.fixture
 def run(tmp_path: Path) -> Iterator[Run]:
-    """``run("demo", SERVERS="1")`` starts a command; all are ended after the test."""
+    """``run("demo", ZOOSCOPE_SERVERS="1")`` starts a command; all are ended after the test."""
     started: list[Command] = []
 
     def start(*arguments: str, terminal: bool = False, **environment: str) -> Command:
@@ -39,7 +39,7 @@ def run(tmp_path: Path) -> Iterator[Run]:
 
 def test_a_demo_shows_each_step_and_survives_the_loss_of_bridge_web_and_relay(run: Run) -> None:
     began = time.monotonic()
-    demo = run("demo", NODES="3", PREVIEW="2048")
+    demo = run("demo", "--nodes", "3", "--preview", "2048")
     demo.wait_until_ready()
     claims.hold("`make demo`, until its address is said", time.monotonic() - began, 20)
     steps = ("  servers ", "  quorum ", "  nodes ", "  bridge ", "  web ")
@@ -50,15 +50,15 @@ def test_a_demo_shows_each_step_and_survives_the_loss_of_bridge_web_and_relay(ru
 
     before = demo.running()
     lab = {"server-1", "server-2", "server-3", "node-1", "node-2", "node-3", "relay", "storage", "phones"}
-    assert set(before) == lab | {"bridge", "web", "lens"}
+    assert set(before) == lab | {"bridge", "web", "trace"}
     (watched,) = json.loads((demo.path / "web/clusters.json").read_text())["clusters"].values()
     assert watched["preview"] == 2048 and watched["allow_changes"] is True
-    for name in ("bridge", "web", "relay", "lens"):
+    for name in ("bridge", "web", "relay", "trace"):
         os.kill(before[name], signal.SIGKILL)
     wait_for("all run again", lambda: demo.running().keys() == before.keys(), 15)
     wait_for("the page is served again", lambda: 0 < demo.ask() < 500, 20)
     after = demo.running()
-    assert {name for name in before if before[name] != after[name]} == {"bridge", "web", "relay", "lens"}
+    assert {name for name in before if before[name] != after[name]} == {"bridge", "web", "relay", "trace"}
 
     assert demo.finish(signal.SIGINT) == 0
     assert not any(start_of(pid) for pid in after.values())
@@ -67,25 +67,25 @@ def test_a_demo_shows_each_step_and_survives_the_loss_of_bridge_web_and_relay(ru
 
 @pytest.mark.thorough
 def test_two_demos_side_by_side_what_kill_9_leaves_and_a_terminal_that_is_closed(run: Run) -> None:
-    one = run("demo", SERVERS="1", NODES="1")
+    one = run("demo", ZOOSCOPE_SERVERS="1", ZOOSCOPE_NODES="1")
     one.wait_until_ready()
     first, path, address = one.running(), one.path, origin(one)
-    two = run("demo", SERVERS="1", NODES="1")
+    two = run("demo", ZOOSCOPE_SERVERS="1", ZOOSCOPE_NODES="1")
     two.wait_until_ready()
-    assert "is in use, so Zooscope takes" in two.said and origin(two) != address
+    assert "is in use; using" in two.said and origin(two) != address
     assert one.running() == first, "the second does not touch the first"
     second = two.running()
     one.kill()
     assert all(start_of(pid) for pid in first.values())
-    three = run("demo", terminal=True, SERVERS="1", NODES="1")
+    three = run("demo", terminal=True, ZOOSCOPE_SERVERS="1", ZOOSCOPE_NODES="1")
     three.wait_until_ready()
-    assert f"Ended {len(first)} processes" in three.said
+    assert f"Stopped {len(first)} processes" in three.said
     assert not path.exists() and not any(start_of(pid) for pid in first.values())
     assert origin(three) == address and 0 < three.ask() < 500, "the port is free again"
     assert two.running() == second, "a living demo is not touched"
     assert two.finish(signal.SIGTERM) == 0
     third = three.running()
-    assert third.keys() == {"server-1", "node-1", "relay", "storage", "phones", "lens", "bridge", "web"}
+    assert third.keys() == {"server-1", "node-1", "relay", "storage", "phones", "trace", "bridge", "web"}
     three.hang_up()
     three.process.wait(5 * SCALE)
     assert not any(start_of(pid) for pid in third.values())
@@ -94,7 +94,7 @@ def test_two_demos_side_by_side_what_kill_9_leaves_and_a_terminal_that_is_closed
 
 @pytest.mark.thorough
 def test_a_demo_can_be_ended_while_it_starts(run: Run) -> None:
-    demo = run("demo", NODES="2")
+    demo = run("demo", ZOOSCOPE_NODES="2")
     demo.wait_for_words("  servers ")
     pids = demo.running().values()
     assert demo.finish(signal.SIGTERM) == 0
@@ -105,17 +105,15 @@ def test_a_demo_can_be_ended_while_it_starts(run: Run) -> None:
 @pytest.mark.thorough
 def test_a_bad_value_is_one_clear_line(run: Run) -> None:
     bad = [
-        ({"SERVERS": "2"}, "SERVERS is '2', but it must be one of 1, 3, 5, 7."),
-        ({"HOST": "192.0.2.1"}, "HOST is '192.0.2.1', but this machine cannot listen there"),
+        ({"ZOOSCOPE_SERVERS": "2"}, "ZOOSCOPE_SERVERS must be one of 1, 3, 5, 7, not '2'."),
+        ({"ZOOSCOPE_HOST": "192.0.2.1"}, "Cannot listen on '192.0.2.1'"),
         ({"ZOOKEEPER_HOME": "/nowhere"}, "ZOOKEEPER_HOME is '/nowhere'"),
-        ({"ZOOSCOPE_HOME": "/proc/nowhere"}, "Zooscope cannot keep its files in /proc/nowhere"),
+        ({"ZOOSCOPE_HOME": "/proc/nowhere"}, "Cannot use the data directory /proc/nowhere"),
     ]
     for demo, words in [(run("demo", **environment), words) for environment, words in bad]:
         assert demo.process.wait(30 * SCALE) == 2, words
         wait_for(f"it says {words!r}", lambda demo=demo, words=words: words in demo.said, 5)  # type: ignore[misc]
-        assert len([line for line in demo.said.splitlines() if "is in use, so Zooscope takes" not in line]) == 1, (
-            demo.said
-        )
+        assert len([line for line in demo.said.splitlines() if "is in use; using" not in line]) == 1, demo.said
         assert not any(demo.home.glob("demo-*"))
 
 
@@ -133,7 +131,7 @@ def test_serve_says_what_is_wrong_and_recovers_by_itself(run: Run, make_ensemble
     told = len(serve.said)
     ensemble.kill("1")
     # Whichever is noticed first: the connection that broke, or that the only server does not answer.
-    words = ("the connection is lost", "The only server does not serve")
+    words = ("connection lost", "The only server does not serve")
     wait_for("it says so", lambda: any(one in serve.said[told:] for one in words), 20)
     ensemble.launch("1")
     wait_for("it is live again", lambda: serve.said.count("bridge   live") == 2, 30)
@@ -145,7 +143,7 @@ def test_serve_says_what_is_wrong_and_recovers_by_itself(run: Run, make_ensemble
 def test_serve_refuses_what_it_cannot_use(run: Run) -> None:
     bad = [
         (["--zookeeper", "zoo:port"], "'port' in 'zoo:port' is not a valid port"),
-        ([], "Name the clusters"),
+        ([], "No cluster specified"),
         (["--config", "/nowhere.toml"], "/nowhere.toml cannot be read: No such file or directory."),
         (["--config", "/nowhere.toml", "--zookeeper", "zoo"], "--zookeeper cannot be used with --config"),
     ]

@@ -91,7 +91,7 @@ async def test_open_pages_follow_a_change_of_rights_within_about_a_second(stack:
     stack.cookie = operator.cookie
     async with Page(stack, "status") as page:
         await page.until("it is an operator's", lambda: [one["role"] for one in page.of("hello")][-1:] == ["operator"])
-        stack.manage("people", "role", "operator", "viewer")
+        stack.manage("users", "role", "operator", "viewer")
         changed = time.monotonic()
         await page.until("it is a viewer's", lambda: page.of("hello")[-1]["role"] == "viewer", 2)
         shut_out(stack)

@@ -56,7 +56,7 @@ def stack() -> Iterator[Stack]:
         stack.environment |= database
         try:
             migrate_at_once(stack)
-            for line in stack.manage("tokens", "--base", stack.origin).splitlines():
+            for line in stack.manage("links", "--base", stack.origin).splitlines():
                 stack.links |= json.loads(line)
             stack.launch_web()
             wait_for("the web process answers", stack.answers)
@@ -116,7 +116,7 @@ def test_commands_say_in_one_line_why_the_database_cannot_be_used(tmp_path: Path
     """What to do depends on the reason: who migrates because of a wrong setting gets a second database."""
     wrong = tmp_path / "password"
     wrong.write_text("wrong")
-    commands = (["migrate"], ["people", "list"], ["audit"], ["links"], ["web", "--socket", str(tmp_path / "web.sock")])
+    commands = (["migrate"], ["users", "list"], ["audit"], ["links"], ["web", "--socket", str(tmp_path / "web.sock")])
 
     def said(settings: dict[str, str], *command: str) -> str:
         environment = {**os.environ, "ZOOSCOPE_RUN": str(tmp_path), **settings}
@@ -133,7 +133,7 @@ def test_commands_say_in_one_line_why_the_database_cannot_be_used(tmp_path: Path
         migrated = {**os.environ, "ZOOSCOPE_RUN": str(tmp_path), **database}
         subprocess.run([*MANAGE, "migrate", "-v", "0", "dashboard", "0015"], env=migrated, check=True)
         assert "The database is not up to date. Run " in said(database, "web")
-    assert "has stored nothing in the database" in said({}, "people", "list")
+    assert "has stored nothing in the database" in said({}, "users", "list")
 
 
 @pytest.mark.thorough

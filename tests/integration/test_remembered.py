@@ -33,7 +33,7 @@ def start(tmp_path: Path) -> Iterator[Start]:
     started: list[Command] = []
 
     def begin(*arguments: str, **environment: str) -> Command:
-        started.append(Command(tmp_path / "home", "serve", *arguments, PORT="28580", **environment))
+        started.append(Command(tmp_path / "home", "serve", *arguments, ZOOSCOPE_PORT="28580", **environment))
         return started[-1]
 
     yield begin

@@ -177,7 +177,7 @@ async def test_first_requests_that_come_at_once_make_one_user(site: Site) -> Non
     site.provider.claims = {"sub": "3", "preferred_username": "bob", "groups": ["staff"]}
     async with site.browser() as browser:
         assert "already has a user with your name" in await text(browser, "/login/company")
-        await asyncio.to_thread(site.stack.manage, "people", "password", "bob", "--none")
+        await asyncio.to_thread(site.stack.manage, "users", "password", "bob", "--remove")
         await text(browser, "/login/company")
         assert await role(browser) == "bob viewer"
 

@@ -119,7 +119,7 @@ class Script:
     def __init__(self, stack: Stack, *scopes: str) -> None:
         self.origin = stack.origin
         words = [word for scope in scopes for word in ("--scope", scope)]
-        self._token = stack.manage("people", "token", "operator", "--for", "a", *words).strip()
+        self._token = stack.manage("users", "token", "operator", "--name", "a", *words).strip()
 
     def ask(self, verb: str, address: str, body: Any = None) -> tuple[int, str]:
         """Status and text; of a job, what it came to."""
@@ -158,7 +158,7 @@ def stack(shared_ensemble: RunningEnsemble) -> Iterator[Stack]:
     stack.environment |= {"ZOOSCOPE_HIDDEN": HUSH, "ZOOSCOPE_REDACTED": "/keys", "ZOOSCOPE_PROTECTED": f"{HUSH}/b"}
     with stack:
         Person(stack.links["operator"])  # who is there from their first visit on
-        stack.manage("people", "role", "operator", "admin")
+        stack.manage("users", "role", "operator", "admin")
         with shared_ensemble.client() as client:
             for path, data in ((HUSH, "hushed"), (f"{HUSH}/b", "hushed"), ("/else", "x"), ("/keys/one", KEY)):
                 client.create(path, data.encode(), makepath=True)

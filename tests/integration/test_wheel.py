@@ -55,9 +55,9 @@ def test_an_installed_demo_needs_no_checkout(tmp_path: Path, monkeypatch: pytest
         XDG_DATA_HOME=str(tmp_path / "data"),
         DJANGO_SETTINGS_MODULE="project.settings",
         PYTHONPATH=str(project),
-        PORT=str(free_ports(1)[0]),
-        SERVERS="1",
-        NODES="1",
+        ZOOSCOPE_PORT=str(free_ports(1)[0]),
+        ZOOSCOPE_SERVERS="1",
+        ZOOSCOPE_NODES="1",
     )
     try:
         demo.wait_until_ready()

@@ -13,24 +13,30 @@ from zkbridge.launcher.terminal import Terminal
 
 
 @pytest.mark.parametrize("text", ["2", "-3", "three", "3.0", "٣", "999999999", "3 5"])
-def test_a_bad_number_is_named_with_what_is_allowed(text: str) -> None:
-    with pytest.raises(options.BadOption, match=r"SERVERS is .*, but it must be one of 1, 3, 5, 7\."):
-        options.number({"SERVERS": text}, "SERVERS", 3, SIZES)
+def test_invalid_value_error_names_its_source(text: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    with pytest.raises(options.BadOption, match=f"^--servers must be one of 1, 3, 5, 7, not '{text}'"):
+        options.read_integer("--servers", text, SIZES, 3)
+    monkeypatch.setenv("ZOOSCOPE_SERVERS", text)
+    with pytest.raises(options.BadOption, match="^ZOOSCOPE_SERVERS must be"):
+        options.read_integer("--servers", "", SIZES, 3)
 
 
-def test_ranges_are_said_as_ranges() -> None:
-    with pytest.raises(options.BadOption, match="NODES is '41', but it must be a whole number from 0 to 40"):
-        options.number({"NODES": "41"}, "NODES", 5, range(41))
+def test_kubernetes_service_variable_is_explained(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("ZOOSCOPE_PORT", "tcp://10.0.0.1:80")
+    with pytest.raises(options.BadOption, match="from 1 to 65535.*enableServiceLinks"):
+        options.read_integer("--port", "", options.PORT_RANGE, 8000)
 
 
-@pytest.mark.parametrize(("environ", "found"), [({}, 3), ({"SERVERS": ""}, 3), ({"SERVERS": " 5 "}, 5)])
-def test_numbers(environ: dict[str, str], found: int) -> None:
-    assert options.number(environ, "SERVERS", 3, SIZES) == found
+@pytest.mark.parametrize(("flag", "variable", "expected"), [("", "", 3), ("", " 5 ", 5), ("7", "5", 7), ("7", "x", 7)])
+def test_flag_overrides_variable(flag: str, variable: str, expected: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("SERVERS", "1")  # Unprefixed variables are ignored.
+    monkeypatch.setenv("ZOOSCOPE_SERVERS", variable)
+    assert options.read_integer("--servers", flag, SIZES, 3) == expected
 
 
 @pytest.mark.parametrize("text", ["63", "65537", "-1", "1e3", "1,024", "all"])
 def test_the_bridge_keeps_no_more_and_no_less_of_data_than_is_allowed(text: str, tmp_path: Path) -> None:
-    with pytest.raises(CommandError, match=rf"--preview is '{text}', but it must be a whole number from 64 to 65536\."):
+    with pytest.raises(CommandError, match=f"--preview must be an integer from 64 to 65536, not '{text}'"):
         call_command("bridge", f"--preview={text}", "--zookeeper=zoo", f"--socket={tmp_path / 'socket'}")
 
 
@@ -43,12 +49,12 @@ def test_a_busy_port_is_named_and_another_one_taken() -> None:
         address = site.listen("127.0.0.1", busy, Terminal(out))
         address.listener.close()
     assert address.port > busy
-    assert f"Port {busy} is in use, so Zooscope takes {address.port}." in out.getvalue()
+    assert f"Port {busy} is in use; using {address.port} instead." in out.getvalue()
 
 
 @pytest.mark.parametrize("host", ["192.0.2.1", "no-such-host.invalid", "2001:db8::1"])
 def test_a_host_of_another_machine_is_refused(host: str) -> None:
-    with pytest.raises(site.Failed, match=f"HOST is '{host}'"):
+    with pytest.raises(site.Failed, match=f"Cannot listen on '{host}'"):
         site.listen(host, 8000, Terminal(io.StringIO()))
 
 

@@ -133,7 +133,7 @@ def test_what_the_web_process_keeps_is_held_by_one_run_and_outlives_it(tmp_path:
     one.keep_web(8000)
     (one.web / "secret-key").write_text("of one")
     two, _ = run_dir.create(tmp_path, "serve")
-    with pytest.raises(run_dir.BadHome, match="Another Zooscope is running and uses .*kept-8000. Set PORT"):
+    with pytest.raises(run_dir.BadHome, match="Another Zooscope instance is using .*kept-8000. Use a different --port"):
         two.keep_web(8000)
     two.keep_web(8001)
     (two.web / "secret-key").write_text("of two")
@@ -151,6 +151,6 @@ def test_what_the_web_process_keeps_is_held_by_one_run_and_outlives_it(tmp_path:
 def test_a_place_where_nothing_can_be_kept_is_named(tmp_path: Path) -> None:
     run, _ = run_dir.create(tmp_path, "serve")
     (tmp_path / "kept-8000").write_text("")
-    with pytest.raises(run_dir.BadHome, match="Zooscope cannot keep people in .*kept-8000: .*Set ZOOSCOPE_HOME"):
+    with pytest.raises(run_dir.BadHome, match="Cannot store the database in .*kept-8000: .*Set ZOOSCOPE_HOME"):
         run.keep_web(8000)
     run.remove()

@@ -1,10 +1,10 @@
-"""What `serve` says of the connection."""
+"""Which status updates `serve` prints."""
 
 from __future__ import annotations
 
 from typing import Any
 
-from zkbridge.launcher.serve import AGAIN, Lines
+from zkbridge.launcher.serve import DEDUPLICATION_WINDOW_SECONDS, RECOVERY_HOLD_SECONDS, StatusFilter
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.status import Status
 
@@ -13,15 +13,30 @@ def status(state: Any, problem: str = "") -> Status:
     return Status(state, 0.0, "zoo", 1, server="a:1", problem=Problem("x", problem) if problem else None)
 
 
-def test_a_line_is_said_once_and_each_change_of_state() -> None:
-    lines = Lines()
-    said = [lines.due(status(state), 100.0 * n) for n, state in enumerate(["live", "live", "stale", "live"])]
-    assert [bool(line) for line in said] == [True, False, True, True]
+def get_reported_states(states: list[str]) -> list[str]:
+    """Return the states that are printed when ``states`` arrive one second apart."""
+    status_filter = StatusFilter()
+    return [state for second, state in enumerate(states) if status_filter.update(status(state), second)]
 
 
-def test_problems_that_take_turns_flood_no_terminal() -> None:
-    lines = Lines()
-    turns = [lines.due(status("connecting", "lost" if n % 2 else "refused"), n) for n in range(200)]
-    assert turns[0].endswith("refused") and turns[1].endswith("lost") and not any(turns[2:])
-    assert lines.due(status("connecting", "lost"), 200 + AGAIN) == ""
-    assert lines.due(status("connecting", "refused"), 201 + AGAIN)
+def test_each_state_change_is_reported_once() -> None:
+    assert get_reported_states(["live"] * 100 + ["stale", "live"]) == ["live", "stale", "live"]
+
+
+def test_bulk_load_is_reported_as_one_episode() -> None:
+    bulk_load = ["live"] + ["catching-up", "live", "live"] * 50
+    assert get_reported_states(bulk_load) == ["live", "catching-up"]
+    assert get_reported_states(bulk_load + ["live"] * int(RECOVERY_HOLD_SECONDS)) == ["live", "catching-up", "live"]
+
+
+def test_outage_and_reconnection_are_reported_without_delay() -> None:
+    states = ["live", "catching-up", "live", "stale", "catching-up", "live"]
+    assert get_reported_states(states) == ["live", "catching-up", "stale", "catching-up", "live"]
+
+
+def test_alternating_problems_are_deduplicated() -> None:
+    status_filter = StatusFilter()
+    messages = [status_filter.update(status("connecting", "lost" if n % 2 else "refused"), n) for n in range(200)]
+    assert list(filter(None, messages)) == ["connecting: refused", "connecting: lost"]
+    assert status_filter.update(status("connecting", "lost"), 200 + DEDUPLICATION_WINDOW_SECONDS) is None
+    assert status_filter.update(status("connecting", "refused"), 201 + DEDUPLICATION_WINDOW_SECONDS)

@@ -44,7 +44,7 @@ async def test_statuses_come_through_deltas_and_a_bridge_that_is_started_again(t
 
 
 def test_words() -> None:
-    assert describe(msgspec.convert(status(server="zoo:2181"), Status)) == "live, on zoo:2181"
+    assert describe(msgspec.convert(status(server="zoo:2181"), Status)) == "live, connected to zoo:2181"
     refused = Problem("refused", "Nothing listens on zoo:2181.", "Start it.")
     words = describe(Status("connecting", 1.0, "demo", 0, problem=refused))
     assert words == "connecting: Nothing listens on zoo:2181. Start it."

@@ -300,9 +300,9 @@ def test_old_rows_are_pruned_at_the_shell_and_the_log_says_so(sealed: None, monk
     Job.objects.create(kind="subtree.delete", who="ann", path="/a", parameters="{}", row=old)
     out = io.StringIO()
     call_command("audit", "--prune-before", "2026-03-02", stdout=out)
-    assert "Removed 1 rows" in out.getvalue() and Job.objects.get().row is None
+    assert "Deleted 1 audit log entry" in out.getvalue() and Job.objects.get().row is None
     told, kept = AuditRow.objects.all()
-    assert kept.at == DAY + timedelta(days=2) and told.method == "audit.prune" and told.who.endswith("at the shell")
+    assert kept.at == DAY + timedelta(days=2) and told.method == "audit.prune" and told.who.endswith("(CLI)")
     assert json.loads(told.parameters) == {"before": "2026-03-02T00:00:00+00:00", "rows": 1}
     with pytest.raises(DatabaseError), transaction.atomic():
         plain().filter(pk=kept.pk).update(who="eve")

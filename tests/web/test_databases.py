@@ -161,10 +161,10 @@ def test_a_real_postgresql(tmp_path: Path) -> None:
             assert "Traceback" not in wrong and (code == 0 or "zooscope migrate'" in wrong)
             return said
 
-        ended(begin("manage.py", "tokens"), 1)
+        ended(begin("manage.py", "links"), 1)
         ended(begin("manage.py", "migrate", "-v", "0"))  # which makes the secret key, too
         tests = begin("-m", "pytest", "-v", "-x", "-p", "no:cacheprovider", *chosen)  # in a database of their own
-        for command in [begin("manage.py", "tokens"), begin("manage.py", "audit")]:
+        for command in [begin("manage.py", "links"), begin("manage.py", "audit")]:
             ended(command)
         assert " passed" in ended(tests)
     assert not list(tmp_path.glob("*.sqlite3"))

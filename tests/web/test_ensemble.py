@@ -133,11 +133,11 @@ async def test_the_command_accepts_too_and_says_why_not(
     try:
         out = io.StringIO()
         await asyncio.to_thread(call_command, "accept", stdout=out)
-        assert [call.method for call in bridge.calls] == [ACCEPT] and "is shown in its current state" in out.getvalue()
+        assert [call.method for call in bridge.calls] == [ACCEPT] and "Accepted the current state" in out.getvalue()
         bridge.answer = lambda call: Result(call.id, problem=Problem("not-now", "Nothing is lost."))
         with pytest.raises(CommandError, match="Nothing is lost"):
             await asyncio.to_thread(call_command, "accept")
-        with pytest.raises(CommandError, match="Name the cluster"):
+        with pytest.raises(CommandError, match="Specify a cluster"):
             await asyncio.to_thread(call_command, "accept", "other")
     finally:
         await bridge.stop()

@@ -1,24 +1,45 @@
-"""What `zooscope` says of itself."""
+"""The help and version output of `zooscope`, and how commands find a running instance."""
 
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 from importlib.metadata import version
 from pathlib import Path
 
+import pytest
+from django.core.management import load_command_class
+
 from tests.integration.stack import MANAGE, ROOT
 
-
-def test_it_lists_its_commands() -> None:
-    said = subprocess.run(MANAGE, capture_output=True, text=True).stderr
-    commands = {file.stem for file in (ROOT / "dashboard/management/commands").glob("[a-z]*.py")}
-    assert {line.split()[0] for line in said.splitlines() if line.startswith("  ")} == commands - {"tokens"}
+COMMANDS = sorted(file.stem for file in (ROOT / "dashboard/management/commands").glob("[a-z]*.py"))
 
 
-def test_it_has_a_version_of_its_own() -> None:
-    for command in ((), ("web",)):
-        assert subprocess.check_output([*MANAGE, *command, "--version"], text=True) == f"{version('zooscope')}\n"
+def run_with_invalid_settings(*arguments: str) -> str:
+    return subprocess.check_output([*MANAGE, *arguments], env={**os.environ, "ZOOSCOPE_URL": "?"}, text=True)
+
+
+@pytest.mark.parametrize("argument", ["--help", "-h", "help"])
+def test_help_lists_exactly_our_commands(argument: str) -> None:
+    assert sorted(re.findall(r"^  ([a-z]+)  ", run_with_invalid_settings(argument), re.MULTILINE)) == COMMANDS
+
+
+def test_version_is_that_of_zooscope() -> None:
+    assert run_with_invalid_settings("--version") == f"{version('zooscope')}\n"
+
+
+@pytest.mark.parametrize("name", COMMANDS)
+def test_command_help_has_valid_examples_and_no_django_options(name: str) -> None:
+    command = load_command_class("dashboard", name)
+    parser = command.create_parser("manage.py", name)
+    help_text = parser.format_help()
+    assert not re.search("--(settings|pythonpath|traceback|verbosity|no-color|force-color|skip-checks)", help_text)
+    assert command.get_version() == version("zooscope")
+    assert command.examples
+    for example in command.examples:
+        assert f"\n  {example}\n" in help_text
+        parser.parse_args(example.split(f"zooscope {name}")[1].split())
 
 
 def test_it_does_not_say_that_kept_folders_run(tmp_path: Path) -> None:
@@ -27,6 +48,6 @@ def test_it_does_not_say_that_kept_folders_run(tmp_path: Path) -> None:
         (tmp_path / f"kept-{port}/web/secret-key").touch()
     environment = {name: value for name, value in os.environ.items() if name != "ZOOSCOPE_RUN"}
     environment["ZOOSCOPE_HOME"] = str(tmp_path)
-    ended = subprocess.run([*MANAGE, "people", "list"], env=environment, capture_output=True, text=True)
-    assert "No Zooscope is running, and several were. Choose one" in ended.stderr
+    ended = subprocess.run([*MANAGE, "users", "list"], env=environment, capture_output=True, text=True)
+    assert "Found several stopped Zooscope instances" in ended.stderr
     assert f"ZOOSCOPE_RUN={tmp_path}/kept-8001/web" in ended.stderr

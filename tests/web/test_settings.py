@@ -144,7 +144,7 @@ def several(run: Path, *commands: str) -> list[subprocess.CompletedProcess[str]]
 
 def test_commands_make_what_is_needed(tmp_path: Path) -> None:
     run = tmp_path / "run"
-    early = manage(run, "tokens")
+    early = manage(run, "links")
     assert early.returncode and "migrate" in early.stderr and "Traceback" not in early.stderr
     assert manage(run, "migrate").returncode == 0
     with closing(sqlite3.connect(run / "zooscope.sqlite3")) as database:
@@ -154,20 +154,20 @@ def test_commands_make_what_is_needed(tmp_path: Path) -> None:
     assert stat.S_IMODE(run.stat().st_mode) == 0o700
     assert stat.S_IMODE((run / "secret-key").stat().st_mode) == 0o600
     base = "http://127.0.0.1:8123"
-    issue = f"tokens --base {base}"
-    bad = [f"tokens --base {one}" for one in ("127.0.0.1", "http://a/b", "javascript:1")]
-    permit = "tokens --permit ensemble.reconfig --on demo"
+    issue = f"links --base {base}"
+    bad = [f"links --base {one}" for one in ("127.0.0.1", "http://a/b", "javascript:1")]
+    permit = "links --permit ensemble.reconfig --on demo"
     first, second, revoked, *rest = several(
         run,
         issue,
         issue,
-        "tokens --revoke",
+        "links --revoke",
         *bad,
         "audit --last 5",
-        "tokens --permit all",
+        "links --permit all",
         permit,
         permit,
-        "people list",
+        "users list",
     )
     links = [json.loads(a) | json.loads(b) for a, b in (ended.stdout.split("\n")[:2] for ended in (first, second))]
     assert all(found["operator"].startswith(f"{base}/enter/") for found in links)
@@ -181,14 +181,14 @@ def test_commands_make_what_is_needed(tmp_path: Path) -> None:
     assert once.returncode == twice.returncode == 0
     assert people.stdout.count("ensemble.reconfig") >= 1
     (run / "secret-key").write_text("short")
-    assert "too short" in manage(run, "tokens").stderr
+    assert "too short" in manage(run, "links").stderr
 
 
 def test_commands_load_no_more_than_they_need(tmp_path: Path) -> None:
     """All of the API, with what it needs, takes a second; each start of a demo paid that twice."""
     tell = "import sys, runpy; sys.argv[0] = 'manage.py'; runpy.run_path('manage.py', run_name='__main__')"
     tell += "; print('loaded' if 'dashboard.api' in sys.modules else 'lean', file=sys.stderr)"
-    for command in (["migrate"], ["links"], ["people", "list"], ["audit"]):
+    for command in (["migrate"], ["links"], ["users", "list"], ["audit"]):
         ended = subprocess.run(
             [sys.executable, "-c", tell, *command],
             env={**os.environ, "ZOOSCOPE_RUN": str(tmp_path)},
@@ -217,8 +217,8 @@ def test_commands_find_the_run_that_there_is(tmp_path: Path) -> None:
             shutil.copytree(one, two)
         else:
             assert manage(run, "migrate").returncode == 0
-            assert manage(run, "tokens", "--base", "http://127.0.0.1:8123").returncode == 0
-            assert json.loads(by_hand("tokens").stdout.split("\n")[0])["operator"].startswith("http://127.0.0.1:8123/")
+            assert manage(run, "links", "--base", "http://127.0.0.1:8123").returncode == 0
+            assert json.loads(by_hand("links").stdout.split("\n")[0])["operator"].startswith("http://127.0.0.1:8123/")
             assert by_hand("audit").returncode == 0
-    both = by_hand("tokens")
+    both = by_hand("links")
     assert both.returncode and str(one) in both.stderr and str(two) in both.stderr

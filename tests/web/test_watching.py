@@ -86,7 +86,7 @@ BRIDGES = "zookeeper='zk'\nbridges={ca='a', certificate='c', key='k', listen='he
             "zookeeper='zk'\nwebhook={url_env='ABSENT'}",
             "[clusters.a.webhook], url_env: the environment variable ABSENT",
         ),
-        ("zookeeper='zk'\nwebhook={url_env='HOME'}", "[clusters.a.webhook], url_env: HOME must be an address"),
+        ("zookeeper='zk'\nwebhook={url_env='HOME'}", "[clusters.a.webhook], url_env: HOME must be an http"),
         (f"{BRIDGES}, publish_env='HOME'}}", "[clusters.a.bridges], publish_env: must name an address redis://"),
         (f"{BRIDGES}, publish_file='r'}}", "[clusters.a.bridges], publish_file: {folder}/r cannot be read: No such"),
     ],
@@ -101,7 +101,7 @@ def test_what_the_environment_names_is_looked_at(monkeypatch: pytest.MonkeyPatch
     monkeypatch.setenv("ZOOSCOPE_TLS_CA", "ca.pem")
     assert refusal(zookeeper="zk").startswith(f"ZOOSCOPE_TLS_CA: {tmp_path}/ca.pem cannot be read")
     monkeypatch.delenv("ZOOSCOPE_TLS_CA")
-    assert refusal().startswith("Name the clusters")
+    assert refusal().startswith("No cluster specified")
     with pytest.raises(BadHosts):
         chosen(zookeeper="zk:no")
 
@@ -109,9 +109,9 @@ def test_what_the_environment_names_is_looked_at(monkeypatch: pytest.MonkeyPatch
 @pytest.mark.parametrize(
     ("options", "words"),
     [
-        (["--cluster", "nobody's"], 'There is no cluster "nobody\'s". There are: zookeeper.'),
-        (["--zookeeper", "zk"], "needs --socket"),
-        ([], "Name the cluster: --cluster NAME"),
+        (["--cluster", "nobody's"], 'Unknown cluster "nobody\'s". Available: zookeeper.'),
+        (["--zookeeper", "zk"], "requires --socket"),
+        ([], "No cluster specified"),
     ],
 )
 def test_a_bridge_that_cannot_begin_says_why(options: list[str], words: str) -> None:
@@ -123,7 +123,7 @@ def test_a_bridge_that_cannot_begin_says_why(options: list[str], words: str) -> 
 def test_a_bridge_asks_which_cluster_of_the_file(monkeypatch: pytest.MonkeyPatch, settings: Any) -> None:
     monkeypatch.setenv("ZOOSCOPE_CONFIG", "zooscope.toml")
     settings.CLUSTERS = [Cluster("prod", "zk1"), Cluster("test", "zk2")]
-    with pytest.raises(CommandError, match="^Add --cluster. There are: prod, test.$"):
+    with pytest.raises(CommandError, match="^--cluster is required. Available: prod, test.$"):
         call_command("bridge")
 
 

@@ -14,7 +14,7 @@ from zkbridge.lab.supervisor import LabSupervisor
 from zkbridge.launcher import readiness
 from zkbridge.launcher.process_log import Tail, Writer
 from zkbridge.launcher.run_dir import RunDirectory
-from zkbridge.launcher.site import DATABASE, Address, Failed, Site
+from zkbridge.launcher.site import DATABASE, DEFAULT_TRACE_PORT, Address, Failed, Site
 from zkbridge.launcher.supervisor import SERVER_GRACE, Program
 from zkbridge.launcher.terminal import Terminal
 from zkbridge.protocol.clusters import Cluster
@@ -36,6 +36,7 @@ class Demo(Site):
         nodes: int,
         preview: int,
         terminal: Terminal,
+        trace_port: int = DEFAULT_TRACE_PORT,
     ) -> None:
         relayed = network.possible() and has_name_tables(java.java)
         self._owner = credentials.draw()
@@ -49,7 +50,7 @@ class Demo(Site):
         self.records = run.path / "records.jsonl"
         lan = network.Network(run.path, run.sockets) if relayed else None
         self.lab = LabSupervisor(run, Writer(self.records), lan)
-        super().__init__(self.lab, address, manage, (cluster,), terminal)
+        super().__init__(self.lab, address, manage, (cluster,), terminal, trace_port)
         self.java = java
         self.nodes = nodes
         self.storage = f"{fenced_storage.HOST}:{readiness.free_ports(1)[0]}"
@@ -66,10 +67,10 @@ class Demo(Site):
             await web
         finally:
             web.cancel()
-        self.terminal.step("web", f"listens on {self.address.own}")
+        self.terminal.step("web", f"listening on {self.address.own}")
         self.print_links()
-        self.terminal.say(f"  Clients of ZooKeeper:   {self.clients_at}  (the page Lab says what each of them does)")
-        self.terminal.say("\n  Ctrl-C ends everything.\n")
+        self.terminal.say(f"  ZooKeeper clients:      {self.clients_at}  (traced on the Lab page)")
+        self.terminal.say("\n  Press Ctrl-C to stop.\n")
         await asyncio.Event().wait()
 
     async def begin(self) -> None:
@@ -85,7 +86,7 @@ class Demo(Site):
             self.lab.launch(lab_servers.program(number))
         self.lab.launch(self._storage())
         self.lab.launch(self._phones())
-        await self.start_bridges("--lab", str(self.run_dir.path), *self.read_along(self.ensemble.hosts))
+        await self.start_bridges("--lab", str(self.run_dir.path), *self.start_tracing_proxy(self.ensemble.hosts))
 
     async def settle(self) -> None:
         """Wait for the quorum, start the nodes, and wait until they and the bridge are ready."""
@@ -116,7 +117,8 @@ class Demo(Site):
                 return bool(await mode_of(host, port))
 
             await self.wait(name, answers)
-        self.terminal.step("servers", f"{len(members)} answer on {', '.join(str(member.port) for member in members)}")
+        ports = ", ".join(str(member.port) for member in members)
+        self.terminal.step("servers", f"{len(members)} running on {ports}")
         modes = {}
         for member in members:
 
@@ -126,7 +128,7 @@ class Demo(Site):
 
             await self.wait(f"server-{member.id}", serves)
         leader = next((id for id, mode in modes.items() if mode == "leader"), "")
-        self.terminal.step("quorum", f"server-{leader} leads" + (", alone" if len(members) == 1 else ""))
+        self.terminal.step("quorum", f"server-{leader} is the leader")
 
     async def _start_nodes(self) -> None:
         tail = Tail(self.records)
@@ -147,7 +149,7 @@ class Demo(Site):
         await self.wait("node-1", settled)
         tail.close()
         if self.nodes:
-            self.terminal.step("nodes", f"{self.nodes} joined; {leader} leads")
+            self.terminal.step("nodes", f"{self.nodes} joined; {leader} is the leader")
 
     def _describe(self, lab_servers: LabServers) -> None:
         """Write the servers into the lab's description, for other processes."""

@@ -158,7 +158,7 @@ class RunPrinter:
         if play.state == "holding" and not self._held:
             self._held = True
             say(f"  {play.words}")
-            say("  The final state stays for up to ten minutes. Press Enter to put everything back.")
+            say("  Holding the final state for up to ten minutes. Press Enter to reset the lab.")
         if play.state in _ENDS and not self._ended:
             self._ended = True
             say(f"  {_ENDS[play.state]}  {play.words}")
@@ -274,7 +274,7 @@ async def _play(socket: str, name: str, terminal: Terminal, hold: bool) -> Score
             try:
                 ended: Play = await asyncio.shield(play)
             except asyncio.CancelledError:
-                terminal.say("  Cancelled. Putting everything back …")
+                terminal.say("  Canceling and resetting the lab …")
                 await player.cancel()
                 ended = await play
             return Score(name, ended.state, ended.words)

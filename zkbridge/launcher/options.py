@@ -1,27 +1,42 @@
-"""Options from the environment (HOST, PORT, SERVERS, NODES, PREVIEW) or from a command."""
+"""Options that are set by a flag such as ``--trace-port`` or by the matching variable, ``ZOOSCOPE_TRACE_PORT``."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+import os
+from collections.abc import Collection
+
+PORT_RANGE = range(1, 65_536)
 
 
 class BadOption(ValueError):
-    """Raised for a wrong value. The text has the name, the value and what is allowed."""
+    """An option has an invalid value. The message names the option, the value and what is allowed."""
 
 
-def number(environ: Mapping[str, str], name: str, default: int, allowed: Collection[int]) -> int:
-    """The whole number in the variable ``name``. It must be one of ``allowed``."""
-    text = environ.get(name, "").strip() or str(default)
-    if text.isascii() and text.isdigit() and len(text) < 6 and int(text) in allowed:
+def get_variable_name(flag: str) -> str:
+    return "ZOOSCOPE_" + flag.removeprefix("--").replace("-", "_").upper()
+
+
+def read_text(flag: str, flag_value: str) -> str:
+    """Return the flag's value, or else its variable's. The result is empty if neither is set."""
+    return flag_value.strip() or os.environ.get(get_variable_name(flag), "").strip()
+
+
+def read_integer(flag: str, flag_value: str, allowed: Collection[int], default: int) -> int:
+    """Return the flag's value, or else its variable's, or else ``default``. Raise `BadOption` if it is invalid."""
+    text = read_text(flag, flag_value)
+    source = flag if flag_value.strip() else get_variable_name(flag)
+    return parse_integer(source, text, allowed) if text else default
+
+
+def parse_integer(source: str, text: str, allowed: Collection[int]) -> int:
+    """Parse the value of the flag or variable ``source``. Raise `BadOption` if it is not in ``allowed``."""
+    if text.isascii() and text.isdigit() and len(text) < 10 and int(text) in allowed:
         return int(text)
-    words = f"{min(allowed)} to {max(allowed)}" if isinstance(allowed, range) else ", ".join(map(str, allowed))
-    raise BadOption(
-        f"{name} is {text[:40]!r}, but it must be one of {words}."
-        if not isinstance(allowed, range)
-        else f"{name} is {text[:40]!r}, but it must be a whole number from {words}."
-    )
-
-
-def host(environ: Mapping[str, str]) -> str:
-    """HOST, the address on which pages are served. The default is loopback."""
-    return environ.get("HOST", "").strip() or "127.0.0.1"
+    if isinstance(allowed, range):
+        expected = f"an integer from {allowed[0]} to {allowed[-1]}"
+    else:
+        expected = f"one of {', '.join(map(str, allowed))}"
+    message = f"{source} must be {expected}, not {text[:40]!r}."
+    if text.startswith("tcp://"):
+        message += " Kubernetes sets this variable for a Service of the same name; set enableServiceLinks to false."
+    raise BadOption(message)

@@ -67,5 +67,5 @@ class Tail:
         try:
             return read(line)
         except (msgspec.DecodeError, UnicodeDecodeError) as error:
-            log.warning("%s: skipped a line that is no record: %s", self._path, error)
+            log.warning("%s: skipped an invalid record: %s", self._path, error)
             return None

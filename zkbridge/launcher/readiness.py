@@ -97,7 +97,7 @@ def allowed(environ: Mapping[str, str]) -> range:
     ports = range(int(found[1]), int(found[2]) + 1) if found else range(0)
     if not ports or ports[0] < 1024 or ports[-1] > 65_535:
         raise BadOption(
-            f"{SETTING} is {text[:40]!r}, but it must be two ports from 1024 to 65535, such as 20000-31999."
+            f"{SETTING} must be a range of two ports from 1024 to 65535, such as 20000-31999, not {text[:40]!r}."
         )
     return ports
 
@@ -179,8 +179,8 @@ def listen_from(host: str, wanted: int, moves: bool = True) -> socket.socket:
         if listener is not None:
             return listener
     if not moves:
-        raise NoFreePort(f"Port {wanted} on {host} is in use, perhaps by another Zooscope. Set PORT to a free one.")
-    raise NoFreePort(f"All ports from {wanted} to {wanted + tries - 1} on {host} are in use. Set PORT to a free one.")
+        raise NoFreePort(f"Port {wanted} on {host} is in use, possibly by another Zooscope instance.")
+    raise NoFreePort(f"All ports from {wanted} to {wanted + tries - 1} on {host} are in use.")
 
 
 PAUSE = 0.1

@@ -104,7 +104,7 @@ LONGEST_SOCKET = 100
 HELD = "held"
 """The file in a kept directory that is locked by its run."""
 
-ELSEWHERE = "Set ZOOSCOPE_HOME to another folder."
+ELSEWHERE = "Set ZOOSCOPE_HOME to another directory."
 
 KEPT_LOGS = 5
 """How many folders with logs of failed runs are kept."""
@@ -141,10 +141,10 @@ class RunDirectory:
             fcntl.flock(held, fcntl.LOCK_EX | fcntl.LOCK_NB)
             (kept / "web").mkdir(mode=0o700, exist_ok=True)
         except BlockingIOError:
-            text = f"Another Zooscope is running and uses {kept}. Set PORT or ZOOSCOPE_HOME to another value."
+            text = f"Another Zooscope instance is using {kept}. Use a different --port or ZOOSCOPE_HOME."
             raise BadHome(text) from None
         except OSError as error:
-            raise BadHome(f"Zooscope cannot keep people in {kept}: {error.strerror}. {ELSEWHERE}") from None
+            raise BadHome(f"Cannot store the database in {kept}: {error.strerror}. {ELSEWHERE}") from None
         self.web.rmdir()
         self.web, self._held = kept / "web", held
 
@@ -162,14 +162,12 @@ def create(home: Path, kind: str) -> tuple[RunDirectory, list[Started]]:
     supervisors have left. Also returns the processes that it ended. Raises `BadHome`."""
     home = home.absolute()
     if not str(home).isprintable():
-        raise BadHome(
-            f"Zooscope cannot keep its files in {str(home)!r}, because the name has characters that cannot be printed."
-        )
+        raise BadHome(f"The data directory {str(home)!r} contains unprintable characters. {ELSEWHERE}")
     try:
         home.mkdir(mode=0o700, parents=True, exist_ok=True)
         return _create(home, kind)
     except OSError as error:
-        text = f"Zooscope cannot keep its files in {home}: {error.strerror}. {ELSEWHERE}"
+        text = f"Cannot use the data directory {home}: {error.strerror}. {ELSEWHERE}"
         raise BadHome(text) from None
 
 

@@ -1,4 +1,4 @@
-"""`zooscope serve`: starts bridges and the web process for existing clusters."""
+"""``zooscope serve`` and ``zooscope trace``: run the bridges and the web process for existing clusters."""
 
 from __future__ import annotations
 
@@ -8,94 +8,131 @@ import time
 
 from zkbridge.launcher.readiness import statuses
 from zkbridge.launcher.site import DATABASE, Site, Watched
-from zkbridge.protocol.status import Status
+from zkbridge.protocol.status import SERVED, State, Status
 
-AGAIN = 60.0
-"""Seconds after which the same problem is printed again."""
+# A problem that was seen within this time is not reported again, unless the state changed in between.
+DEDUPLICATION_WINDOW_SECONDS = 60.0
+
+# Under a bulk load the bridge catches up and falls behind many times. It counts as live again after this long.
+RECOVERY_HOLD_SECONDS = 10.0
 
 
 class Serve(Site):
-    """Follows existing clusters."""
+    """Monitor existing clusters."""
 
     async def steps(self) -> None:
-        await self.start_bridges(*self.before())
-        watches = [asyncio.create_task(self._tell_statuses(one)) for one in self.watched]
+        await self.start_bridges(*self.start_helpers())
+        reporters = [asyncio.create_task(self._report_status(watched)) for watched in self.watched]
         try:
             await self.start_web()
-            self.terminal.step("web", f"listens on {self.address.own}")
+            self.terminal.step("web", f"listening on {self.address.own}")
             self.print_links()
-            closed = [one.cluster.title for one in self.watched if not one.cluster.allow_changes]
-            if len(self.watched) == 1 and closed:
+            read_only = [watched.cluster.title for watched in self.watched if not watched.cluster.allow_changes]
+            if len(self.watched) == 1 and read_only:
+                self.terminal.say("\n  Read-only mode. To enable writes, restart with --allow-changes.")
+            elif read_only:
                 self.terminal.say(
-                    "\n  Nobody can change the tree, because Zooscope was started without --allow-changes."
-                )
-            elif closed:
-                self.terminal.say(
-                    f"\n  Nobody can change the trees of {', '.join(closed)}, because allow_changes is not set."
+                    f"\n  Read-only clusters: {', '.join(read_only)}. To enable writes, set allow_changes for them."
                 )
             if DATABASE not in os.environ:
-                self.terminal.say(f"\n  People, tokens and the audit log are kept in {self.run_dir.web}.")
-            self.terminal.say("\n  Ctrl-C ends everything.\n")
-            await asyncio.gather(*watches)
+                self.terminal.say(f"\n  Users, API tokens and the audit log are stored in {self.run_dir.web}.")
+            self.terminal.say("\n  Press Ctrl-C to stop.\n")
+            await asyncio.gather(*reporters)
         finally:
-            for watch in watches:
-                watch.cancel()
+            for reporter in reporters:
+                reporter.cancel()
 
-    def before(self) -> list[str]:
-        """Start what the bridge needs. Returns its options."""
+    def start_helpers(self) -> list[str]:
+        """Start the processes that the bridge depends on, and return the bridge's arguments for them."""
         return []
 
-    async def _tell_statuses(self, one: Watched) -> None:
-        """Say how a bridge's connection does, each time that it changes."""
-        lines = Lines()
-        name = "bridge" if len(self.watched) == 1 else one.cluster.name
-        async for status in statuses(one.cluster.socket):
-            words = lines.due(status, time.monotonic())
-            if words:
-                self.terminal.step(name, words)
+    async def _report_status(self, watched: Watched) -> None:
+        """Print the changes of a bridge's connection state."""
+        status_filter = StatusFilter()
+        label = "bridge" if len(self.watched) == 1 else watched.cluster.name
+        latest: Status | None = None
+
+        def report() -> None:
+            if latest is not None and (message := status_filter.update(latest, time.monotonic())):
+                self.terminal.step(label, message)
+
+        async def receive() -> None:
+            nonlocal latest
+            async for status in statuses(watched.cluster.socket):
+                latest = status
+                report()
+
+        async def poll() -> None:
+            # An idle bridge sends no status when the recovery hold expires.
+            while True:
+                await asyncio.sleep(1)
+                report()
+
+        await asyncio.gather(receive(), poll())
 
 
-class Lens(Serve):
-    """Follows one cluster, and has an address for its clients, at which it sees what they do."""
+class Trace(Serve):
+    """Monitor one cluster, and trace the clients that connect through the tracing proxy."""
 
-    def before(self) -> list[str]:
-        found = self.read_along(self.watched[0].cluster.zookeeper)
-        self.terminal.step("clients", f"connect to {self.clients_at}, and Zooscope reads along")
+    def start_helpers(self) -> list[str]:
+        bridge_arguments = self.start_tracing_proxy(self.watched[0].cluster.zookeeper)
+        self.terminal.step("trace", f"clients can connect to {self.clients_at}")
         self.terminal.say(
-            "\n  To the servers, all these clients come from Zooscope's own address: 'ip:' ACLs and maxClientCnxns see"
-            "\n  only that. Whoever reaches the address can do there what he can do at a server.\n"
+            "\n  ZooKeeper sees traced clients as coming from Zooscope's IP address, which"
+            "\n  affects 'ip:' ACLs and maxClientCnxns. Anyone who can reach the proxy has the"
+            "\n  same access as a client that connects to ZooKeeper from this host.\n"
         )
-        return found
+        return bridge_arguments
 
 
-class Lines:
-    """Decides which lines to print. It never repeats a line, or problems that alternate in the same state."""
+class StatusFilter:
+    """Reduce a bridge's status updates to the changes that are worth printing."""
 
     def __init__(self) -> None:
-        self._last = ("", "")
-        self._seen: dict[str, float] = {}
+        self._reported_state: State | None = None
+        self._last_message = ""
+        self._last_seen_seconds: dict[str, float] = {}
+        self._has_been_live = False  # Since the last outage. The first recovery after one is reported immediately.
+        self._live_since_seconds: float | None = None
 
-    def due(self, status: Status, now: float) -> str:
-        """The line about ``status`` at ``now`` (seconds); '' if there is nothing new."""
-        state, words = status.state, describe(status)
-        self._seen = {line: at for line, at in self._seen.items() if now - at < AGAIN}
-        new = state != self._last[0] or words != self._last[1] and words not in self._seen
-        self._seen[words] = now
-        self._last = (state, words)
-        return words if new else ""
+    def update(self, status: Status, now_seconds: float) -> str | None:
+        """Return the message to print for ``status`` at a monotonic time, or None if there is nothing new."""
+        if self._is_recovery_pending(status.state, now_seconds):
+            return None
+        self._has_been_live = status.state == "live" or (self._has_been_live and status.state in SERVED)
+        message = describe(status)
+        self._last_seen_seconds = {
+            seen_message: seen_seconds
+            for seen_message, seen_seconds in self._last_seen_seconds.items()
+            if now_seconds - seen_seconds < DEDUPLICATION_WINDOW_SECONDS
+        }
+        is_duplicate = message == self._last_message or message in self._last_seen_seconds
+        is_new = status.state != self._reported_state or not is_duplicate
+        self._last_seen_seconds[message] = now_seconds
+        self._reported_state = status.state
+        self._last_message = message
+        return message if is_new else None
+
+    def _is_recovery_pending(self, state: State, now_seconds: float) -> bool:
+        if not (state == "live" and self._reported_state == "catching-up" and self._has_been_live):
+            self._live_since_seconds = None
+            return False
+        if self._live_since_seconds is None:
+            self._live_since_seconds = now_seconds
+        return now_seconds - self._live_since_seconds < RECOVERY_HOLD_SECONDS
 
 
 def describe(status: Status) -> str:
-    """The state of the bridge's connection in one line."""
+    """Format the state of the bridge's connection as one line."""
     if status.state == "no-quorum" and status.problem is not None:
         return f"{status.problem.text} {status.problem.hint}".rstrip()
     problem = f": {status.problem.text} {status.problem.hint}".rstrip() if status.problem is not None else ""
-    words = {
+    summary = {
         "connecting": "connecting",
-        "live": f"live, on {status.server}",
-        "catching-up": f"catching up, on {status.server}",
-        "stale": "the connection is lost, so pages show an old state",
-        "read-only": f"read-only, on {status.server}",
+        "live": f"live, connected to {status.server}",
+        "catching-up": f"catching up with {status.server}",
+        "stale": "connection lost, showing stale data",
+        "read-only": f"read-only, connected to {status.server}",
         "no-quorum": "the ensemble has no quorum",
     }[status.state]
-    return words + problem
+    return summary + problem

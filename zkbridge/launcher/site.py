@@ -19,7 +19,7 @@ from pathlib import Path
 import msgspec
 import psutil
 
-from zkbridge.launcher import options, readiness
+from zkbridge.launcher import readiness
 from zkbridge.launcher.readiness import statuses
 from zkbridge.launcher.supervisor import Ended, Program, Supervisor
 from zkbridge.launcher.terminal import Terminal
@@ -30,8 +30,7 @@ from zkbridge.protocol.status import Status
 
 NAME = "clusters.json"
 
-LENS_PORT = "LENS_PORT"
-"""The environment variable with the port for clients whose requests are seen."""
+DEFAULT_TRACE_PORT = 2181
 
 
 class Watched(msgspec.Struct, frozen=True):
@@ -145,7 +144,13 @@ class Site(ABC):
     first of ``clusters`` is shown by default."""
 
     def __init__(
-        self, supervisor: Supervisor, address: Address, manage: Path, clusters: Sequence[Cluster], terminal: Terminal
+        self,
+        supervisor: Supervisor,
+        address: Address,
+        manage: Path,
+        clusters: Sequence[Cluster],
+        terminal: Terminal,
+        trace_port: int = DEFAULT_TRACE_PORT,
     ) -> None:
         self.supervisor, self.run_dir = supervisor, supervisor.run
         self.address, self.manage, self.terminal = address, manage, terminal
@@ -159,6 +164,7 @@ class Site(ABC):
         self._deaths: dict[str, list[float]] = {}
         self.clients_at = ""
         """Where clients connect whose requests Zooscope reads along; '' if there is no such address."""
+        self._trace_port = trace_port
         self._clients: socket.socket | None = None
 
     @abstractmethod
@@ -186,7 +192,7 @@ class Site(ABC):
             failure = str(error)
         except Exception as error:
             failure = f"{type(error).__name__}: {error}"
-            log.exception("a step failed")
+            log.exception("Startup failed")
         finally:
             self.supervisor.on_end = lambda program, ended: None
             for task in (work, quit_, watch):
@@ -194,10 +200,10 @@ class Site(ABC):
             await asyncio.gather(work, quit_, watch, return_exceptions=True)
             if failure:
                 self.terminal.say(f"\n{failure}")
-            self.terminal.say("\nEnding all processes …")
+            self.terminal.say("\nShutting down …")
             await self.supervisor.stop()
             self.run_dir.remove(keep_logs=bool(failure))
-            self.terminal.say(f"Ended. The logs are in {self.run_dir.logs}." if failure else "Ended.")
+            self.terminal.say(f"Stopped. Logs are in {self.run_dir.logs}." if failure else "Stopped.")
         return 1 if failure else 0
 
     async def _watch_terminal(self) -> None:
@@ -240,25 +246,28 @@ class Site(ABC):
         local = "127.0.0.1" if host == "0.0.0.0" else "::1" if host == "::" else host
         await self.wait("web", lambda: readiness.serves_http(local, port, "/"))
 
-    def read_along(self, hosts: str) -> list[str]:
-        """Start the address for ZooKeeper clients whose requests are seen. It is on the host of the pages, and leads to
-        the servers ``hosts``. Returns the bridge's options for it. Raise `Failed`."""
+    def start_tracing_proxy(self, hosts: str) -> list[str]:
+        """Start the proxy to the servers ``hosts``, on the dashboard's address, and return the bridge's arguments.
+
+        Raises:
+            Failed: No port is free.
+        """
         try:
-            wanted = options.number(os.environ, LENS_PORT, 2181, range(1, 65_536))
-            self._clients = readiness.listen_from(self.address.host, wanted)
-        except (options.BadOption, readiness.NoFreePort) as error:
-            raise Failed(str(error).replace(" PORT ", f" {LENS_PORT} ")) from None
+            self._clients = readiness.listen_from(self.address.host, self._trace_port)
+        except readiness.NoFreePort as error:
+            raise Failed(f"{error} Choose another one with --trace-port.") from None
         self.clients_at = spell_address(self.address.name, self._clients.getsockname()[1])
-        told = str(self.run_dir.sockets / "lens.sock")
+        feed_socket = str(self.run_dir.sockets / "trace.sock")
         command = [sys.executable, "-m", "zkbridge.lens.proxy", "--fd", str(self._clients.fileno())]
-        program = self._helper("lens", [*command, "--zookeeper", hosts, "--socket", told], respawn=True, keeps=())
+        command += ["--zookeeper", hosts, "--socket", feed_socket]
+        program = self._helper("trace", command, respawn=True, keeps=())
         self.supervisor.launch(msgspec.structs.replace(program, listener=self._clients.fileno()))
-        return ["--lens", self.clients_at, told]
+        return ["--trace", self.clients_at, feed_socket]
 
     def print_links(self) -> None:
         """Print the addresses. The links are secrets, so they go only to the terminal and never to a log."""
         self._up = True
-        self.terminal.say(f"\n  Operator (works once):  {self._links['operator']}")
+        self.terminal.say(f"\n  Operator (single use):  {self._links['operator']}")
         self.terminal.say(f"  Viewers (read-only):    {self._links['viewer']}")
 
     async def _make_links(self, *options: str) -> dict[str, str]:
@@ -271,7 +280,7 @@ class Site(ABC):
             async with asyncio.timeout(PATIENCE):
                 ended = await self.supervisor.ended("links")
         except TimeoutError:
-            raise Failed(f"The command 'links' did not end within {PATIENCE:g} s.") from None
+            raise Failed(f"Creating the login links timed out after {PATIENCE:g} s.") from None
         text = program.log.read_text(errors="replace")
         program.log.unlink()
         links: dict[str, str] = {}
@@ -279,7 +288,7 @@ class Site(ABC):
             if line.startswith("{"):
                 links |= json.loads(line)
         if ended.code != 0 or links.keys() < {"operator", "viewer"}:
-            raise Failed(f"The command 'links' ended with {_how(ended)}: {text.strip()[-300:]}")
+            raise Failed(f"Creating the login links failed with {_how(ended)}: {text.strip()[-300:]}")
         return links
 
     async def wait(self, name: str, question: readiness.Question) -> None:
@@ -333,11 +342,13 @@ class Site(ABC):
         recent = [at for at in self._deaths.get(program.name, []) if at > now - 15]
         self._deaths[program.name] = [*recent, now]
         if not self._up and len(recent) + 1 >= DEATHS and not self._broken.done():
-            self._broken.set_result(self._blame(program.name, f"ended {DEATHS} times, the last with {_how(ended)}"))
+            self._broken.set_result(
+                self._blame(program.name, f"exited {DEATHS} times, most recently with {_how(ended)}")
+            )
         elif len(recent) < DEATHS:
-            self.terminal.say(f"  {program.name:<8} ended with {_how(ended)}. Zooscope starts it again.")
+            self.terminal.say(f"  {program.name:<8} exited with {_how(ended)}; restarting")
         elif len(recent) == DEATHS:
-            self.terminal.say(f"  {program.name:<8} ends again and again. Its log is {program.log}")
+            self.terminal.say(f"  {program.name:<8} keeps crashing; see {program.log}")
 
 
 def web_process(*where: str) -> list[str]:
@@ -355,19 +366,19 @@ def listen(host: str, wanted: int, terminal: Terminal, named: Sequence[str] = ()
         with socket.socket(family) as probe:
             probe.bind((host, 0))
     except OSError as error:
-        raise Failed(f"HOST is {host!r}, but this machine cannot listen there: {error.strerror or error}.") from None
+        raise Failed(f"Cannot listen on {host!r}: {error.strerror or error}. Check --host or ZOOSCOPE_HOST.") from None
     try:
         listener = readiness.listen_from(host, wanted, moves)
     except readiness.NoFreePort as error:
-        raise Failed(str(error)) from None
+        raise Failed(f"{error} Choose another one with --port.") from None
     port = listener.getsockname()[1]
     if port != wanted:
-        terminal.say(f"  Port {wanted} is in use, so Zooscope takes {port}.")
+        terminal.say(f"  Port {wanted} is in use; using {port} instead.")
     return Address(host, port, listener, named)
 
 
 def _how(ended: Ended) -> str:
-    return f"exit code {ended.code}" if ended.signal is None else signal.Signals(ended.signal).name
+    return f"code {ended.code}" if ended.signal is None else signal.Signals(ended.signal).name
 
 
 def _names(host: str) -> list[str]:

@@ -85,7 +85,7 @@ class Supervisor:
     def launch(self, program: Program) -> None:
         """Start a process with a new name, or again with its old name. Raise `Refused` if it cannot be started."""
         if self._stopping:
-            raise Refused("not-now", "The lab is ending.")
+            raise Refused("not-now", "The lab is shutting down.")
         inherited = {name: value for name, value in os.environ.items() if name not in program.without}
         try:
             with program.log.open("ab") as output:
@@ -101,7 +101,7 @@ class Supervisor:
                 )
         except OSError as error:
             log.warning("%s could not be started: %s", program.name, error)
-            raise Refused("failed", f"{program.name} could not be started.", f"Its log is {program.log}.") from None
+            raise Refused("failed", f"{program.name} could not be started.", f"See {program.log}.") from None
         self.run.registry.add(program.name, process.pid)
         self._programs[program.name], self._running[program.name] = program, process
         self._ends[program.name] = asyncio.get_running_loop().create_future()

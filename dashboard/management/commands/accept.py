@@ -1,7 +1,6 @@
-"""``zooscope accept``: takes an ensemble as it is that has lost what was shown, as the button on the page does."""
+"""``zooscope accept``: accept the state of an ensemble that has lost transactions."""
 
 import asyncio
-import getpass
 from typing import Any
 
 from asgiref.sync import sync_to_async
@@ -12,6 +11,7 @@ from msgspec.structs import asdict
 from dashboard import clusters
 from dashboard.accounts import audit_log
 from dashboard.live.bridge_connection import BridgeConnection, CallFailed
+from dashboard.management.base import get_audit_actor
 from dashboard.management.find_run import RunCommand
 from dashboard.models import AuditRow
 from zkbridge.launcher.site import NAME
@@ -21,26 +21,26 @@ from zkbridge.protocol.clusters import Cluster
 
 class Command(RunCommand):
     help = (
-        "Accepts the current state of an ensemble that has lost changes because it was restored or "
-        "its servers lost their disks. Pages then show this state. This changes nothing in the "
-        "ensemble. The audit log records it."
+        "Accept the current state of an ensemble that has lost transactions, for example after a restore from backup, "
+        "so that the dashboard shows it. The ensemble is not modified. The action is recorded in the audit log."
     )
+    examples = ("zooscope accept", "zooscope accept prod")
 
     def add_arguments(self, parser: CommandParser) -> None:
-        parser.add_argument("cluster", nargs="?", default="", help="name of the cluster, if there are several")
+        parser.add_argument("cluster", nargs="?", default="", help="cluster name; required if there are several")
 
     def handle(self, *, cluster: str, **_: Any) -> None:
         watched = settings.RUN / NAME
         known = {one.name: one for one in (clusters.read(watched) if watched.exists() else settings.CLUSTERS)}
         if cluster not in known and (cluster or len(known) > 1):
-            raise CommandError(f"Name the cluster, one of: {', '.join(known)}.")
+            raise CommandError(f"Specify a cluster. Available: {', '.join(known)}.")
         chosen = known[cluster] if cluster else next(iter(known.values()))
         try:
-            asyncio.run(_accept(chosen, f"{getpass.getuser()} at the shell"))
+            asyncio.run(_accept(chosen, get_audit_actor()))
         except CallFailed as failed:
             raise CommandError(f"{failed.problem.text} {failed.problem.hint}".rstrip()) from None
         self.stdout.write(
-            f"{chosen.title or chosen.name} is shown in its current state as soon as Zooscope has read it."
+            f"Accepted the current state of {chosen.title or chosen.name}. Zooscope is reloading its tree."
         )
 
 

@@ -1,5 +1,6 @@
 """``zooscope bridge``: the process that mirrors a cluster and streams it to web processes."""
 
+import argparse
 import asyncio
 import logging
 import os
@@ -7,10 +8,11 @@ from pathlib import Path
 from typing import Any
 
 from django.conf import settings
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 
 from dashboard import clusters
 from dashboard.management import start
+from dashboard.management.base import ZooscopeCommand
 from zkbridge.bridge import Bridge, ReadAlong
 from zkbridge.lab import description
 from zkbridge.launcher import options
@@ -23,31 +25,31 @@ from zkbridge.zookeeper.secret_files import BadSetting
 from zkbridge.zookeeper.tls import TlsContext
 
 
-class Command(BaseCommand):
+class Command(ZooscopeCommand):
     help = (
-        "Follows a ZooKeeper cluster (3.6 or newer) and sends its state over a Unix socket. Ends on SIGTERM and SIGINT."
+        "Run only the bridge process, for use with a service manager. It mirrors one ZooKeeper cluster (3.6 or newer) "
+        "and streams its state to the web processes, until SIGTERM or SIGINT."
     )
-    requires_system_checks: list[str] = []
+    examples = (
+        "ZOOSCOPE_CONFIG=zooscope.toml zooscope bridge --cluster prod",
+        "zooscope bridge --zookeeper zk1:2181 --socket /run/zooscope/bridge.sock",
+    )
 
     def add_arguments(self, parser: CommandParser) -> None:
-        parser.add_argument("--cluster", default="", help="name of the cluster in the file ZOOSCOPE_CONFIG")
-        start.add_arguments(parser)
-        parser.add_argument("--socket", type=Path, help="socket to listen on, in a directory with mode 0700")
+        parser.add_argument("--cluster", default="", metavar="NAME", help="cluster in the ZOOSCOPE_CONFIG file")
         parser.add_argument(
-            "--alerts", default="", help="folder for firing alerts, and for the history of changes without --history"
+            "--socket", type=Path, metavar="PATH", help="Unix socket to listen on, in a directory with mode 0700"
         )
         parser.add_argument(
-            "--allow-changes",
-            action="store_true",
-            help="allow changes of the cluster; without it, nobody can change anything",
+            "--alerts",
+            default="",
+            metavar="DIR",
+            help="directory for alert state, and for the change history unless --history is set",
         )
-        parser.add_argument("--lab", type=Path, help="run directory of the lab that started the cluster")
-        parser.add_argument(
-            "--lens",
-            nargs=2,
-            metavar=("HOST:PORT", "SOCKET"),
-            help="where clients connect that are seen, and where the process tells of them that sees them",
-        )
+        start.add_cluster_arguments(parser)
+        # Only the launcher passes these: the demo's run directory, and the tracing proxy's address and socket.
+        parser.add_argument("--lab", type=Path, help=argparse.SUPPRESS)
+        parser.add_argument("--trace", nargs=2, help=argparse.SUPPRESS)
 
     def handle(
         self,
@@ -56,23 +58,26 @@ class Command(BaseCommand):
         socket: Path | None,
         alerts: str,
         lab: Path | None,
-        lens: tuple[str, str] | None,
-        **asked: Any,
+        trace: tuple[str, str] | None,
+        **arguments: Any,
     ) -> None:
         logging.getLogger("websockets").setLevel(logging.WARNING)
-        if not cluster and not asked["zookeeper"]:
+        has_config = bool(os.environ.get("ZOOSCOPE_CONFIG", "").strip())
+        if not has_config and not cluster:
+            arguments["zookeeper"] = options.read_text("--zookeeper", arguments["zookeeper"])
+        if not cluster and not arguments["zookeeper"]:
             raise CommandError(
-                f"Add --cluster. There are: {', '.join(one.name for one in settings.CLUSTERS)}."
-                if os.environ.get("ZOOSCOPE_CONFIG", "").strip()
-                else "Name the cluster: --cluster NAME, with its file in ZOOSCOPE_CONFIG, or --zookeeper and --socket."
+                f"--cluster is required. Available: {', '.join(one.name for one in settings.CLUSTERS)}."
+                if has_config
+                else "No cluster specified. Use --cluster with ZOOSCOPE_CONFIG, or --zookeeper with --socket."
             )
         try:
             if cluster:
-                start.reject_cluster_options(asked, "--cluster")
-            found = self._named(cluster) if cluster else start.one(**asked)
+                start.reject_cluster_options(arguments, "--cluster")
+            found = self._named(cluster) if cluster else start.one(**arguments)
             where = connect_string.parse(found.zookeeper)
             if not cluster and socket is None:
-                raise CommandError("--zookeeper needs --socket, the socket to listen on.")
+                raise CommandError("--zookeeper requires --socket, the Unix socket to listen on.")
             path = Path(socket or found.socket).absolute()
             described = description.read(lab) if lab is not None else None
             tls = TlsContext(found.tls) if found.tls is not None else None
@@ -94,7 +99,7 @@ class Command(BaseCommand):
                     found.allow_changes,
                     start.kept(found, alerts),
                     found.learner,
-                    ReadAlong(lens[0], Path(lens[1])) if lens is not None else None,
+                    ReadAlong(trace[0], Path(trace[1])) if trace is not None else None,
                     clusters.with_redis(found).bridges,
                 ).run()
 
@@ -112,5 +117,5 @@ class Command(BaseCommand):
     def _named(self, name: str) -> Cluster:
         known = {cluster.name: cluster for cluster in settings.CLUSTERS}
         if name not in known:
-            raise CommandError(f"There is no cluster {name[:60]!r}. There are: {', '.join(known)}.")
+            raise CommandError(f"Unknown cluster {name[:60]!r}. Available: {', '.join(known)}.")
         return known[name]

@@ -3,6 +3,9 @@
 import os
 from typing import Any
 
+from django.core.management.base import CommandParser
+
+from dashboard.management import start
 from dashboard.management.start import Maker, SiteCommand
 from zkbridge.lab import java
 from zkbridge.lab.demo import MOST_NODES, Demo
@@ -10,24 +13,41 @@ from zkbridge.lab.servers import SIZES
 from zkbridge.launcher import options
 from zkbridge.protocol.clusters import PREVIEW, PREVIEWS, BadConfig, reject_cluster_variables
 
+DEFAULT_SERVERS = 3
+DEFAULT_NODES = 5
+
 
 class Command(SiteCommand):
     help = (
-        "Starts ZooKeeper servers, nodes and Zooscope on this machine. Environment variables: HOST "
-        "(127.0.0.1), PORT (8000), SERVERS (3; can be 1, 3, 5 or 7), NODES (5), PREVIEW (bytes of "
-        "data kept of each znode, 1024), ZOOSCOPE_HOME (folder for all files)."
+        "Start a ZooKeeper ensemble, sample client processes (nodes) and the dashboard on this machine. If the port is "
+        "taken, the next free one is used. All data is deleted on exit."
+    )
+    examples = (
+        "zooscope demo",
+        "zooscope demo --servers 5 --nodes 12 --port 9000",
+        "zooscope demo --host 0.0.0.0",
     )
     kind = "demo"
 
-    def prepare(self, **_: Any) -> Maker:
+    def add_arguments(self, parser: CommandParser) -> None:
+        super().add_arguments(parser)
+        sizes = ", ".join(map(str, SIZES))
+        start.add_option(parser, "--servers", "N", f"number of ZooKeeper servers: {sizes}", DEFAULT_SERVERS)
+        start.add_option(parser, "--nodes", "N", f"number of nodes: 0 to {MOST_NODES}", DEFAULT_NODES)
+        start.add_trace_port_argument(parser)
+        start.add_preview_argument(parser)
+
+    def prepare(self, **arguments: Any) -> Maker:
         advice = "Unset it, or use 'zooscope serve'."
         if os.environ.get("ZOOSCOPE_CONFIG", "").strip():
             raise BadConfig(f"ZOOSCOPE_CONFIG would have no effect in the demo. {advice}")
-        reject_cluster_variables(os.environ, "in the demo", advice)
-        servers = options.number(os.environ, "SERVERS", 3, SIZES)
-        nodes = options.number(os.environ, "NODES", 5, range(MOST_NODES + 1))
-        preview = options.number(os.environ, "PREVIEW", PREVIEW, PREVIEWS)
+        # The preview size is the one cluster setting that the demo applies.
+        reject_cluster_variables({**os.environ, "ZOOSCOPE_PREVIEW": ""}, "in the demo", advice)
+        servers = options.read_integer("--servers", arguments["servers"], SIZES, DEFAULT_SERVERS)
+        nodes = options.read_integer("--nodes", arguments["nodes"], range(MOST_NODES + 1), DEFAULT_NODES)
+        preview = options.read_integer("--preview", arguments["preview"], PREVIEWS, PREVIEW)
+        trace_port = start.read_trace_port(arguments["trace_port"])
         runtime = java.find()
         return lambda run, address, manage, terminal: Demo(
-            run, address, manage, runtime, servers, nodes, preview, terminal
+            run, address, manage, runtime, servers, nodes, preview, terminal, trace_port
         )

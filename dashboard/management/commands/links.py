@@ -1,6 +1,5 @@
-"""``zooscope links``: prints new links to join, as JSON, and can end all older ones."""
+"""``zooscope links``: print login and invite links, and optionally revoke the existing ones."""
 
-import getpass
 import json
 from typing import Any
 from urllib.parse import urlsplit
@@ -14,26 +13,39 @@ from dashboard import run_dir
 from dashboard.accounts import invitations, people
 from dashboard.accounts.invitations import Role
 from dashboard.accounts.permissions import OPERATORS
+from dashboard.management.base import get_audit_actor
 from dashboard.management.find_run import RunCommand
 
 
 class Command(RunCommand):
     help = (
-        "Prints a new link for an operator, which works once within 24 hours, and the link for "
-        "viewers, which works for at least a week. Older links keep working unless --revoke is given."
+        "Print a new operator login link (single use, valid for 24 hours) and the invite link for viewers (valid for "
+        "at least a week), as JSON lines. Existing links stay valid unless --revoke is given."
+    )
+    examples = (
+        "zooscope links",
+        "zooscope links --revoke",
+        "zooscope links --permit ensemble.reconfig --on prod",
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(
             "--base",
-            help="origin at which the links start, such as http://127.0.0.1:8000 (ZOOSCOPE_URL, or that of last time)",
+            metavar="ORIGIN",
+            help="origin of the links, such as http://127.0.0.1:8000 (default: ZOOSCOPE_URL, or the last one used)",
         )
-        parser.add_argument("--migrate", action="store_true", help="first bring the database up to date")
-        parser.add_argument("--revoke", action="store_true", help="first end all older links, and log everybody out")
+        parser.add_argument("--migrate", action="store_true", help="create or upgrade the database first")
         parser.add_argument(
-            "--permit", action="append", default=[], metavar="PERMISSION", help="also give operators this permission"
+            "--revoke", action="store_true", help="revoke all existing links first, and sign out their users"
         )
-        parser.add_argument("--on", default="", metavar="CLUSTER", help="only on this cluster (on all)")
+        parser.add_argument(
+            "--permit",
+            action="append",
+            default=[],
+            metavar="PERMISSION",
+            help="grant a permission to the operators group; repeatable",
+        )
+        parser.add_argument("--on", default="", metavar="CLUSTER", help="limit --permit to one cluster (default: all)")
 
     def handle(
         self, *, base: str | None, migrate: bool, revoke: bool, permit: list[str], on: str, **options: Any
@@ -55,7 +67,7 @@ class Command(RunCommand):
                     invitations.revoke()
                 invitations.tidy()
                 for permission in permit:
-                    people.grant(people.group(OPERATORS), permission, "/", on, f"{getpass.getuser()} at the shell")
+                    people.grant(people.group(OPERATORS), permission, "/", on, get_audit_actor())
                 found = {Role.OPERATOR: invitations.issue(Role.OPERATOR), Role.VIEWER: invitations.viewers_token()}
         except people.CannotChange as refused:
             raise CommandError(str(refused)) from None

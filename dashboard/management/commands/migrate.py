@@ -17,14 +17,15 @@ from django.db import connection
 
 from dashboard import run_dir
 from dashboard.accounts import audit_triggers, revision
+from dashboard.management.base import ZooscopeCommand
 
 TURN = 0x7A6F6F73636F7065
 """Names the lock in PostgreSQL, where a number is all that a lock has: 'zooscope'."""
 
 
-class Command(migrate.Command):
-    # See `RunCommand`.
-    requires_system_checks: list[str] = []
+class Command(ZooscopeCommand, migrate.Command):
+    help = "Create or upgrade the database. Run this before 'web'; 'serve' and 'demo' do it automatically."
+    examples = ("zooscope migrate", "zooscope migrate --check")
 
     def handle(self, *arguments: Any, **options: Any) -> None:
         run_dir.prepare(settings.RUN, settings.SECRET_KEY_FILE)

@@ -6,30 +6,33 @@ from pathlib import Path
 from typing import Any
 
 from django.conf import settings
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 
 from dashboard import recording_file, replay
 from dashboard.assets import NotBuilt
+from dashboard.management.base import ZooscopeCommand
+from zkbridge.launcher import options
 
 
-class Command(BaseCommand):
+class Command(ZooscopeCommand):
     help = (
         "Serve a saved recording on 127.0.0.1 until Ctrl-C. Only the file's data is used, never its HTML or scripts, "
         "so this is the safe way to open a recording from an untrusted source."
     )
-    requires_system_checks = ()
+    examples = ("zooscope replay incident.html", "zooscope replay incident.html --port 9000")
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("file", type=Path, help="recording file (.html)")
-        parser.add_argument("--port", type=int, default=0, help="port to listen on (default: any free port)")
+        parser.add_argument("--port", default="", help="port to listen on (default: any free port)")
 
-    def handle(self, *, file: Path, port: int, **options: Any) -> None:
+    def handle(self, *, file: Path, port: str, **_: Any) -> None:
         try:
+            listen_port = options.parse_integer("--port", port, options.PORT_RANGE) if port else 0
             page_start, page_end = recording_file.page(settings.STATIC_ROOT)
-            server = replay.create_server((page_start + replay.read_data(file) + page_end).encode(), port)
+            server = replay.create_server((page_start + replay.read_data(file) + page_end).encode(), listen_port)
         except replay.InvalidRecording as error:
             raise CommandError(f"{file}: {error}") from None
-        except NotBuilt as error:
+        except (NotBuilt, options.BadOption) as error:
             raise CommandError(str(error)) from None
         except OSError as error:
             raise CommandError(f"{error.filename or f'Port {port}'}: {error.strerror}.") from None

@@ -1,4 +1,4 @@
-"""``zooscope scenario``: plays what a class must be able to see, on the demo that runs, or on a lab of its own."""
+"""``zooscope scenario``: run failure scenarios on the running demo or on a temporary lab."""
 
 import asyncio
 import contextlib
@@ -7,8 +7,9 @@ from collections.abc import Coroutine
 from typing import Any
 
 from django.conf import settings
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 
+from dashboard.management.base import ZooscopeCommand
 from zkbridge.lab import description, java
 from zkbridge.lab.scenario_cli import ScenarioRuns, Score, play_all
 from zkbridge.lab.scenarios.engine import SCENARIOS
@@ -23,32 +24,34 @@ NODES = 5
 KNOWN = {scenario.name: scenario for scenario in SCENARIOS}
 
 
-class Command(BaseCommand):
+class Command(ZooscopeCommand):
     help = (
-        "Runs a scenario: it does something to a lab, waits for the effects, checks them, and puts "
-        "everything back. It uses the running demo if that has the right number of servers, and "
-        "otherwise starts a lab of its own. The exit code is 0 if everything was as expected, and "
-        "otherwise 1. Ctrl-C cancels, and puts everything back."
+        "Run a failure scenario: inject faults into a lab, check their effects, and reset the lab. The running demo is "
+        "used if it has a suitable number of servers; otherwise a temporary lab is started. Ctrl-C cancels and resets. "
+        "The exit status is 0 if all checks pass, and 1 otherwise."
     )
-    requires_system_checks: list[str] = []
+    examples = (
+        "zooscope scenario --list",
+        "zooscope scenario kill-leader --hold",
+        "zooscope scenario --all",
+    )
 
     def add_arguments(self, parser: CommandParser) -> None:
-        parser.add_argument("name", nargs="?", default="", help="name of the scenario; --list shows all")
-        parser.add_argument("--list", action="store_true", dest="listed", help="list all scenarios")
-        parser.add_argument("--all", action="store_true", dest="every", help="run all scenarios, one after another")
-        parser.add_argument("--own", action="store_true", help="start a new lab, even if a demo is running")
-
-        parser.add_argument("--hold", action="store_true", help="keep the final state until Enter is pressed")
+        parser.add_argument("name", nargs="?", default="", help="scenario to run; see --list")
+        parser.add_argument("--list", action="store_true", dest="listed", help="list the scenarios")
+        parser.add_argument("--all", action="store_true", dest="every", help="run all scenarios in sequence")
+        parser.add_argument("--own", action="store_true", help="start a temporary lab even if a demo is running")
+        parser.add_argument("--hold", action="store_true", help="wait for Enter before resetting the lab")
 
     def handle(self, *, name: str, listed: bool, every: bool, own: bool, hold: bool, **_: Any) -> None:
         if listed:
             return self._list()
         if bool(name) == every:
-            raise CommandError("Name one scenario, or use --all. --list shows all names.")
+            raise CommandError("Specify either a scenario or --all. Use --list to see the scenarios.")
         if name and name not in KNOWN:
-            raise CommandError(f"There is no scenario {name[:60]!r}. There are: {', '.join(KNOWN)}.")
+            raise CommandError(f"Unknown scenario {name[:60]!r}. Available: {', '.join(KNOWN)}.")
         if every and hold:
-            raise CommandError("--hold works with one scenario only. Name it.")
+            raise CommandError("--hold cannot be used with --all.")
         terminal = Terminal()
         wanted = [KNOWN[name]] if name else [*SCENARIOS]
         scores: list[Score] = []
@@ -69,7 +72,7 @@ class Command(BaseCommand):
 
     def _list(self) -> None:
         for scenario in SCENARIOS:
-            self.stdout.write(f"{scenario.name:<14} {scenario.title}. Needs {scenario.needs}.")
+            self.stdout.write(f"{scenario.name:<14} {scenario.title}. Requires {scenario.needs}.")
             self.stdout.write(f"               {scenario.shows}")
 
     def _places(self, wanted: list[Scenario], own: bool) -> list[Place]:
@@ -89,9 +92,7 @@ class Command(BaseCommand):
             address = site.listen("127.0.0.1", readiness.free_ports(1)[0], terminal)
         except (java.JavaMissing, run_dir.BadHome, site.Failed, readiness.NoFreePort) as error:
             raise CommandError(str(error)) from None
-        terminal.say(
-            f"No running demo fits, so this starts a lab with {servers} server{'s' * (servers > 1)} and {NODES} nodes."
-        )
+        terminal.say(f"Starting a temporary lab with {servers} server{'s' * (servers > 1)} and {NODES} nodes.")
 
         async def main() -> list[Score]:
             manage = settings.BASE_DIR / "manage.py"

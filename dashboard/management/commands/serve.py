@@ -1,4 +1,4 @@
-"""``zooscope serve``: watch clusters that exist."""
+"""``zooscope serve``: start the dashboard for existing clusters."""
 
 from typing import Any
 
@@ -13,25 +13,25 @@ from zkbridge.launcher.supervisor import Supervisor
 
 class Command(SiteCommand):
     help = (
-        "Starts Zooscope for one or more existing ZooKeeper clusters (3.6 or newer). Environment "
-        "variables: HOST (127.0.0.1), PORT (8000), ZOOSCOPE_HOME (folder for all files), "
-        "ZOOSCOPE_CONFIG, ZOOSCOPE_ORIGINS; see docs/clusters.md. People, tokens and the audit log "
-        "are kept for the next start with the same port."
+        "Start the dashboard for existing ZooKeeper clusters (3.6 or newer). Users, API tokens and the audit log are "
+        "stored per port in ZOOSCOPE_HOME, and persist across restarts. For TLS, credentials and alerts, see "
+        "docs/clusters.md."
+    )
+    examples = (
+        "zooscope serve --zookeeper zk1:2181,zk2:2181,zk3:2181",
+        "zooscope serve --zookeeper zk1:2181/kafka --allow-changes",
+        "zooscope serve --config zooscope.toml --host 0.0.0.0 --port 9000",
     )
     kind = "serve"
     keeps = True
 
     def add_arguments(self, parser: CommandParser) -> None:
-        parser.add_argument("--config", default="", help="TOML file that describes the clusters")
-        start.add_arguments(parser)
-        parser.add_argument(
-            "--allow-changes",
-            action="store_true",
-            help="let people change the tree, if they have the permission; without it, nobody can",
-        )
+        super().add_arguments(parser)
+        start.add_option(parser, "--config", "FILE", "TOML file that defines one or more clusters")
+        start.add_cluster_arguments(parser)
 
-    def prepare(self, **asked: Any) -> Maker:
-        clusters = start.chosen(**asked)
+    def prepare(self, **arguments: Any) -> Maker:
+        clusters = start.chosen(**arguments)
         return lambda run, address, manage, terminal: Serve(
             Supervisor(run, Writer(run.path / "records.jsonl")), address, manage, clusters, terminal
         )

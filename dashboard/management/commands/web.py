@@ -1,36 +1,45 @@
-"""``zooscope web``: the process that serves pages. `serve` starts one by itself; this is for service managers."""
+"""``zooscope web``: run only the web process, under a service manager. ``serve`` starts its own."""
 
 import os
 from typing import Any
 
 from django.conf import settings
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 
 from dashboard import clusters, database
+from dashboard.management import start
+from dashboard.management.base import ZooscopeCommand
+from zkbridge.launcher.options import BadOption
 from zkbridge.launcher.site import web_process
-from zkbridge.protocol.clusters import host_and_port
 
 
-class Command(BaseCommand):
-    help = "Serves pages. The bridges run here or on other hosts. The database must answer and be up to date (migrate)."
-    requires_system_checks = ()
+class Command(ZooscopeCommand):
+    help = (
+        "Run only the web process, for use with a service manager. Run 'migrate' first, and start one 'bridge' for "
+        "each cluster, on this host or another."
+    )
+    examples = (
+        "zooscope web --host 0.0.0.0 --port 8000",
+        "zooscope web --socket /run/zooscope/web.sock",
+    )
 
     def add_arguments(self, parser: CommandParser) -> None:
-        where = parser.add_mutually_exclusive_group()
-        where.add_argument("--listen", default="127.0.0.1:8000", metavar="HOST:PORT", help="127.0.0.1:8000 by default")
-        where.add_argument("--socket", metavar="PATH", help="a Unix socket instead, for a reverse proxy")
+        start.add_address_arguments(parser)
+        parser.add_argument("--socket", metavar="PATH", help="listen on a Unix socket instead, for a reverse proxy")
 
-    def handle(self, *, listen: str, socket: str | None, **options: Any) -> None:
-        place = host_and_port(listen)
-        if place is None:
-            raise CommandError(f"--listen must be a host and a port, as in 0.0.0.0:8000, not {listen[:60]!r}.")
+    def handle(self, *, host: str, port: str, socket: str | None, **options: Any) -> None:
+        if socket and (host or port):
+            raise CommandError("--socket cannot be used with --host or --port.")
         try:
+            if socket:
+                daphne_arguments = ("-u", os.path.abspath(socket))
+            else:
+                daphne_arguments = ("-b", start.read_host(host), "-p", str(start.read_port(port)))
             for cluster in settings.CLUSTERS:
                 clusters.with_redis(cluster)
             database.check()
-        except (clusters.BadConfig, database.Unusable) as error:
+        except (BadOption, clusters.BadConfig, database.Unusable) as error:
             raise CommandError(str(error)) from None
-        where = ("-u", os.path.abspath(socket)) if socket else ("-b", place[0], "-p", str(place[1]))
-        command = web_process(*where)
+        command = web_process(*daphne_arguments)
         os.chdir(settings.BASE_DIR)
-        os.execv(command[0], command)  # noqa: S606 - the same Python, and nothing of it is a shell's
+        os.execv(command[0], command)  # noqa: S606 - Runs this interpreter, without a shell.

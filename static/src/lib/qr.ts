@@ -18,5 +18,5 @@ export function qr(url: string): TemplateResult {
 export function onlyHere(url: string): TemplateResult | typeof nothing {
   const { hostname } = new URL(url);
   if (hostname !== "localhost" && hostname !== "[::1]" && !hostname.startsWith("127.")) return nothing;
-  return html`<p class="only-here"><b>Only this machine can open this address.</b> To let others in, start Zooscope with <code>HOST=0.0.0.0</code>.</p>`;
+  return html`<p class="only-here"><b>Only this machine can open this address.</b> To let others in, start Zooscope with <code>--host 0.0.0.0</code> (or <code>make demo HOST=0.0.0.0</code>).</p>`;
 }

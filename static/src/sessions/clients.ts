@@ -29,7 +29,7 @@ export function clientsView(view: View): TemplateResult {
   if (view.past) return onlyNow(view);
   const lens = lensOf(view);
   if (!lens) return html`<p class="clients-note">Reading.</p>`;
-  if (!lens.address) return html`<p class="clients-note">Start Zooscope with <code>zooscope lens</code> to see what a client does.</p>`;
+  if (!lens.address) return html`<p class="clients-note">Start Zooscope with <code>zooscope trace</code> to see what a client does.</p>`;
   return html`<div class="clients">
     <p class="clients-note">Connect a client of your own to <code class="clients-address">${lens.address}</code>. Zooscope passes everything on, and says here what the client does.</p>
     ${lens.clients.length ? html`<ul>${repeat(lens.clients, (one) => one.session || one.address, (one) => client(view, one))}</ul>` : html`<p class="clients-note">No client has connected yet.</p>`}

@@ -25,6 +25,6 @@ it("says where to connect, and of each client what it does wrong", () => {
 });
 
 it("says how to see them where there is no address", () => {
-  expect(text({ address: "", clients: [] })).toContain("zooscope lens");
+  expect(text({ address: "", clients: [] })).toContain("zooscope trace");
   expect(text(null)).toContain("Reading.");
 });

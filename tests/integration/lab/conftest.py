@@ -15,7 +15,7 @@ from tests.integration.person import Person
 @pytest.fixture(scope="package")
 def demo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Command]:
     """Three servers and five nodes."""
-    demo = Command(tmp_path_factory.mktemp("demo"), "demo", NODES="5", ZOOSCOPE_TIMEOUT_SCALE=str(SCALE))
+    demo = Command(tmp_path_factory.mktemp("demo"), "demo", ZOOSCOPE_NODES="5", ZOOSCOPE_TIMEOUT_SCALE=str(SCALE))
     try:
         demo.wait_until_ready()
         yield demo

@@ -59,7 +59,7 @@ def three(demo: Command) -> Lab:
 @pytest.fixture(scope="module")
 def one(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
     """A lab of one server beside it."""
-    command = Command(tmp_path_factory.mktemp("one"), "demo", SERVERS="1", NODES="2")
+    command = Command(tmp_path_factory.mktemp("one"), "demo", ZOOSCOPE_SERVERS="1", ZOOSCOPE_NODES="2")
     try:
         command.wait_until_ready()
         yield Lab(command)

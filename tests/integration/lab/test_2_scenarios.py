@@ -221,7 +221,7 @@ async def test_what_a_class_must_see_is_so(demo: Command, operator: Person, play
 async def test_the_end_of_a_single_server_can_be_seen_again(tmp_path: Path) -> None:
     """Every scenario but this one fits the lab that the tests share."""
     (name,) = {scenario.name for scenario in SCENARIOS} - set(HERE)
-    single = Command(tmp_path, "demo", SERVERS="1", NODES="5", ZOOSCOPE_TIMEOUT_SCALE=str(SCALE))
+    single = Command(tmp_path, "demo", ZOOSCOPE_SERVERS="1", ZOOSCOPE_NODES="5", ZOOSCOPE_TIMEOUT_SCALE=str(SCALE))
     try:
         single.wait_until_ready()
         async with playing(single) as player:
@@ -369,7 +369,7 @@ async def test_only_one_runs_and_none_while_something_is_broken(demo: Command, p
             await player.play("kinds", lambda play: None)
     finally:
         await lab.signal(node, "CONT")
-    with pytest.raises(CannotPlay, match="There is no scenario 'nothing'"):
+    with pytest.raises(CannotPlay, match="Unknown scenario 'nothing'"):
         await player.play("nothing", lambda play: None)
 
 
@@ -412,7 +412,7 @@ async def test_what_is_left_standing_by_a_killed_bridge_is_put_back_by_the_next(
 @pytest.mark.thorough
 def test_the_command_holds_until_enter(demo: Command, player: Player) -> None:
     command = Command(demo.home, "scenario", "kinds", "--hold", terminal=True, ZOOSCOPE_TIMEOUT_SCALE=str(SCALE))
-    command.wait_for_words("Press Enter to put everything back")
+    command.wait_for_words("Press Enter to reset the lab")
     assert "/scenario" in {f"/{name}" for name in standing(demo)[2]} and "PASSED" not in command.said
     command.type("\n")
     assert command.process.wait(60 * SCALE) == 0
@@ -424,7 +424,7 @@ def test_the_command_plays_on_the_demo_that_runs(demo: Command, player: Player) 
     command = Command(demo.home, "scenario", "kinds", ZOOSCOPE_TIMEOUT_SCALE=str(SCALE))
     assert command.process.wait(60 * SCALE) == 0
     command._reader.join()
-    assert "a lab of its own" not in command.said, command.said
+    assert "a temporary lab" not in command.said, command.said
     assert "1. Create /scenario" in command.said and "✓ Owner of a persistent znode: 0x0" in command.said
     assert "PASSED" in command.said
 
@@ -435,7 +435,7 @@ def test_control_c_cancels_the_command(demo: Command, player: Player) -> None:
     command = Command(demo.home, "scenario", "chain", ZOOSCOPE_TIMEOUT_SCALE=str(SCALE))
     command.wait_for_words("1. Start a node")
     assert command.finish(signal.SIGINT, 40) == 1
-    assert "Cancelled. Putting everything back" in command.said and "CANCELLED" in command.said, command.said
+    assert "Canceling and resetting the lab" in command.said and "CANCELLED" in command.said, command.said
     assert standing(demo) == before
 
 
@@ -449,14 +449,14 @@ def test_the_command_starts_a_lab_that_fits_and_leaves_nothing(tmp_path: Path) -
         single.destroy()
     single._reader.join()
     assert single.process.returncode == 0, single.said
-    assert "so this starts a lab with 1 server and 5 nodes" in single.said and "PASSED" in single.said
+    assert "Starting a temporary lab with 1 server and 5 nodes" in single.said and "PASSED" in single.said
     assert "With the only server down, a write was refused." in single.said
     assert "5 of 5 nodes were back with the same session, and a write was accepted." in single.said
     assert list(single.home.glob("scenario-*")) == []
 
 
 def test_the_command_says_what_it_cannot_do(tmp_path: Path) -> None:
-    asked = ((["nothing"], "There is no scenario 'nothing'"), ([], "Name one scenario"))
+    asked = ((["nothing"], "Unknown scenario 'nothing'"), ([], "Specify either a scenario"))
     commands = [(Command(tmp_path, "scenario", *arguments), words) for arguments, words in asked]
     for command, words in commands:
         assert command.process.wait(60 * SCALE) == 1

@@ -55,7 +55,7 @@ async def test_a_right_client_passes_and_a_wrong_one_is_told_what_it_did(demo: C
         return any(one.get("group") == group and not one.get("lost") for one in lens()["clients"])
 
     address = lens()["address"]
-    assert f"{address}  (the page Lab" in demo.said
+    assert f"{address}  (traced on the Lab page" in demo.said
     with client(address, "chain"):
         wait_for("it is known", lambda: joined("/own/chain"))
         play = await played(operator)

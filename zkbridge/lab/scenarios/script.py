@@ -430,7 +430,7 @@ class Scenario(msgspec.Struct, frozen=True):
     @property
     def commands(self) -> list[str]:
         """How to start a lab with the right number of servers: with a page, and without."""
-        return [f"SERVERS={self.suits} {COMMAND} demo", f"{COMMAND} scenario {self.name}"]
+        return [f"{COMMAND} demo --servers {self.suits}", f"{COMMAND} scenario {self.name}"]
 
     @property
     def suits(self) -> int:

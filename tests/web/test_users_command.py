@@ -1,4 +1,4 @@
-"""``zooscope people``: names, passwords, roles and grants at the shell, and what the audit log has of it."""
+"""``zooscope users``: names, passwords, roles and grants at the shell, and what the audit log has of it."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def say(*words: str, typed: str = "") -> str:
     out, patch = io.StringIO(), pytest.MonkeyPatch()
     patch.setattr("sys.stdin", io.StringIO(typed))
     try:
-        call_command("people", *words, stdout=out)
+        call_command("users", *words, stdout=out)
     finally:
         patch.undo()
     return out.getvalue()
@@ -49,13 +49,13 @@ def refused(*words: str, typed: str = "") -> str:
 
 
 def test_the_command_acts_on_the_run_that_is_meant() -> None:
-    from dashboard.management.commands.people import Command
+    from dashboard.management.commands.users import Command
 
     assert issubclass(Command, RunCommand)
 
 
 def test_somebody_is_added_and_logs_in(tmp_path: Path) -> None:
-    assert "ann can log in now, as operator" in say("add", "ann", "--role", "operator", typed=f"{PASSWORD}\n")
+    assert "Created user ann with the operator role" in say("add", "ann", "--role", "operator", typed=f"{PASSWORD}\n")
     file = tmp_path / "password"
     file.write_text(f"{PASSWORD} two\n")
     say("add", "bob", "--password-file", str(file))
@@ -70,7 +70,7 @@ def test_somebody_is_added_and_logs_in(tmp_path: Path) -> None:
         "ok",
         {"role": "operator"},
     )
-    assert row.who.endswith(" at the shell") and PASSWORD not in str(list(AuditRow.objects.values()))
+    assert row.who.endswith(" (CLI)") and PASSWORD not in str(list(AuditRow.objects.values()))
 
 
 @pytest.mark.parametrize(
@@ -108,7 +108,7 @@ def test_a_password_is_never_an_argument() -> None:
 def test_roles() -> None:
     say("add", "ann", typed=PASSWORD)
     for role in ("admin", "operator", "viewer"):
-        assert f"ann is {role} now" in say("role", "ann", role)
+        assert f"role of ann to {role}" in say("role", "ann", role)
         assert [group.name for group in get_user_model().objects.get().groups.all()] == [f"{role}s"]
     assert "no person with the name 'bob'" in refused("role", "bob", "admin")
     with pytest.raises(CommandError):
@@ -117,15 +117,15 @@ def test_roles() -> None:
 
 def test_grants() -> None:
     say("add", "ann", typed=PASSWORD)
-    say("grant", "ann", "znode.set", "--below", "/app")
-    say("grant", "ann", "znode.set", "--below", "/app")
-    say("grant", "viewers", "znode.create", "--group", "--below", "/scratch", "--cluster", "east")
+    say("grant", "ann", "znode.set", "--path", "/app")
+    say("grant", "ann", "znode.set", "--path", "/app")
+    say("grant", "viewers", "znode.create", "--group", "--path", "/scratch", "--cluster", "east")
     assert Grant.objects.count() == 2
     assert say("list") == (
-        "ann  viewers\n    znode.set below /app\ngroup viewers\n    znode.create below /scratch on east\n"
+        "ann  viewers\n    znode.set under /app\ngroup viewers\n    znode.create under /scratch on east\n"
     )
-    assert "no such grant" in refused("withdraw", "ann", "znode.set", "--below", "/")
-    say("withdraw", "ann", "znode.set", "--below", "/app")
+    assert "no such grant" in refused("revoke", "ann", "znode.set", "--path", "/")
+    say("revoke", "ann", "znode.set", "--path", "/app")
     say("grant", "ann", "audit.read")
     assert "audit.read everywhere" in say("list")
     assert [row.method for row in AuditRow.objects.order_by("-id")[:2]] == ["people.grant", "people.withdraw"]
@@ -135,8 +135,8 @@ def test_grants() -> None:
     ("words", "why"),
     [
         (("ann", "znode.explode"), "no permission 'znode.explode'"),
-        (("ann", "znode.set", "--below", "/a/"), "segment"),
-        (("ann", "audit.read", "--below", "/a"), "does not depend on a path"),
+        (("ann", "znode.set", "--path", "/a/"), "segment"),
+        (("ann", "audit.read", "--path", "/a"), "does not depend on a path"),
         (("bob", "znode.set"), "no person"),
         (("kings", "znode.set", "--group"), "There are: admins, operators, viewers"),
     ],
@@ -148,13 +148,13 @@ def test_grants_that_cannot_be(words: tuple[str, ...], why: str) -> None:
 
 def test_tokens_are_made_at_the_shell() -> None:
     say("add", "ann", typed=PASSWORD)
-    text = say("token", "ann", "--for", "backup", "--scope", "subtree.export", "--scope", "audit.read", "--days", "7")
+    text = say("token", "ann", "--name", "backup", "--scope", "subtree.export", "--scope", "audit.read", "--days", "7")
     token = api_tokens.shown(text.strip())
     assert token is not None and (token.name, api_tokens.scopes(token)) == ("backup", ["subtree.export", "audit.read"])
     assert "no permission 'root'" in refused("token", "ann", "--scope", "root")
     assert "1 to 365 days" in refused("token", "ann", "--days", "0")
     [_, listed] = say("list").splitlines()
-    assert listed.startswith(f"    token {text[:8]}… backup, until ") and listed.endswith(
+    assert listed.startswith(f"    token {text[:8]}… backup, expires ") and listed.endswith(
         ": subtree.export, audit.read"
     )
 
@@ -163,7 +163,7 @@ def test_tokens_of_who_came_by_a_link_are_listed_too() -> None:
     invitations.operator()
     assert say("list") == ""
     text = say("token", "operator")
-    assert say("list").startswith(f"operator  operators\n    token {text[:8]}… created at the shell, until ")
+    assert say("list").startswith(f"operator  operators\n    token {text[:8]}… created with the CLI, expires ")
 
 
 @pytest.mark.parametrize("end", [("deactivate", "ann"), ("password", "ann")])
@@ -171,27 +171,27 @@ def test_what_shuts_somebody_out_ends_their_tokens_for_good(end: tuple[str, ...]
     for name in ("ann", "bob"):
         say("add", name, typed=PASSWORD)
     anns, bobs = (say("token", name).strip() for name in ("ann", "bob"))
-    assert "All tokens of ann have ended" in say(*end, typed=f"{PASSWORD} two")
+    assert "API tokens were revoked" in say(*end, typed=f"{PASSWORD} two")
     say("activate", "ann")
     assert api_tokens.shown(anns) is None and api_tokens.shown(bobs) is not None
     assert say("list").count("token zs_") == 1
-    assert AuditRow.objects.get(method="token.revoke").target == f"{anns[:8]}… created at the shell"
+    assert AuditRow.objects.get(method="token.revoke").target == f"{anns[:8]}… created with the CLI"
 
 
 def test_a_token_that_only_looks_is_not_made_silently() -> None:
     say("add", "ann", typed=PASSWORD)
     out, err = io.StringIO(), io.StringIO()
-    call_command("people", "token", "ann", stdout=out, stderr=err)
+    call_command("users", "token", "ann", stdout=out, stderr=err)
     assert api_tokens.shown(out.getvalue().strip()) is not None, "the token alone, for whoever takes it from there"
     assert "because no --scope" in err.getvalue()
     err = io.StringIO()
-    call_command("people", "token", "ann", "--scope", "znode.set", stdout=out, stderr=err)
+    call_command("users", "token", "ann", "--scope", "znode.set", stdout=out, stderr=err)
     assert err.getvalue() == ""
 
 
 def test_a_password_is_taken_away_from_who_has_single_sign_on() -> None:
     say("add", "ann", "--role", "operator", typed=f"{PASSWORD}\n")
-    assert "ann has no password" in say("password", "ann", "--none")
+    assert "Removed the password of ann" in say("password", "ann", "--remove")
     ann = get_user_model().objects.get(username="ann")
     assert not ann.has_usable_password() and ann.groups.get().name == "operators"
 
