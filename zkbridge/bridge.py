@@ -228,6 +228,7 @@ class Bridge:
         self._recorder = Recorder(
             kept,
             self._tree,
+            self._mirror,
             hidden,
             clock,
             known=lambda: clock() if self._leader_tells() else self._mirror.known,

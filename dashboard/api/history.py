@@ -27,6 +27,7 @@ from dashboard.live.bridge_connection import CallFailed
 from dashboard.sharing import Person, Pool
 from zkbridge.protocol.history import MOST, Differences, History, PastChange
 from zkbridge.protocol.usage import Lives, WholeLife
+from zkbridge.protocol.znodes import Unseen
 
 router = Router(tags=["znodes"])
 
@@ -92,7 +93,7 @@ class RecordedChange(Schema):
     """Whether ``zxid`` is exact. Otherwise it is the highest possible one."""
     data: str | None
     """In base64; null for null data, and if ``unseen`` says why they are missing."""
-    unseen: Literal["", "not-recorded", "acl-denied", "redacted", "not-live"]
+    unseen: Unseen
     acl: list[schemas.Entry] | None
     """The new ACL, if it is known."""
     since: Annotated[float | None, Field(alias="from")]

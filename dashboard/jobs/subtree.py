@@ -9,7 +9,7 @@ import msgspec
 
 from dashboard.acl import is_masked, masked
 from zkbridge.protocol.editing import HIDDEN, Ace, Entry
-from zkbridge.protocol.znodes import Kind
+from zkbridge.protocol.znodes import Kind, Unseen
 
 
 class Item(msgspec.Struct, frozen=True, gc=False):
@@ -32,6 +32,8 @@ class Item(msgspec.Struct, frozen=True, gc=False):
     untold: Literal["", "null", "all"] = ""
     sequence_counter: int = 0
     """The number of its next sequential child. Exports and the history do not have it, and give 0."""
+    unseen: Unseen = ""
+    """Why a znode from the history is ``locked``."""
 
 
 def of(entry: Entry, top: str, *, masks: bool = False) -> Item:
@@ -49,6 +51,7 @@ def of(entry: Entry, top: str, *, masks: bool = False) -> Item:
         int(entry.mzxid, 16),
         entry.unlisted,
         sequence_counter=entry.sequence_counter,
+        unseen=entry.unseen,
     )
 
 

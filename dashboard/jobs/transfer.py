@@ -36,7 +36,7 @@ from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.editing import Ace, Op
 from zkbridge.protocol.topics import BadTopic, check_new
-from zkbridge.protocol.znodes import Kind
+from zkbridge.protocol.znodes import Kind, Unseen
 
 # ACLs that are set once all that is below a znode is there, so that they do not shut out whoever makes it. Pure.
 
@@ -82,7 +82,7 @@ def lets_create(acl: Sequence[Ace]) -> bool:
 
 # What has to be done to a znode so that it is as another one is. Pure.
 
-Difference = Literal["data", "acl", "kind", "locked", "ephemeral", "secret", "withheld", "digests"]
+Difference = Literal["data", "acl", "kind", "locked", "ephemeral", "secret", "withheld", "digests", Unseen]
 """``secret``: the servers hide digests in the ACL, so Zooscope cannot copy it. ``withheld``: the person may not copy
 its digests. ``digests``: the ACL is the same except for its digests, and the person may not know whether these are the
 same."""
@@ -157,7 +157,9 @@ class Planner:
 
     def _left_out(self, source: Item) -> list[Difference]:
         """Why; nothing for what is below one that is left out."""
-        return ["locked"] if source.locked else ["ephemeral"] if self._wanted(source) is None else []
+        if source.locked:
+            return [source.unseen or "locked"]
+        return ["ephemeral"] if self._wanted(source) is None else []
 
     def _wanted(self, source: Item) -> Item | None:
         """The znode to be made; None where it is left out."""
@@ -212,7 +214,19 @@ KINDS = ("create", "overwrite", "same", "skip", "conflict")
 
 WITHOUT_ACLS = "To continue, leave the ACLs out. Then everybody can change the new znodes until you set their ACLs."
 
-AWAY = {"ephemeral": "ephemeral", "locked": "not readable"}
+AWAY = {
+    "ephemeral": "ephemeral",
+    "locked": "not readable",
+    "acl-denied": "not readable",
+    "redacted": "redacted",
+    "pending": "not fetched yet",
+    "overwritten": "changed before Zooscope could read the value",
+    "over-budget": "over the baseline budget",
+    "expired": "expired by retention",
+    "dropped": "dropped under load",
+    "was-redacted": "redacted at the time",
+    "was-unreadable": "not readable at the time",
+}
 """Why znodes were skipped although nobody asked for it."""
 
 

@@ -43,7 +43,7 @@ class History:
             async def read_subtree(_, wanted: ReadSubtree) -> PastSubtree:  # noqa: N805
                 znodes = [
                     PastZnode(
-                        join(one.parent, one.name), one.znode_kind, 7, one.acl, 0, one.zxid, 0, one.data, one.unread
+                        join(one.parent, one.name), one.znode_kind, 7, one.acl, 0, one.zxid, 0, one.data, one.missing
                     )
                     for one in rows
                 ]
@@ -62,7 +62,9 @@ class History:
 
 async def test_old_data_are_shown_only_where_they_may_be_read_today() -> None:
     names = ("open", "locked", "secret", "gone", "closed")
-    history = History(*(row(1, name) for name in names), row(2, "long", data=None, unread=True), closed={"/closed": 1})
+    history = History(
+        *(row(1, name) for name in names), row(2, "long", data=None, missing="over-budget"), closed={"/closed": 1}
+    )
     found = {change.path: (change.data, change.unseen) for change in await history.read()}
     assert found == {
         "/open": (b"old", ""),
@@ -70,7 +72,7 @@ async def test_old_data_are_shown_only_where_they_may_be_read_today() -> None:
         "/secret": (None, "redacted"),
         "/gone": (b"old", ""),
         "/closed": (None, "acl-denied"),
-        "/long": (None, "not-recorded"),
+        "/long": (None, "over-budget"),
     }
     assert history.looked == [{f"/{name}" for name in names}]
     (change,) = await History(row(1, "open"), live=False).read()
@@ -95,11 +97,12 @@ async def test_read_continues_from_a_change_id() -> None:
 async def test_a_past_subtree_has_only_what_may_be_read_today_and_no_acl_that_is_not_known() -> None:
     names = ("open", "locked", "secret", "closed", "hidden")
     acl = '[{"scheme": "world", "id": "anyone", "perms": "r"}]'
-    told = row(1, "told", acl=acl, znode_kind="ephemeral"), row(1, "long", data=None, unread=True)
+    told = row(1, "told", acl=acl, znode_kind="ephemeral"), row(1, "long", data=None, missing="over-budget")
     history = History(*(row(1, name) for name in names), *told, closed={"/closed": 1})
     found = await history.subtree()
     assert {path: entry.data for path, entry in found.items() if not entry.locked} == {"/open": b"old", "/told": b"old"}
     assert {path for path, entry in found.items() if entry.locked} == {"/locked", "/secret", "/closed", "/long"}
+    assert [found[path].unseen for path in ("/locked", "/secret", "/long")] == ["acl-denied", "redacted", "over-budget"]
     assert found["/open"].acl == list(UNKNOWN) and found["/told"].acl == [Ace("world", "anyone", "r")]
     assert (found["/told"].kind, found["/told"].owner, found["/open"].kind) == ("ephemeral", "0x7", "persistent")
     with pytest.raises(Refused):

@@ -63,13 +63,13 @@ def past(tmp_path: Path) -> Iterator[Past]:
 async def test_data_of_a_moment_are_shown_only_where_they_may_be_read_today(past: Past) -> None:
     names = ("open", "locked", "secret", "closed", "hidden")
     rows = [row(10 + at, "created", f"/{name}", b"old", readable=True) for at, name in enumerate(names)]
-    past.store.add([*rows, row(20, "created", "/long", unread=True, size=9), row(30, "deleted", "/open")], 1)
+    past.store.add([*rows, row(20, "created", "/long", missing="over-budget", size=9), row(30, "deleted", "/open")], 1)
     past.store.add([row(31, "acl", "/closed", readable=False), row(32, "deleted", "/closed")], 1)
     found = {name: await past.ask("znode", 25, path=f"/{name}") for name in (*names, "long")}
     assert {name for name, value in found.items() if value.data} == {"open"}
     assert {name for name, value in found.items() if value.locked} == {"locked", "closed"}
     assert found["secret"].redacted and not found["hidden"].exists
-    assert (found["long"].unseen, found["long"].stat.data_length) == ("not-recorded", 9)
+    assert (found["long"].unseen, found["long"].stat.data_length) == ("over-budget", 9)
     rows_then = (await past.ask("children", 25, path="/")).rows
     assert "hidden" not in rows_then and rows_then["secret"].redacted and rows_then["closed"].locked
     past.live = False

@@ -133,4 +133,4 @@ async def test_what_not_everybody_may_read_is_left_out(tmp_path: Path) -> None:
     found = await shared.share(25, 60)
     assert found.closed == ["/beside/closed", "/beside/unknown", "/earlier", "/group", "/now", "/then"]
     told = {change.path: change.unseen for change in found.log if change.kind == "created"}
-    assert told == {"/": "", "/open": "", "/beside": "", "/open/unknown": "not-recorded"}
+    assert told == {"/": "", "/open": "", "/beside": "", "/open/unknown": "not-in-file"}

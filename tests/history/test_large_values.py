@@ -102,7 +102,7 @@ def test_retention_expires_values_in_the_order_they_were_replaced(tmp_path: Path
     assert store.read(Read("/deleted")).rows[0].data == make_value(2)
     assert store.read(Read("/a", limit=1, latest=True)).rows[0].data == make_value(32)
     (oldest,) = store.read(Read("/a", limit=1)).rows
-    assert (oldest.zxid, oldest.data, oldest.unread, oldest.size) == (3, None, True, VALUE_BYTES)
+    assert (oldest.zxid, oldest.data, oldest.missing, oldest.size) == (3, None, "expired", VALUE_BYTES)
     store.close()
 
 

@@ -9,7 +9,7 @@ import select
 import socket
 import subprocess
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 
@@ -50,6 +50,7 @@ class Recorded:
         self.recorder = Recorder(
             kept,
             self.tree,
+            self,
             hidden,
             lambda: self.now,
             lambda: self.now,
@@ -59,6 +60,17 @@ class Recorded:
             lambda: self.leader_tells,
         )
         self.running = asyncio.create_task(self.recorder.run())
+
+    def get_complete(self, path: str) -> Znode | None:
+        return self.tree.get(path)
+
+    async def fetch_complete(self, paths: Sequence[str]) -> dict[str, Znode | None]:
+        return {path: self.tree.get(path) for path in paths}
+
+    async def wait_for_backfill(self) -> None:
+        async with asyncio.timeout(30 * SCALE):
+            while await self.recorder._backfill_page():
+                pass
 
     def change(self, path: str, zxid: int, data: bytes, owner: str = "") -> None:
         self.tree.apply({path: Znode(zxid, zxid, data_length=len(data), data=data)})
@@ -141,6 +153,7 @@ async def test_a_full_disk_stops_the_history_alone_until_there_is_room(
     assert recorded.told[0].text == "Changes are not recorded: the file values.sqlite cannot be used (disk I/O error)."
     recorded.change("/c", 3, b"new")
     await until(lambda: recorded.told[-1] is None and recorded.recorder._complete)
+    await recorded.wait_for_backfill()
     assert [(name, len(data or b"")) for name, data, _ in await recorded.found()] == [
         ("", 0),
         ("a", 3),
@@ -233,3 +246,17 @@ def test_the_process_ends_with_a_bridge_that_was_killed_before_it_read_the_answe
         ours.sendall(packed(Setup(str(tmp_path / "kept"), 1 << 30, 30)))
         assert select.select([ours], [], [], 30 * SCALE)[0], "it answers"
     assert process.wait(30 * SCALE) == 0
+
+
+async def test_values_dropped_under_load_keep_their_rows_and_the_last_is_refetched(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(module, "MAX_PENDING_VALUE_BYTES", 1_500)
+    recorded = Recorded(tmp_path)
+    await until(lambda: recorded.recorder._complete)
+    for zxid in (2, 3, 4):
+        recorded.change("/b", zxid, bytes([zxid]) * 1_000)
+    await recorded.wait_for_backfill()
+    rows = (await recorded.recorder.read(Read("/b"))).rows
+    assert [(row.data, row.missing) for row in rows] == [(b"\2" * 1_000, ""), (None, "dropped"), (b"\4" * 1_000, "")]
+    await recorded.end()

@@ -220,7 +220,7 @@ def test_what_is_hidden_or_redacted_later_is_removed(tmp_path: Path) -> None:
     store.close()
     store.open(hidden=["/a"], redacted=["/c"])
     found = store.read(Read("/", below=True, gaps=True)).rows
-    assert [(one.name, one.data, one.unread) for one in found] == [("ab", b"2", False), ("d", None, True)]
+    assert [(one.name, one.data, one.missing) for one in found] == [("ab", b"2", ""), ("d", None, "was-redacted")]
     store.close()
 
 

@@ -59,7 +59,7 @@ def test_growth_is_told_in_bytes_for_any_span(store: Store) -> None:
         gap,
         row(60, "data", "/old", data=b"1" * 70),
         *(row(100 + number, "created", f"/log/{number}", data=b"1" * 1_000) for number in range(10)),
-        row(200, "data", "/log/3", unread=True, size=5_000),
+        row(200, "data", "/log/3", missing="expired", size=5_000),
         row(210, "deleted", "/log/4"),
         row(220, "created", "/short", data=b"1" * 9_000),
         row(221, "deleted", "/short"),

@@ -311,3 +311,63 @@ def test_every_version_of_a_large_znode_is_recorded_and_readable(tmp_path: Path)
     for change in changes:
         is_intact = base64.b64decode(change["data"]) == random.Random(change["version"]).randbytes(900_000)
         assert is_intact, change["version"]
+
+
+def wait_for_values(viewer: Person, path: str, count: int) -> None:
+    def has_values() -> bool:
+        if not recorded(viewer, path):
+            return False
+        return sum(bool(change["data"]) for change in history(viewer, path, below="true")) >= count
+
+    wait_for(f"the history has {count} values under {path}", has_values, 60 * SCALE)
+
+
+@pytest.mark.parametrize("learner", ["", pytest.param("plain", marks=pytest.mark.thorough)])
+def test_files_older_than_the_history_can_be_reverted_and_restored(ensemble: RunningEnsemble, learner: str) -> None:
+    sizes = (10, 300, 1_025, 42_000, 900_000)
+    files = {f"/configs/file-{size}": random.Random(size).randbytes(size) for size in sizes}
+    with ensemble.client() as client:
+        for path, value in files.items():
+            client.create(path, value, makepath=True)
+        with make_stack(ensemble, learner) as stack:
+            viewer = Person(stack.links["viewer"])
+            caller = Caller(stack)
+            wait_for_values(viewer, "/configs", len(files))
+
+            edited_path = "/configs/file-42000"
+            client.set(edited_path, b"edited" * 7_000)
+            wait_for_values(viewer, edited_path, 2)
+            original, edit = history(viewer, edited_path)
+            assert base64.b64decode(edit["data"]) == b"edited" * 7_000
+            revert = {"data": {"encoding": "base64", "value": original["data"]}, "version": 1}
+            assert caller.put(f"/api/znodes?path={edited_path}", revert)["result"] == "ok"
+            wait_for_values(viewer, edited_path, 3)
+
+            client.delete("/configs", recursive=True)
+            wait_for("the deletion", lambda: history(viewer, "/configs")[-1]["kind"] == "deleted", 20 * SCALE)
+            restore = {"path": "/configs", "before": history(viewer, "/configs")[-1]["id"], "acl": False}
+            job = caller.finished(caller.post("/api/jobs/bring-back", restore))
+            assert job["report"]["counts"]["create"] == len(files) + 1, job
+        assert [path for path, value in files.items() if client.get(path)[0] != value] == []
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("learner", ["", "plain"])
+def test_restart_records_only_the_values_that_changed(ensemble: RunningEnsemble, learner: str) -> None:
+    with ensemble.client() as client:
+        client.create("/configs/changed", b"a" * 42_000, makepath=True)
+        client.create("/configs/same", b"b" * 42_000)
+        with make_stack(ensemble, learner) as stack:
+            viewer = Person(stack.links["viewer"])
+            wait_for_values(viewer, "/configs", 2)
+            stack.process("bridge").kill()
+            stack.process("bridge").wait()
+            client.set("/configs/changed", b"c" * 42_000)
+            client.create("/configs/new", b"d" * 42_000, acl=[ACL(Permissions.ALL, Id("ip", "127.0.0.1"))])
+            stack.launch_bridge()
+            wait_for_values(viewer, "/configs", 4)
+            client.set("/configs/new", b"e" * 42_000)
+            wait_for_values(viewer, "/configs", 5)
+            changes = history(viewer, "/configs", below="true")
+    values = [base64.b64decode(change["data"]) for change in changes if change["data"]]
+    assert values == [bytes([letter]) * 42_000 for letter in b"abcde"]

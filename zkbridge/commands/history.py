@@ -28,8 +28,8 @@ from zkbridge.protocol.history import (
     PastPage,
     PastPaged,
     ReadHistory,
-    Unseen,
 )
+from zkbridge.protocol.znodes import MissingValue, Unseen
 
 CHECK = 1.5
 """Seconds to check the ACLs."""
@@ -64,13 +64,13 @@ class Rights:
             return znode.locked
         return zxid <= closed.get(path, -1)
 
-    def unseen(self, path: Path, zxid: int, closed: Mapping[Path, int], *, unread: bool, live: bool) -> Unseen:
-        """Why its data are not shown; '' if they are. ``unread``: they were not recorded. ``live``: from `checked`."""
+    def unseen(self, path: Path, zxid: int, closed: Mapping[Path, int], *, missing: MissingValue, live: bool) -> Unseen:
+        """Why its data are not shown; '' if they are. ``live``: from `checked`."""
         if self.hidden.redacts(path):
             return "redacted"
         if self.locked(path, zxid, closed):
             return "acl-denied"
-        return "not-recorded" if unread else "" if live else "not-live"
+        return missing or ("" if live else "not-live")
 
 
 class HistoryCommand:
@@ -106,7 +106,7 @@ class HistoryCommand:
         )
         found = await self._recorder.read(question)
         if not wanted.data:
-            rows = [msgspec.structs.replace(row, data=None, unread=False) for row in found.rows]
+            rows = [msgspec.structs.replace(row, data=None, missing="") for row in found.rows]
             found = msgspec.structs.replace(found, rows=rows)
         read = {join(row.parent, row.name) for row in found.rows if row.data is not None}
         live = await self._rights.checked(read, CHECK)
@@ -163,7 +163,7 @@ class HistoryCommand:
     def _entry(self, znode: PastZnode, closed: Mapping[Path, int]) -> Entry:
         path, data, ephemeral = znode.path, znode.data, znode.kind == "ephemeral"
         without_ttl = znode.kind == "ttl" and not znode.ttl
-        unseen = self._rights.unseen(path, znode.zxid, closed, unread=znode.unread, live=True)
+        unseen = self._rights.unseen(path, znode.zxid, closed, missing=znode.missing, live=True)
         locked = bool(unseen) or len(data or b"") > LARGEST
         acl = msgspec.json.decode(znode.acl, type=list[Ace]) if znode.acl else list(UNKNOWN)
         return Entry(
@@ -178,6 +178,7 @@ class HistoryCommand:
             data=None if locked else data,
             acl=None if locked else acl,
             locked=locked,
+            unseen=unseen,
         )
 
     def _told(self, row: Row, closed: Mapping[Path, int], *, live: bool) -> PastChange:
@@ -185,7 +186,7 @@ class HistoryCommand:
         path = "" if gap else join(row.parent, row.name)
         unseen: Unseen = ""
         if row.kind in ("created", "data"):
-            unseen = self._rights.unseen(path, row.zxid, closed, unread=row.unread, live=live or row.data is None)
+            unseen = self._rights.unseen(path, row.zxid, closed, missing=row.missing, live=live or row.data is None)
         return past_change(row, unseen)
 
 

@@ -77,7 +77,7 @@ class MomentCommand:
         live = await self._rights.checked([path], CHECK)
         (former, *_) = found.znodes
         zxid = unpack(former.packed).mzxid
-        unseen = self._rights.unseen(path, zxid, found.closed, unread=former.unread, live=live)
+        unseen = self._rights.unseen(path, zxid, found.closed, missing=former.missing, live=live)
         return msgspec.structs.replace(value, data="", preview=0, unseen=unseen) if unseen else value
 
     async def _changes(self, topic: Topic, at: int) -> Message:

@@ -122,7 +122,9 @@ class PastTreeCommand:
 
         def shown(rows: Iterable[Row]) -> list[Row]:
             return [
-                msgspec.structs.replace(row, data=None, unread=True) if verdicts.get(_path(row)) == UNKNOWN else row
+                msgspec.structs.replace(row, data=None, missing="not-in-file")
+                if verdicts.get(_path(row)) == UNKNOWN
+                else row
                 for row in rows
                 if row.kind == "gap" or closed.isdisjoint((_path(row), *_above(_path(row))))
             ]
@@ -140,7 +142,7 @@ class PastTreeCommand:
         log = [
             past_change(
                 msgspec.structs.replace(row, who="") if row.who in secret else row,
-                "not-recorded" if _unread(row) else "",
+                row.missing,
             )
             for row in (*tree, *rows)
         ]
@@ -227,11 +229,6 @@ def _groups(rows: Iterable[Row], lines: Callable[[TreeReader], Lines]) -> list[t
     finder.rescan()
     finder.refresh(0)
     return [(group, finder.sources(group)) for group in finder.all()]
-
-
-def _unread(row: Row) -> bool:
-    """Whether a file does not have the data of this write."""
-    return row.unread or len(row.data or b"") > znode.PREVIEW
 
 
 def _above(path: Path) -> Iterable[Path]:
@@ -358,8 +355,8 @@ class _Player:
         cversion, aversion, pzxid = self._counters.get(path, (0, 0, found.czxid))
         return msgspec.structs.replace(
             found,
-            data=b"" if _unread(written) else written.data or b"",
-            null=written.data is None and not written.unread,
+            data=written.data or b"",
+            null=written.data is None and not written.missing,
             cversion=cversion,
             aversion=max(aversion, found.aversion),
             pzxid=pzxid,
@@ -369,8 +366,8 @@ class _Player:
 
     def _tell_znode(self, path: Path) -> None:
         value = znode.value(path, None, self._tree, self._finder, self._holder)
-        if value.exists and _unread(last_write(self._states[path])):
-            value = msgspec.structs.replace(value, data="", preview=0, unseen="not-recorded")
+        if value.exists and (missing := last_write(self._states[path]).missing):
+            value = msgspec.structs.replace(value, data="", preview=0, unseen=missing)
         self._tell(spell("znode", path=path), msgspec.to_builtins(value))
 
     def _tell_children(self, path: Path, names: Collection[str]) -> None:

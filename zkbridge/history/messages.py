@@ -12,7 +12,7 @@ import msgspec
 
 from zkbridge.model.znode import Packed
 from zkbridge.protocol.base import Path
-from zkbridge.protocol.znodes import Kind
+from zkbridge.protocol.znodes import Kind, MissingValue
 
 LENGTH = 4
 
@@ -51,8 +51,8 @@ class Row(msgspec.Struct, frozen=True, gc=False):
     readable: bool | None = None
     """Whether Zooscope's identity may read the znode after this change; None if this says nothing about it."""
     data: bytes | None = None
-    unread: bool = False
-    """Whether the data are not known, or are not kept."""
+    missing: MissingValue = ""
+    """Why the value of a write is missing; '' if ``data`` is the value."""
     acl: str = ""
     """JSON: a list of entries; '' if it is not known."""
     since: int = 0
@@ -119,6 +119,7 @@ class Listed(msgspec.Struct, frozen=True, tag=True):
     """As in `zkbridge.mirror.tree.Tree`."""
     first: bool = False
     """A comparison begins. An earlier one that was not ended is forgotten."""
+    redacted: frozenset[Path] = frozenset()
 
 
 class Compare(msgspec.Struct, frozen=True, tag=True):
@@ -127,6 +128,16 @@ class Compare(msgspec.Struct, frozen=True, tag=True):
 
     zxid: int
     ms: int
+
+
+class ReadPending(msgspec.Struct, frozen=True, tag=True):
+    """Read a page of the rows whose values may still be in ZooKeeper, smallest first. The answer is `Found`."""
+
+
+class Fill(msgspec.Struct, frozen=True, tag=True):
+    """Set ``data`` and ``missing`` of rows from `ReadPending`."""
+
+    rows: list[Row]
 
 
 class Rule(msgspec.Struct, frozen=True, gc=False):
@@ -254,6 +265,8 @@ Question = (
     | Listed
     | Compare
     | Ruled
+    | Fill
+    | ReadPending
     | Read
     | ReadSubtree
     | ReadDirectory
@@ -264,7 +277,7 @@ Question = (
     | ReadSpan
 )
 
-WRITES = Add | Listed | Compare | Ruled
+WRITES = Add | Listed | Compare | Ruled | Fill
 
 LONG = AddUp | ReadSessions | ReadSpan
 """Questions that can take seconds, because all rows of a long time are read."""
@@ -308,7 +321,7 @@ class QueryFailed(msgspec.Struct, frozen=True, tag=True):
 
 
 class PastZnode(msgspec.Struct, frozen=True, gc=False):
-    """A znode as it was. ``zxid``, ``version``, ``data`` and ``unread`` are of the last write, as in `Row`."""
+    """A znode as it was. ``zxid``, ``version``, ``data`` and ``missing`` are of the last write, as in `Row`."""
 
     path: Path
     kind: Kind | Literal[""]
@@ -322,7 +335,7 @@ class PastZnode(msgspec.Struct, frozen=True, gc=False):
     zxid: int
     version: int
     data: bytes | None
-    unread: bool
+    missing: MissingValue
 
 
 class PastSubtree(msgspec.Struct, frozen=True, tag=True):
@@ -346,11 +359,11 @@ class Logged(msgspec.Struct, frozen=True, gc=False):
 
 
 class Former(msgspec.Struct, frozen=True, gc=False):
-    """A znode as it was. ``unread``: its data are not known."""
+    """A znode as it was. ``missing``: as in `Row`."""
 
     path: Path
     packed: Packed
-    unread: bool
+    missing: MissingValue
 
 
 class PastDirectory(msgspec.Struct, frozen=True, tag=True):

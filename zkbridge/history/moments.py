@@ -248,7 +248,7 @@ class Moments:
             WHERE above = key($parent) AND name = $name AND zxid = $zxid AND number = $number"""
         ((stored, size),) = self._asked(query, **row, zxid=written.zxid, number=written.number)
         data = self._values.resolve(stored, size)
-        unread = written.unread or (data is None and stored is not None)
+        missing = "expired" if data is None and stored is not None else written.missing
         words = "FROM counters WHERE parent = $parent AND name = $name AND czxid = $czxid AND ms <= $at"
         counted = self._asked(
             f"SELECT cversion, aversion, pzxid {words} ORDER BY ms DESC LIMIT 1", **row, czxid=znode.czxid, at=at
@@ -260,12 +260,12 @@ class Moments:
         znode = msgspec.structs.replace(
             znode,
             data=data or b"",
-            null=data is None and not unread,
+            null=data is None and not missing,
             cversion=cversion + more,
             aversion=max(aversion, znode.aversion),
             pzxid=last or max(pzxid, znode.czxid),
         )
-        return msgspec.structs.replace(former, packed=pack(znode), unread=unread)
+        return msgspec.structs.replace(former, packed=pack(znode), missing=missing)
 
     def _asked(self, words: str, **values: Any) -> list[tuple[Any, ...]]:
         return self._database.execute(words, values).fetchall()
@@ -294,7 +294,7 @@ def kinds_of(rows: Iterable[Row]) -> int:
 
 
 def _former(path: Path, state: Mapping[str, Row], children: int) -> Former:
-    return Former(path, pack(znode_of(state, children)), last_write(state).unread)
+    return Former(path, pack(znode_of(state, children)), last_write(state).missing)
 
 
 def znode_of(state: Mapping[str, Row], children: int) -> Znode:

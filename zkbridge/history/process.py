@@ -26,12 +26,14 @@ from zkbridge.history.messages import (
     Compare,
     Done,
     Failed,
+    Fill,
     Listed,
     QueryFailed,
     Read,
     ReadDifferences,
     ReadDirectory,
     ReadLog,
+    ReadPending,
     ReadSessions,
     ReadSpan,
     ReadSubtree,
@@ -206,6 +208,10 @@ def _answer(store: Store, question: messages.Question) -> messages.Answer:
             store.compare(question)
         case Ruled():
             store.rule(question)
+        case Fill(rows):
+            store.fill(rows)
+        case ReadPending():
+            return store.read_pending()
         case Read():
             return store.read(question)
         case ReadSubtree():

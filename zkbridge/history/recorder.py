@@ -15,6 +15,7 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 import msgspec
 
 from zkbridge.history import messages
+from zkbridge.history.backfill import ValueSource, fetch_values, with_value
 from zkbridge.history.messages import (
     FOUND,
     Add,
@@ -23,6 +24,7 @@ from zkbridge.history.messages import (
     Compare,
     Differences,
     Failed,
+    Fill,
     Found,
     FoundSessions,
     Listed,
@@ -36,6 +38,7 @@ from zkbridge.history.messages import (
     ReadDifferences,
     ReadDirectory,
     ReadLog,
+    ReadPending,
     ReadSessions,
     ReadSpan,
     ReadSubtree,
@@ -45,15 +48,17 @@ from zkbridge.history.messages import (
     Setup,
     Turn,
 )
+from zkbridge.history.values import MAX_INLINE_BYTES
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import Hidden
 from zkbridge.model.observations import hexadecimal, signed
 from zkbridge.model.transactions import Missed, Transaction, Unusual
-from zkbridge.model.znode import TTL_OWNER, Packed, Znode, join, kind_of, name_of, pack, parent_of, unpack
+from zkbridge.model.znode import TTL_OWNER, Packed, join, kind_of, name_of, pack, parent_of, unpack
 from zkbridge.protocol.base import Ms, Path, Problem, Refused
 from zkbridge.protocol.editing import HIDDEN, OPEN, Ace
-from zkbridge.protocol.znodes import Change
+from zkbridge.protocol.znodes import Change, MissingValue
 from zkbridge.topics.sessions import OWN
+from zkbridge.zookeeper.session import ZooKeeperError
 
 PERIOD = 0.5
 """Seconds between two writes."""
@@ -78,6 +83,9 @@ LONG = 60.0
 
 MOST = 64_000_000
 """Bytes that may wait. Beyond that the disk is too slow, and rows are dropped: the history then has a gap."""
+
+# Beyond this backlog, large values are dropped but their rows are still recorded.
+MAX_PENDING_VALUE_BYTES = 48_000_000
 
 EACH = 300
 """Bytes of a row besides its data, about."""
@@ -131,6 +139,7 @@ class Recorder:
         self,
         kept: Kept,
         tree: Tree,
+        values: ValueSource,
         hidden: Hidden,
         clock: Callable[[], Ms],
         known: Callable[[], Ms],
@@ -144,6 +153,8 @@ class Recorder:
         self._kept, self._tree, self._hidden = kept, tree, hidden
         self._clock, self._known, self._name, self._tell = clock, known, name, tell
         self._handled, self._leader_tells, self._client, self._place = handled, leader_tells, client, place
+        self._values = values
+        self._backfill_due = asyncio.Event()
         self._opened = asyncio.Event()
         self._earlier = Opened()
         """How far the leader had told in an earlier run."""
@@ -231,13 +242,21 @@ class Recorder:
                     session=one.session,
                     readable=None if write.acl is None else may_read(write.acl),
                     data=write.data,
-                    unread=write.unread,
                     acl="" if write.acl is None else _acl(write.acl),
                     znode_kind=write.znode_kind,
                     ttl=write.ttl,
                 )
+                if write.unread:
+                    row = msgspec.structs.replace(row, missing=self._explain_unread(path), size=max(write.length, 0))
                 self._take(row)
         self._lead()
+
+    def _explain_unread(self, path: Path) -> MissingValue:
+        """Return why the learner withheld a value."""
+        if self._hidden.redacts(path):
+            return "was-redacted"
+        # The learner also withholds values whose ACL it cannot evaluate, such as ip: entries. The server decides those.
+        return "was-unreadable" if path in self._tree.locked else "pending"
 
     def _lead(self) -> None:
         """The leader is heard again. It tells everything after its last transaction, which replaces what watches told
@@ -267,7 +286,7 @@ class Recorder:
             told = self._missed < zxid and (leader_tells or zxid <= self._last)
             if not told and change.kind not in ("children", "gap"):
                 self._number = (self._number + 1) % FOUND
-                self._take(self._row(change, self._tree.get(change.path)))
+                self._take(self._row(change))
 
     def _turn(self, one: Transaction) -> None:
         """A session begins or ends."""
@@ -286,26 +305,36 @@ class Recorder:
     def _take(self, row: Row) -> None:
         if not self._kept:
             return
+        size = len(row.data or b"")
+        if size > MAX_INLINE_BYTES and self._waiting + self._owed + size > MAX_PENDING_VALUE_BYTES:
+            row = msgspec.structs.replace(row, data=None, missing="dropped", size=size)
+        if row.missing in ("pending", "dropped"):
+            self._backfill_due.set()
         self._waiting += EACH + len(row.data or b"")
         if self._waiting + self._owed < MOST:
             self._rows.append(row)
         else:
             self._due, self._complete, self._dropped, self._since = True, False, True, int(self._clock())
 
-    def _row(self, change: Change, znode: Znode | None) -> Row:
-        zxid, kind = signed(change.zxid), change.kind
+    def _row(self, change: Change) -> Row:
+        """Build the row for a change that a watch reported."""
+        zxid = signed(change.zxid)
+        kind = change.kind
         assert kind != "children" and kind != "gap"
-        data, unread, readable, size, stamp = None, kind in ("created", "data"), None, -1, 0
+        is_write = kind in ("created", "data")
+        znode = self._values.get_complete(change.path)
+        readable = None
+        stamp = 0
+        size = -1
         if znode is not None:
             if kind == "acl" or znode.mzxid == zxid:
                 readable = not znode.locked
-            if unread and znode.mzxid == zxid:
-                size, stamp = znode.data_length, znode.mtime
-                if self._whole(change.path, znode):
-                    data, unread = None if znode.null else znode.data, False
+            if is_write and znode.mzxid == zxid:
+                stamp = znode.mtime
+                size = znode.data_length
             elif kind == "created" and znode.czxid == zxid:
                 stamp = znode.ctime
-        return Row(
+        row = Row(
             zxid,
             self._number,
             int(change.at),
@@ -317,17 +346,15 @@ class Recorder:
             session=signed(change.owner) if kind == "created" else 0,
             sure=change.sure,
             readable=readable,
-            data=data,
-            unread=unread,
             # Servers tell clients that containers and TTL znodes are persistent.
             znode_kind="ephemeral" if kind == "created" and signed(change.owner) else "",
-            size=size if unread else -1,
+            size=size,
             stamp=stamp,
         )
-
-    def _whole(self, path: str, znode: Znode) -> bool:
-        """Whether all data are known and may be kept."""
-        return not znode.locked and len(znode.data) == znode.data_length and not self._hidden.redacts(path)
+        if not is_write:
+            return row
+        is_same_write = znode is not None and (znode.mzxid == zxid or znode.locked)
+        return with_value(row, znode if is_same_write else None, self._hidden)
 
     async def earlier(self) -> Opened:
         """How far the leader had told in earlier runs. The history has everything until then. The place is empty if
@@ -442,7 +469,7 @@ class Recorder:
         self._writer, hidden = writer, self._hidden
         size = int(self._kept.size * SHARE)
         opened = self._send(Setup(self._kept.folder, size, self._kept.days, hidden.hidden, hidden.redacted))
-        tasks = [asyncio.create_task(work) for work in (self._hear(reader), self._telling(opened))]
+        tasks = [asyncio.create_task(work) for work in (self._hear(reader), self._telling(opened), self._backfill())]
         try:
             done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
             for task in done:
@@ -479,6 +506,33 @@ class Recorder:
         add = Add([self._named(row) for row in self._rows], until, self._anew, self._turns, place, self._since)
         weight, self._rows, self._turns, self._waiting, self._anew = self._waiting, [], [], 0, 0
         self._send(add, weight)
+
+    async def _backfill(self) -> None:
+        """Complete rows that lack their values; see `zkbridge.history.backfill`."""
+        self._backfill_due.set()  # An earlier process may have left pending rows.
+        while True:
+            await self._backfill_due.wait()
+            self._backfill_due.clear()
+            try:
+                while await self._backfill_page():
+                    pass
+            except (ZooKeeperError, TimeoutError):
+                self._backfill_due.set()
+            await asyncio.sleep(PERIOD)
+
+    async def _backfill_page(self) -> bool:
+        """Return False if there was nothing to do."""
+        if self._due:  # The tree may be empty, or from an ensemble that was restored from a backup.
+            self._backfill_due.set()
+            return False
+        self._flush()
+        pending = await self._ask(ReadPending())
+        if not isinstance(pending, Found):
+            self._backfill_due.set()
+            return False
+        if pending.rows:
+            await self._ask(Fill(await fetch_values(pending.rows, self._tree, self._values, self._hidden)))
+        return bool(pending.rows)
 
     async def _comparing(self) -> None:
         while True:
@@ -525,14 +579,13 @@ class Recorder:
         self._dropped = self._dropped and self._due
         if await compared is None:
             raise _Ended(ENDED)
+        self._backfill_due.set()
 
     def _listed(self, part: dict[str, Packed], *, first: bool) -> Listed:
-        if self._hidden.redacted:
-            part = {
-                path: _without_data(packed) if self._hidden.redacts(path) else packed for path, packed in part.items()
-            }
+        redacted = frozenset(filter(self._hidden.redacts, part)) if self._hidden.redacted else frozenset[str]()
+        part |= {path: _without_data(part[path]) for path in redacted}
         locked = self._tree.locked
-        return Listed(part, frozenset(path for path in part if path in locked), self._tree.kinds, first)
+        return Listed(part, frozenset(path for path in part if path in locked), self._tree.kinds, first, redacted)
 
     async def _ask(self, question: messages.Question) -> messages.Answer:
         answer = await self._send(question)

@@ -54,6 +54,7 @@ from zkbridge.history.values import HAS_DIGEST, MAX_INLINE_BYTES, VALUES_FILE, V
 from zkbridge.model.znode import join, kind_shown, name_of, owner_of, parent_of, unpack
 from zkbridge.monitoring.plot_files import Folder, UnusableFolder
 from zkbridge.protocol.editing import OPEN
+from zkbridge.protocol.znodes import MissingValue
 
 FILE = "changes.duckdb"
 
@@ -75,8 +76,11 @@ FEWER = 0.2
 # Each run scans all rows, so age-based retention does not run on every call of `Store.keep_up`.
 RETENTION_INTERVAL_MS = 3_600_000
 
-BASE = 4
-"""The data of the whole tree may take one part in so many of the allowed size."""
+# The fraction of the disk budget for the values that one comparison finds. The first comparison is the baseline.
+BASELINE_RATIO = 0.25
+
+MAX_BACKFILL_ROWS = 2_000
+MAX_BACKFILL_BYTES = 2_000_000
 
 DAY = 86_400_000
 
@@ -106,7 +110,7 @@ _COLUMNS = {
     "sure": "BOOLEAN DEFAULT true",
     "readable": "BOOLEAN",
     "data": "BLOB",
-    "unread": "BOOLEAN DEFAULT false",
+    "missing": "VARCHAR DEFAULT ''",
     "acl": "VARCHAR DEFAULT ''",
     "since": "BIGINT DEFAULT 0",
     "znode_kind": "VARCHAR DEFAULT ''",
@@ -131,7 +135,7 @@ _LISTED = {
     "znode_kind": "VARCHAR",
     "readable": "BOOLEAN",
     "data": "BLOB",
-    "unread": "BOOLEAN",
+    "missing": "VARCHAR",
     "size": "INTEGER",
 }
 
@@ -241,7 +245,7 @@ SELECT parent, name, czxid, ctime, session, znode_kind, listed.readable, last.se
     if(exact, mtime, next.ms) AS mtime,
     if(exact, listed.version, next.version) AS version,
     if(exact, data, NULL) AS data,
-    if(exact, unread, true) AS unread,
+    if(exact, missing, 'overwritten') AS missing,
     if(exact, size, -1) AS size,
     heard <= $zxid AND (coalesce(last.aversion NOT IN (-1, listed.aversion), false)
         OR coalesce(last.readable, true) <> listed.readable) AS other_acl,
@@ -252,6 +256,31 @@ WHERE next.kind IS NULL OR next.kind = 'created' OR (next.kind = 'data' AND czxi
 """Each path before and after the gap: as it was last known, and as it is. What was heard meanwhile is no part of the
 gap. So a znode with such changes is taken as it was before the ``next`` one of them, as far as that is known."""
 
+_APPLY_BASELINE_BUDGET = """
+UPDATE now SET data = NULL, missing = 'over-budget' WHERE place IN (
+    SELECT place FROM now
+    WHERE there AND size > 0 AND missing IN ('', 'pending')
+        AND (anew OR mzxid > seen OR greatest(version, 0) <> before)
+    QUALIFY sum(size) OVER (ORDER BY size, place) > $budget_bytes
+)
+"""
+
+# A value that was dropped under load can still be fetched if it is the last one written.
+_PENDING = f"""
+SELECT * FROM (
+    SELECT {", ".join(_COLUMNS)} FROM (
+        FROM changes WHERE missing = 'pending'
+        UNION ALL FROM changes WHERE missing = 'dropped' AND place(zxid, number) IN (
+            SELECT max(place(zxid, number)) FROM changes
+            WHERE kind IN ('created', 'data', 'deleted') AND own IN (SELECT own FROM changes WHERE missing = 'dropped')
+            GROUP BY above, own
+        )
+    ) ORDER BY size LIMIT {MAX_BACKFILL_ROWS}
+) QUALIFY sum(size) OVER (ORDER BY size, zxid, number) - size < {MAX_BACKFILL_BYTES}
+"""
+
+_FILLED = {name: _COLUMNS[name] for name in ("zxid", "number", "parent", "name", "data", "missing", "size")}
+
 # Rows that are found with the same zxid have different numbers, which also put them into their order.
 _DIFFERENT = (
     # What is gone, or was deleted before it was created again.
@@ -259,15 +288,15 @@ _DIFFERENT = (
         ms: if(there, ctime, at_ms), since: at_since, sure: false, parent, name
         FROM now WHERE alive AND (anew OR NOT there)""",
     f"""SELECT kind: 'created', zxid: czxid, number: {2 * FOUND} + place, ms: ctime, version: 0, session, znode_kind,
-        parent, name, readable, data: if(mzxid = czxid, data, NULL), unread: unread OR mzxid <> czxid,
-        size: if(mzxid = czxid, size, -1) FROM now WHERE there AND anew""",
+        parent, name, readable, data: if(mzxid = czxid, data, NULL), size: if(mzxid = czxid, size, -1),
+        missing: if(mzxid = czxid OR NOT readable, missing, 'overwritten') FROM now WHERE there AND anew""",
     f"""SELECT kind: 'data', zxid: mzxid, number: {3 * FOUND} + place, ms: mtime, version, parent, name, readable, data,
-        unread, size, sure: exact, writes: greatest(1, version::BIGINT - if(anew, 0, coalesce(before, 0)))
+        missing, size, sure: exact, writes: greatest(1, version::BIGINT - if(anew, 0, coalesce(before, 0)))
         FROM now WHERE there AND mzxid <> czxid AND mzxid > coalesce(seen, -1)
         AND (exact OR version > if(anew, 0, coalesce(before, 0)))""",
     # A restored ensemble has an older version.
     f"""SELECT kind: 'data', zxid: at_zxid, number: {3 * FOUND} + place, ms: at_ms, since: at_since, version, parent,
-        name, readable, data, unread, size, sure: false FROM now WHERE there AND alive AND NOT anew AND exact
+        name, readable, data, missing, size, sure: false FROM now WHERE there AND alive AND NOT anew AND exact
         AND mzxid <= seen AND greatest(version, 0) <> before""",
     f"""SELECT kind: 'acl', zxid: at_zxid, number: {4 * FOUND} + place, ms: at_ms, since: at_since, sure: false, parent,
         name, readable FROM now WHERE there AND alive AND NOT anew AND other_acl""",
@@ -313,7 +342,7 @@ DELETE FROM sorted WHERE zxid <= $zxid AND rowid NOT IN (
 # Values expire in the order in which they were overwritten or deleted, not written: the value of an old znode that was
 # deleted a minute ago is the one that a user will restore. Current values expire last, largest first.
 _EXPIRE_VALUES = f"""
-UPDATE sorted SET data = NULL, unread = true WHERE {HAS_DIGEST} AND data IN (
+UPDATE sorted SET data = NULL, missing = 'expired' WHERE {HAS_DIGEST} AND data IN (
     SELECT digest FROM (
         SELECT digest, max(replaced_zxid) AS last_used_zxid, max(size) AS bytes FROM (
             SELECT if({HAS_DIGEST}, data, NULL) AS digest, size,
@@ -439,7 +468,8 @@ class Store:
             for table in ("sorted", "recent"):
                 for path in redacted:
                     where = "true" if path == "/" else _AT
-                    words = f"UPDATE {table} SET data = NULL, unread = true WHERE data IS NOT NULL AND {where}"
+                    update = f"UPDATE {table} SET data = NULL, missing = 'was-redacted'"
+                    words = f"{update} WHERE data IS NOT NULL AND {where}"
                     self._database.execute(words, {} if path == "/" else _of(path))
             self._sweep_values(self._database)
 
@@ -457,22 +487,24 @@ class Store:
         with self._write_lock:
             database.execute("CHECKPOINT")
 
-    def _store_values(self, values: Sequence[bytes | None]) -> list[bytes | None]:
-        """Move large values to the value store, and return the ``data`` column for each value.
+    def _store_values(self, rows: Sequence[Row]) -> list[Row]:
+        """Move large values to the value store, and return the rows with digests in their place.
 
         Call it inside `_write_transaction`, so that no sweep begins before the rows are committed.
         """
-        large = [value for value in values if value and len(value) > MAX_INLINE_BYTES]
-        digests = iter(self._values.add(large))
-        self._added += sum(map(len, large))
-        return [next(digests) if value and len(value) > MAX_INLINE_BYTES else value for value in values]
+        large = {index: row.data for index, row in enumerate(rows) if row.data and len(row.data) > MAX_INLINE_BYTES}
+        stored_rows = list(rows)
+        for (index, value), digest in zip(large.items(), self._values.add(large.values()), strict=True):
+            stored_rows[index] = msgspec.structs.replace(rows[index], data=digest, size=len(value))
+            self._added += len(value)
+        return stored_rows
 
     def _load_value(self, row: Row) -> Row:
         """Replace the digest in a row with its value."""
         if row.data is None or row.size <= MAX_INLINE_BYTES:
             return row
         value = self._values.resolve(row.data, row.size)
-        return msgspec.structs.replace(row, data=value, unread=value is None)
+        return msgspec.structs.replace(row, data=value, missing="expired" if value is None else "")
 
     @property
     def opened(self) -> Opened:
@@ -502,13 +534,7 @@ class Store:
                     self._database.execute(f"DELETE FROM {table} WHERE zxid >= ? OR since > ?", [anew, since])
                 self._database.execute("UPDATE known SET zxid = least(zxid, ?)", [anew - 1])
             if rows:
-                stored_rows = [
-                    msgspec.structs.replace(row, data=data, size=len(row.data))
-                    if row.data and data is not row.data
-                    else row
-                    for row, data in zip(rows, self._store_values([row.data for row in rows]), strict=True)
-                ]
-                text = msgspec.json.encode(stored_rows).decode()
+                text = msgspec.json.encode(self._store_values(rows)).decode()
                 self._database.execute(_ADD, [text])
                 self._added += len(text)
             if turns:
@@ -522,12 +548,23 @@ class Store:
         """Some znodes as they are now; see `compare`."""
         if part.first:
             self._forget_listed()
-        found: list[dict[str, Any]] = []
+        found = []
         for path, packed in part.znodes.items():
             znode = unpack(packed, locked=path in part.locked)
-            self._listed += len(znode.data)
-            short = znode.data_length > len(znode.data) or self._listed > self._size // BASE
-            unread = znode.locked or short
+            missing: MissingValue = ""
+            if path in part.redacted:
+                missing = "was-redacted"
+            elif znode.locked:
+                missing = "was-unreadable"
+            elif (
+                len(znode.data) < znode.data_length
+                or len(znode.data) > MAX_INLINE_BYTES
+                or (znode.data and self._listed > self._size * BASELINE_RATIO)
+            ):
+                # Most of these are already recorded. The backfill fetches those that are not.
+                missing = "pending"
+            else:
+                self._listed += len(znode.data)
             found.append(
                 {
                     "parent": parent_of(path),
@@ -543,14 +580,12 @@ class Store:
                     "session": znode.owner if znode.kind == "ephemeral" else 0,
                     "znode_kind": "" if kind_shown(znode, part.kinds) == "unknown" else znode.kind,
                     "readable": not znode.locked,
-                    "data": None if unread or znode.null else znode.data,
-                    "unread": unread,
+                    "data": None if missing or znode.null else znode.data,
+                    "missing": missing,
                     "size": znode.data_length,
                 }
             )
-        with _explained(), self._write_transaction():
-            for record, data in zip(found, self._store_values([record["data"] for record in found]), strict=True):
-                record["data"] = data
+        with _explained():
             self._database.execute(_LIST, [msgspec.json.encode(found).decode()])
 
     def compare(self, now: Compare) -> None:
@@ -559,6 +594,7 @@ class Store:
         with _explained(), self._write_transaction():
             last, until = self._database.execute("FROM known").fetchall()[0]
             self._database.execute(_NOW, {"zxid": now.zxid, "ms": now.ms, "since": until, "known": last})
+            self._database.execute(_APPLY_BASELINE_BUDGET, {"budget_bytes": int(self._size * BASELINE_RATIO)})
             gap = Row(last, END, max(now.ms, until), "gap", since=until)
             self._database.execute(_ADD, [msgspec.json.encode([gap]).decode()])
             for different in _DIFFERENT:
@@ -569,6 +605,28 @@ class Store:
             self._know(max(now.zxid, heard), now.ms)
             self._database.execute("DROP TABLE now")
         self._forget_listed()
+
+    def read_pending(self) -> Found:
+        """Read a page of the rows whose values may still be in ZooKeeper, smallest first."""
+        with _explained():
+            return Found([Row(*columns) for columns in self._database.execute(_PENDING).fetchall()])
+
+    def fill(self, rows: Sequence[Row]) -> None:
+        """Store the values of rows from `read_pending`, or the reasons why they are missing."""
+        self._moments.renew()
+        zxids = [row.zxid for row in rows]
+        with _explained(), self._moving, self._write_transaction():
+            encoded_rows = msgspec.json.encode(self._store_values(rows)).decode()
+            for table in ("sorted", "recent"):
+                self._database.execute(
+                    f"""UPDATE {table} SET data = filled.data, missing = filled.missing, size = filled.size
+                    FROM ({_from_json(_FILLED)}) AS filled({", ".join(_FILLED)})
+                    WHERE {table}.zxid = filled.zxid AND {table}.number = filled.number
+                        AND {table}.parent = filled.parent AND {table}.name = filled.name
+                        AND {table}.zxid BETWEEN {min(zxids):d} AND {max(zxids):d}
+                        AND {table}.missing IN ('pending', 'dropped')""",
+                    [encoded_rows],
+                )
 
     def _forget_listed(self) -> None:
         with _explained():
@@ -734,7 +792,7 @@ class Store:
                 if row.size <= wanted.max_value_bytes and total_bytes <= wanted.max_total_bytes:
                     rows[index] = self._load_value(row)
                 else:
-                    rows[index] = msgspec.structs.replace(row, data=None, unread=True)
+                    rows[index] = msgspec.structs.replace(row, data=None, missing="not-in-file")
             return msgspec.structs.replace(span, tree=rows[: len(span.tree)], rows=rows[len(span.tree) :])
 
     def _load_znodes(self, states: Sequence[tuple[Any, ...]]) -> Iterator[PastZnode]:
@@ -744,15 +802,17 @@ class Store:
             # DuckDB finds a few rows much faster by literals than by a join.
             parent_keys = ", ".join({f"{above:d}" for _, above, *_ in batch})
             zxids = ", ".join({f"{place >> 32:d}" for _, _, place, *_ in batch})
-            query = f"""SELECT place(zxid, number), version, data, size, unread FROM changes
+            query = f"""SELECT place(zxid, number), version, data, size, missing FROM changes
                 WHERE above IN ({parent_keys}) AND zxid IN ({zxids}) AND kind NOT IN ('acl', 'gap')"""
             writes = {place: write for place, *write in self._database.execute(query).fetchall()}
             for path, _, place, kind, owner, acl, ttl in batch:
                 # Retention may have removed the row or its value since the table was built.
-                version, data, size, unread = writes.get(place, (-1, None, -1, True))
+                missing: MissingValue
+                version, data, size, missing = writes.get(place, (-1, None, -1, "expired"))
                 value = self._values.resolve(data, size)
-                unread = unread or (value is None and data is not None)
-                yield PastZnode(path.replace("\1", "/"), kind, owner, acl, ttl, place >> 32, version, value, unread)
+                if value is None and data is not None:
+                    missing = "expired"
+                yield PastZnode(path.replace("\1", "/"), kind, owner, acl, ttl, place >> 32, version, value, missing)
 
     def read_differences(self, wanted: ReadDifferences) -> Differences:
         """The znodes that were others at a second moment. It takes as long as there were changes between the two."""
@@ -866,19 +926,17 @@ class Store:
             self._sort_recent(database)
             expired_count = _number(database, _EXPIRE_VALUES)
             self._sweep_values(database)
-            return expired_count > 0 and not self._listed
+            return expired_count > 0
         if self._forget(database, _number(database, f"SELECT approx_quantile(zxid, {FEWER}) FROM {_REST}")):
             return True
         # Only the last state of each znode is left.
-        database.execute(f"UPDATE sorted SET data = NULL, unread = true WHERE data IS NOT NULL AND NOT {HAS_DIGEST}")
+        database.execute(f"UPDATE sorted SET data = NULL, missing = 'expired' WHERE data <> '' AND NOT {HAS_DIGEST}")
         self._checkpoint(database)
         return False
 
     def _sweep_values(self, database: duckdb.DuckDBPyConnection) -> None:
         """Delete the large values that no row refers to."""
         with self._write_lock:
-            if self._listed:  # The temporary table of a running comparison refers to values too.
-                return
             self._values.begin_sweep()
         result = database.execute(f"SELECT DISTINCT data FROM changes WHERE {HAS_DIGEST} ORDER BY data")
         self._values.sweep(digest for (digest,) in iter(result.fetchone, None))

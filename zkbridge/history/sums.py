@@ -52,7 +52,7 @@ SELECT {{by}}, sum(
 )::BIGINT
 FROM changes JOIN (
     SELECT above, own, max(place(zxid, number)) AS now, max(place(zxid, number)) FILTER (ms < $first) AS before
-    FROM changes WHERE kind IN ('created', 'data', 'deleted') AND (NOT unread OR size >= 0) AND ms <= $last
+    FROM changes WHERE kind IN ('created', 'data', 'deleted') AND (missing = '' OR size >= 0) AND ms <= $last
         AND {{where}}
     GROUP BY above, own HAVING max(ms) >= $first
 ) AS last ON changes.above = last.above AND changes.own = last.own AND place(zxid, number) IN (now, before)

@@ -22,7 +22,7 @@ MAX_INLINE_BYTES = 256
 HAS_DIGEST = f"(data IS NOT NULL AND size > {MAX_INLINE_BYTES})"
 
 # SQL expression for the length of a row's value in bytes, or -1 if it is unknown.
-DATA_LENGTH = f"if(unread OR {HAS_DIGEST}, size, coalesce(octet_length(data), 0))"
+DATA_LENGTH = f"if(missing <> '' OR {HAS_DIGEST}, size, coalesce(octet_length(data), 0))"
 
 # Bounds the rollback journal, and the time for which a sweep blocks reads and writes.
 MAX_DELETE_BATCH_BYTES = 2_000_000

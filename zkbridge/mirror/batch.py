@@ -6,10 +6,13 @@ from collections.abc import Callable, Iterable, Sequence
 
 from zkbridge.mirror.walk import AIM, MOST_CHARACTERS, MOST_PATHS, NO_AUTH, OVERHEAD, PER_NAME
 from zkbridge.model.observations import WatchEvent
-from zkbridge.model.znode import Packed, Znode, parent_of, unpack
+from zkbridge.model.znode import STAT, Packed, Znode, parent_of, unpack
 
 UNKNOWN = 10_000
 """Bytes that a new znode is assumed to have."""
+
+# Limits the complete values that a batch retains for the history, which fetches the others again.
+MAX_COMPLETE_BYTES = 32_000_000
 
 
 class Batch:
@@ -33,6 +36,9 @@ class Batch:
         """Functions to call when the tree has what was read."""
         self.states: dict[str, Packed | None] = {}
         """The packed znodes that were read. None if there is no such znode."""
+        self.complete: dict[str, Packed] = {}
+        """The complete form of znodes whose values are truncated in `states`."""
+        self._complete_bytes = 0
         self.locks: set[str] = set()
         self.names: dict[str, list[str]] = {}
         self._asked = self._at = 0
@@ -76,6 +82,17 @@ class Batch:
                 self.states[path] = None
         self._asked += len(locked)
         return list(locked)
+
+    def truncate(self, paths: Sequence[str], preview_bytes: int) -> None:
+        """Cut the values that were read for ``paths`` to the preview, and retain their complete form."""
+        for path in paths:
+            packed = self.states.get(path)
+            if packed is None or len(packed) <= preview_bytes + STAT.size:
+                continue
+            self.states[path] = packed[:preview_bytes] + packed[-STAT.size :]
+            if self._complete_bytes + len(packed) <= MAX_COMPLETE_BYTES:
+                self.complete[path] = packed
+                self._complete_bytes += len(packed)
 
     def locked(self, path: str, packed: Packed | None) -> None:
         """Store the Stat of a locked znode; None if it no longer exists."""

@@ -40,7 +40,7 @@ from zkbridge.mirror.walk import Walk
 from zkbridge.model.members import members
 from zkbridge.model.observations import Costs, Member, SessionFacts, WatchEvent
 from zkbridge.model.transactions import Missed, Transaction
-from zkbridge.model.znode import Znode, name_of, pack, parent_of, unpack
+from zkbridge.model.znode import Packed, Znode, name_of, pack, parent_of, unpack
 from zkbridge.protocol.base import Ms, Problem
 from zkbridge.protocol.clusters import PREVIEW
 from zkbridge.protocol.editing import Ace
@@ -70,6 +70,9 @@ CHECKED = 1_000
 
 PATIENCE = 1.0
 """Seconds that the leader may be away, or tell less than a server shows, until watches drive the tree again."""
+
+# Few enough that watch events do not queue behind many large replies.
+MAX_CONCURRENT_FETCHES = 8
 
 
 class Mirror:
@@ -112,6 +115,7 @@ class Mirror:
         self._walk: Walk | None = None
         self._reader = Reader(session, self._fine, preview, tree.get)
         self._batch: Batch | None = None
+        self._complete: Mapping[str, Packed] = {}
         self._backlog = Backlog()
         self._flushing: asyncio.Handle | None = None
         self._flushed = 0.0
@@ -177,6 +181,21 @@ class Mirror:
     async def read(self, path: str) -> tuple[Znode, bytes] | None:
         """`Reader.read`: one znode with all of its data, as it is now."""
         return await self._reader.read(path)
+
+    def get_complete(self, path: str) -> Znode | None:
+        """Return a znode from the tree. During ``on_changes``, it has its complete value if that was just read."""
+        packed = self._complete.get(path)
+        return self._tree.get(path) if packed is None else unpack(packed)
+
+    async def fetch_complete(self, paths: Sequence[str]) -> dict[str, Znode | None]:
+        """Read znodes with their complete values, after a sync. Raises like `Session.ask`."""
+        await self.catch_up()
+        znodes: dict[str, Znode | None] = {}
+        for start in range(0, len(paths), MAX_CONCURRENT_FETCHES):
+            group = paths[start : start + MAX_CONCURRENT_FETCHES]
+            for path, result in zip(group, await asyncio.gather(*map(self.read, group)), strict=True):
+                znodes[path] = None if result is None else result[0]
+        return znodes
 
     async def catch_up(self, *paths: str) -> None:
         """Wait until the tree has everything that was acknowledged to any client before this call. Raises like
@@ -561,7 +580,9 @@ class Mirror:
         changes = self._logged(entries)
         self._tell()
         if changes:
+            self._complete = {path: packed for path, packed in batch.complete.items() if states.get(path) is not None}
             _call(self.on_changes, changes)
+            self._complete = {}
 
     def _special(self) -> list[str]:
         """Paths of containers and TTL znodes, as the leader has told."""

@@ -14,6 +14,7 @@ import msgspec
 from zkbridge.mirror.batch import Batch
 from zkbridge.mirror.walk import Plan, Walk
 from zkbridge.model.znode import Packed, Znode, pack, unpack
+from zkbridge.protocol.editing import LARGEST
 from zkbridge.zookeeper.requests import NO_AUTH, NO_NODE, MultiRead, ReadData, ReadStat
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 
@@ -104,7 +105,7 @@ class Reader:
                 self._in_flight -= 1
                 self.walk(walk, progress, done)
 
-        self._ask(plan.data, plan.children, answered)
+        self._ask(plan.data, plan.children, self._preview, answered)
 
     # ── a batch ─────────────────────────────────────────────────────────────
 
@@ -125,6 +126,7 @@ class Reader:
                 return
             for path in batch.took(data, children, value):
                 self._session.send(ReadStat(self._absolute(path)), partial(locked, path))
+            batch.truncate(data, self._preview)
             go_on()
 
         def locked(path: str, packed: Any, error: int) -> None:
@@ -132,9 +134,11 @@ class Reader:
                 batch.locked(path, self._known(path) if error == NO_AUTH else packed)
                 go_on()
 
-        self._ask(data, children, answered)
+        self._ask(data, children, LARGEST, answered)
 
-    def _ask(self, data: Sequence[str], children: Sequence[str], answered: Callable[[Any, int], None]) -> None:
+    def _ask(
+        self, data: Sequence[str], children: Sequence[str], max_value_bytes: int, answered: Callable[[Any, int], None]
+    ) -> None:
         if self._session.hosts.chroot:
             data, children = [self._absolute(p) for p in data], [self._absolute(p) for p in children]
-        self._session.send(MultiRead(data, children, self._preview), answered)
+        self._session.send(MultiRead(data, children, max_value_bytes), answered)

@@ -10,7 +10,7 @@ import hashlib
 from typing import Any, Literal
 
 from zkbridge.protocol.base import Hex, Message, Ms, Path, Problem, Request
-from zkbridge.protocol.znodes import Kind, Stat
+from zkbridge.protocol.znodes import Kind, Stat, Unseen
 
 LARGEST = 16_777_216
 """Bytes of the longest data that Zooscope handles. Servers accept about 1 MB, unless ``jute.maxbuffer`` says
@@ -292,6 +292,8 @@ class Entry(Message, frozen=True):
     unlisted: int = 0
     sequence_counter: int = 0
     """The number of its next sequential child; 0 if that is not known."""
+    unseen: Unseen = ""
+    """Only of a znode from the history: why it is ``locked``."""
 
 
 class Paged(Message, frozen=True):

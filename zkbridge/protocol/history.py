@@ -7,8 +7,7 @@ from typing import Literal
 
 from zkbridge.protocol.base import Hex, Message, Ms, Path, Request
 from zkbridge.protocol.editing import Ace, Entry
-
-Unseen = Literal["", "not-recorded", "acl-denied", "redacted", "not-live"]
+from zkbridge.protocol.znodes import Unseen
 
 MOST = 1_000
 """Changes in one answer."""
@@ -61,9 +60,6 @@ class PastChange(Message, frozen=True):
     data: bytes | None = None
     """After the change. If they are missing, ``unseen`` says why; otherwise they are null."""
     unseen: Unseen = ""
-    """'not-recorded': Zooscope did not read these data, or they are too long. 'acl-denied': the znode's ACL does not
-    let Zooscope read them now, or did not in the end. 'redacted': the configuration hides them. 'not-live': without a
-    connection, the ACL cannot be checked."""
     acl: list[Ace] | None = None
     since: Ms | None = None
     """The beginning of a gap; 0 if nothing was recorded before it. Of a change that was found after a gap, and of which

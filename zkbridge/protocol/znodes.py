@@ -12,6 +12,14 @@ Kind = Literal["persistent", "ephemeral", "container", "ttl"]
 ShownKind = Literal[Kind, "unknown"]
 """'unknown': not ephemeral. ZooKeeper does not tell its clients more."""
 
+MissingValue = Literal[
+    "", "pending", "overwritten", "over-budget", "expired", "dropped", "was-redacted", "was-unreadable", "not-in-file"
+]
+"""Why the history has no value for a write; '' if it has one. docs/api.md describes each reason."""
+
+Unseen = Literal[MissingValue, "acl-denied", "redacted", "not-live"]
+"""Why a past value is not shown: it is missing, or the user is not allowed to see it now."""
+
 
 class Row(Message, frozen=True):
     """A child in a list. Lists carry no data."""
@@ -105,9 +113,8 @@ class Znode(Message, frozen=True):
     """The first ``preview`` bytes of its data in base64; at most 65,536. The bytes that Zooscope keeps (``--preview``,
     1,024) come at once, and the others when they have been read."""
     preview: int = 0
-    unseen: Literal["", "not-recorded", "not-live"] = ""
-    """Only of a past moment: why its data are missing. They were not recorded, or Zooscope cannot check now whether it
-    may read the znode."""
+    unseen: Unseen = ""
+    """Only at a past point in time: why the value is missing."""
     stat: Stat | None = None
     explained: list[Explained] = []
     holder: str = ""

@@ -7,9 +7,10 @@ import { parentOf } from "../lib/paths";
 import type { DialogContext } from "./dialog";
 import { counterWarning, jobId, type Report, reportIn } from "./jobs";
 import { Gaze } from "./live_znode";
+import { MISSING_VALUE_LABELS } from "./missing_value";
 import { TransferForm } from "./transfer_form";
 
-const LEFT_OUT: Record<string, string> = { ephemeral: "ephemeral", locked: "not recorded" };
+const LEFT_OUT: Record<string, string> = { ephemeral: "ephemeral", locked: "not readable", ...MISSING_VALUE_LABELS };
 
 export class BringBackDialog extends TransferForm {
   readonly kind = "bring-back";
@@ -63,7 +64,7 @@ export class BringBackDialog extends TransferForm {
 
   private told({ counts, differences }: Report): TemplateResult {
     const { create = 0, overwrite = 0, same = 0, skip = 0, conflict = 0 } = counts;
-    const why = new Set(differences.filter(({ what }) => what === "skip").flatMap(({ differs }) => LEFT_OUT[differs[0] ?? ""] ?? "there with other content"));
+    const why = new Set(differences.filter(({ what }) => what === "skip").flatMap(({ differs }) => LEFT_OUT[differs[0] ?? ""] ?? (differs.length ? "there with other content" : "under a znode that is left out")));
     return html`<p><b>${plural(create, "znode")}</b> ${create === 1 ? "comes" : "come"} back at this path, as before the deletion.
         ${same ? `${plural(same, "znode")} ${same === 1 ? "is" : "are"} there already.` : nothing}
         ${overwrite ? `${plural(overwrite, "znode")} ${overwrite === 1 ? "is" : "are"} overwritten.` : nothing}

@@ -9,6 +9,7 @@ import type { FullView } from "./dialog";
 import { chooser, chosenWords, shownWords, SOME, type ZnodeState } from "./pane_state";
 import { hex, type LinePiece, toHex } from "./content";
 import { hasDraft } from "./editor/drafts";
+import { MISSING_VALUE_MESSAGES } from "./missing_value";
 import { targetOfZnode } from "./selection";
 
 // A button that copies a text, and says whether this worked.
@@ -29,17 +30,11 @@ export function copyButton(state: ZnodeState, what: string, label: string, text:
 
 // The data of a znode, decoded or as bytes, and the button that opens the editor.
 
-/** Why a past moment has no data. */
-const UNSEEN = {
-  "not-recorded": "These data were not recorded.",
-  "not-live": "Zooscope cannot check now whether it may read this znode.",
-};
-
 export function dataTab(view: FullView, state: ZnodeState): TemplateResult {
   const { preview = 0, stat } = state.last ?? {};
   const length = stat?.data_length ?? preview;
   if (state.last?.redacted) return html`${named(state)}${warned(REDACTED, "i-unseen")}`;
-  if (state.last?.unseen) return html`${named(state)}${warned(UNSEEN[state.last.unseen], "i-unseen")}`;
+  if (state.last?.unseen) return html`${named(state)}${warned(MISSING_VALUE_MESSAGES[state.last.unseen], "i-unseen")}`;
   return html`${named(state)} ${length === 0 ? html`<div class="zn-meta"><span class="zn-empty">No data.</span>${editButton(view, state)}</div>` : data(view, state, preview, length)}`;
 }
 

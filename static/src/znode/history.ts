@@ -3,7 +3,7 @@ import { diffLines } from "diff";
 import { html, nothing } from "lit-html";
 import { listOf, withQuery } from "../lib/api";
 import { problemNote } from "../lib/form";
-import { count, escaped, moment, pieceView, plural, REDACTED, visible, znodePath, zxidWords } from "../lib/format";
+import { count, escaped, moment, pieceView, plural, visible, znodePath, zxidWords } from "../lib/format";
 import { changeTime, momentLink } from "../lib/moment";
 import type { PastChange } from "../lib/recording";
 import type { Problem, Znode } from "../protocol";
@@ -12,6 +12,7 @@ import { type Ace, aclList, OPEN, sameAcl } from "./acl";
 import { content, hex, lines as inPieces } from "./content";
 import type { FullView, Span } from "./dialog";
 import { fromBase64 } from "./bytes";
+import { MISSING_VALUE_MESSAGES, type MissingReason } from "./missing_value";
 import type { ZnodeState } from "./pane_state";
 
 // What happened to one znode: each version with its time, who wrote it, and what was different. It grows while it is open.
@@ -19,7 +20,7 @@ import type { ZnodeState } from "./pane_state";
 export interface Change extends PastChange {
   /** Base64. Null for null data, and if `unseen` says why they are missing. */
   data: string | null;
-  unseen: "" | "not-recorded" | "acl-denied" | "redacted" | "not-live";
+  unseen: "" | MissingReason;
   acl: readonly Ace[] | null;
   /** The address of the session's client; '' if it is not known. */
   client: string;
@@ -27,6 +28,9 @@ export interface Change extends PastChange {
 
 /** Changes that are read at first, and more each time when a person asks for older ones. */
 const PART = 50;
+
+/** The server ends a page early once its values total this many bytes (docs/api.md). */
+const PAGE_DATA_BYTES = 4_000_000;
 
 /** ms between two readings: a znode may change 20 times a second. With all below it, something may always change. */
 const PAUSE = 500;
@@ -58,48 +62,48 @@ export class HistoryReading {
   below = false;
   /** Only in this time. */
   span: Span | null = null;
-  private limit = PART;
+  /** Whether there can be older changes. */
+  more = false;
+  private pageCount = 1;
   private path = "";
   private state = "";
   private busy = false;
 
-  /** Whether there can be older ones. */
-  get more(): boolean {
-    return this.rows !== null && this.rows.length >= this.limit;
-  }
-
   /** Called at each drawing. `state` is another text whenever the znode has changed. */
   follow(view: FullView, path: string, state: string): void {
     if (this.path === path && this.state === state) return;
-    if (this.path !== path) Object.assign(this, { rows: null, problem: null, limit: PART, span: null });
+    if (this.path !== path) Object.assign(this, { rows: null, problem: null, pageCount: 1, span: null });
     Object.assign(this, { path, state });
     void this.read(view);
   }
 
   /** Read others at the next drawing. */
   choose(what: { below?: boolean; span?: Span | null }): void {
-    Object.assign(this, what, { rows: null, problem: null, limit: PART, state: "" });
+    Object.assign(this, what, { rows: null, problem: null, pageCount: 1, state: "" });
   }
 
   older(view: FullView): void {
-    this.limit += PART;
+    this.pageCount += 1;
     void this.read(view);
   }
 
   private get wanted(): string {
-    return `${this.path} ${this.state} ${this.limit} ${this.below} ${this.span?.from}`;
+    return `${this.path} ${this.state} ${this.pageCount} ${this.below} ${this.span?.from}`;
   }
 
   private async read(view: FullView): Promise<void> {
     if (this.busy) return;
     this.busy = true;
     for (let read = ""; read !== this.wanted; ) {
-      const { path, limit, below, span } = this;
+      const { path, below, span } = this;
       read = this.wanted;
-      const { ok, value, problem } = await view.znodes.actions.request("GET", withQuery("/api/history", { path, below: below || undefined, latest: true, limit, gaps: true, ...span }));
+      const { changes, more, problem } = await this.fetchPages(view);
       if (path !== this.path || below !== this.below || span !== this.span) continue;
       // What was read before stays if it cannot be read now.
-      if (ok) this.take(listOf(value).filter(isChange).reverse());
+      if (changes) {
+        this.take(changes);
+        this.more = more;
+      }
       this.problem = problem;
       view.send({ want: "redraw" });
       await new Promise((resolve) => setTimeout(resolve, below ? LONG_PAUSE : PAUSE));
@@ -107,10 +111,35 @@ export class HistoryReading {
     this.busy = false;
   }
 
-  private take(changes: readonly Change[]): void {
-    const known = new Map(this.rows?.map((row) => [row.change.id, row.lines]));
-    this.rows = changes.map((change, at) => ({ change, lines: known.get(change.id) ?? linesOf(change, replacedBy(changes, at)) }));
+  /** Fetch the changes, newest first. `changes` is null if a request failed. */
+  private async fetchPages(view: FullView): Promise<{ changes: Change[] | null; more: boolean; problem: Problem | null }> {
+    const { path, below, span, pageCount } = this;
+    const changes: Change[] = [];
+    let more = true;
+    for (let pageIndex = 0; more && pageIndex < pageCount; pageIndex += 1) {
+      const query = { path, below: below || undefined, latest: true, limit: PART, gaps: true, before: changes.at(-1)?.id, ...span };
+      const { ok, value, problem } = await view.znodes.actions.request("GET", withQuery("/api/history", query));
+      if (!ok) return { changes: null, more: false, problem };
+      const page = listOf(value).filter(isChange).reverse();
+      changes.push(...page);
+      more = mayBeTruncated(page);
+    }
+    return { changes, more, problem: null };
   }
+
+  private take(changes: readonly Change[]): void {
+    // A diff is reused unless its value has arrived since, or it was the oldest row and had nothing to compare with.
+    const key = ({ id, unseen }: Change): string => `${id} ${unseen}`;
+    const known = new Map(this.rows?.slice(0, -1).map((row) => [key(row.change), row.lines]));
+    this.rows = changes.map((change, at) => ({ change, lines: known.get(key(change)) ?? linesOf(change, replacedBy(changes, at)) }));
+  }
+}
+
+/** Whether the server may have ended this page at one of its limits. Withheld values count toward the byte limit too. */
+export function mayBeTruncated(page: readonly Change[]): boolean {
+  const dataBytes = page.reduce((total, { data }) => total + (data?.length ?? 0) * 0.75, 0);
+  const hasWithheldValues = page.some(({ unseen }) => unseen === "acl-denied" || unseen === "not-live");
+  return page.length >= PART || dataBytes >= PAGE_DATA_BYTES || hasWithheldValues;
 }
 
 export function isChange(value: unknown): value is Change {
@@ -245,16 +274,8 @@ export function whoWords(view: FullView, { who, session, client }: Change) {
   return session ? id : null;
 }
 
-const UNSEEN: Record<Change["unseen"], string> = {
-  "": "",
-  "not-recorded": "The data of this version were not recorded.",
-  "acl-denied": "The ACL does not allow Zooscope to read these data.",
-  redacted: REDACTED,
-  "not-live": "The data are not shown while Zooscope is not connected, because it cannot check the ACL.",
-};
-
 function valueView(state: ZnodeState, change: Change, lines: readonly Line[]) {
-  if (change.unseen) return html`<p class="history-note">${UNSEEN[change.unseen]}</p>`;
+  if (change.unseen) return html`<p class="history-note">${MISSING_VALUE_MESSAGES[change.unseen]}</p>`;
   if (!lines.length) return html`<p class="history-note">${change.data ? "The same data as before." : "No data."}</p>`;
   return linesView(state, change, lines);
 }

@@ -13,6 +13,7 @@ import { momentWords } from "../lib/moment";
 import { join, ROOT } from "../lib/paths";
 import type { Problem } from "../protocol";
 import { isRename, madeBy, progress, stateWords, titleOf, verbOf } from "./job_view";
+import { MISSING_VALUE_LABELS } from "./missing_value";
 import { Pair } from "./pair";
 
 // This person's long jobs on subtrees. The web process runs them, even if no page is open.
@@ -233,6 +234,7 @@ const IN_WHAT: Record<string, string> = {
   data: "data", acl: "ACL", kind: "kind", locked: "cannot be read", secret: "password digest not known", withheld: "password digest not permitted",
   digests: "password digest not compared",
   written: "written, data not known",
+  ...MISSING_VALUE_LABELS,
   // Why a move left it where it was.
   differs: "exists with other content", ephemeral: "is ephemeral", below: "is below a znode that was left out", changed: "changed in the meantime",
 };

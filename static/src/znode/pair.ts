@@ -11,6 +11,7 @@ import { type Ace, aclList, isMasked, sameAcl } from "./acl";
 import { equal, fromBase64, toBase64 } from "./bytes";
 import type { DialogContext } from "./dialog";
 import type { Job, Jobs } from "./jobs";
+import { MISSING_VALUE_MESSAGES } from "./missing_value";
 import { znodeIn } from "./export_file";
 
 /** A znode as one side of a comparison has it. */
@@ -171,7 +172,7 @@ export class Pair {
     const { value, problem } = await this.context.actions.request("GET", withQuery("/api/recording/topic", { topic: znodeTopic(path), at }));
     const { preview = 0, unseen, ...found } = (value["value"] ?? {}) as Partial<Znode>;
     const cut = (found.stat?.data_length ?? 0) > preview;
-    const side = sideOf(found as Partial<Read>, path, problem?.text ?? (unseen || cut ? "These data were not recorded whole." : ""), "past");
+    const side = sideOf(found as Partial<Read>, path, problem?.text ?? (unseen ? MISSING_VALUE_MESSAGES[unseen] : cut ? "This value is too large to compare here. See the History tab." : ""), "past");
     return { ...side, of: `${moment(at, Date.now())}: ${side.of}` };
   }
 }

@@ -1,7 +1,7 @@
 import { html, render } from "lit-html";
 import { expect, test, vi } from "vitest";
 import type { Change } from "../../src/znode/history";
-import { differences } from "../../src/znode/history";
+import { differences, mayBeTruncated } from "../../src/znode/history";
 import { sessionsPage } from "../../src/sessions/page";
 import type { Intent } from "../../src/lib/view";
 import { znodePane } from "../../src/znode/pane";
@@ -34,7 +34,7 @@ test("each change is told with who made it, and an earlier value can be put back
           [
             change({ kind: "created", version: 0 }),
             change({ zxid: "0x2", who: "anna", data: btoa("two") }),
-            change({ zxid: "0x3", session: "0x100000000000001", version: 2, data: null, unseen: "not-recorded" }),
+            change({ zxid: "0x3", session: "0x100000000000001", version: 2, data: null, unseen: "expired" }),
           ],
         ]
       : undefined,
@@ -54,7 +54,7 @@ test("each change is told with who made it, and an earlier value can be put back
   await drawn(() => bench.root.querySelector(".history") ?? undefined);
   const rows = [...bench.root.querySelectorAll(".history li")].map((row) => row.textContent?.replace(/\s+/g, " ").trim());
   expect(rows).toHaveLength(3);
-  expect(rows[0]).toMatch(/^Version 2.*session 0x100000000000001 from an unknown address The data of this version were not recorded\.$/);
+  expect(rows[0]).toMatch(/^Version 2.*session 0x100000000000001 from an unknown address This value was removed by the history's retention limits\.$/);
   expect(rows[1]).toMatch(/^Version 1.*anna onetwo Put this value back…$/);
   expect(rows[2]).toMatch(/^Created.*It is not known who did this\. one Put this value back…$/);
   [...bench.root.querySelectorAll<HTMLElement>(".history li:last-child button")].find((button) => button.textContent?.startsWith("Put"))?.click();
@@ -178,4 +178,10 @@ test("the session that made a change is told, also after its end", async () => {
   expect(sent).toContainEqual({ want: "go", to: "sessions" });
   const life = await shown(() => sessionsPage(bench.view), ".ss-detail", "Expired, ");
   expect(life.textContent).toContain("/gone/member");
+});
+
+test("a short page of large values can be followed by older changes", () => {
+  const page = (valueBytes: number): Change[] => Array.from({ length: 5 }, () => ({ data: btoa("x".repeat(valueBytes)), unseen: "" }) as Change);
+  expect(mayBeTruncated(page(900_000))).toBe(true);
+  expect(mayBeTruncated(page(42_000))).toBe(false);
 });

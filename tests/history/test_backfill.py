@@ -1,0 +1,82 @@
+"""The baseline of the history: which values it takes, and why others are missing."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+
+import msgspec
+
+from tests.history.test_large_values import open_store
+from tests.history.test_store import NOW
+from zkbridge.history.backfill import fetch_values
+from zkbridge.history.messages import Compare, Listed, Read
+from zkbridge.history.store import BASELINE_RATIO, Store
+from zkbridge.mirror.tree import Tree
+from zkbridge.model.hidden import NOTHING
+from zkbridge.model.znode import Znode, pack
+
+PREVIEW_BYTES = 1_024
+
+
+class FakeServer:
+    def __init__(self, sizes: dict[str, int]) -> None:
+        self.znodes = {
+            path: Znode(zxid, zxid, data_length=size, data=bytes([zxid]) * size)
+            for zxid, (path, size) in enumerate(sizes.items(), 1)
+        }
+        self.fetched: list[str] = []
+
+    def get_complete(self, path: str) -> Znode | None:
+        return None
+
+    async def fetch_complete(self, paths: Sequence[str]) -> dict[str, Znode | None]:
+        self.fetched += paths
+        return {path: self.znodes.get(path) for path in paths}
+
+    def compare(self, store: Store, locked: Sequence[str] = (), redacted: Sequence[str] = ()) -> None:
+        previews = {
+            path: pack(msgspec.structs.replace(znode, data=znode.data[:PREVIEW_BYTES]))
+            for path, znode in self.znodes.items()
+        }
+        store.listed(Listed(previews, frozenset(locked), first=True, redacted=frozenset(redacted)))
+        store.compare(Compare(len(self.znodes), NOW))
+
+    async def backfill(self, store: Store) -> None:
+        while rows := store.read_pending().rows:
+            store.fill(await fetch_values(rows, Tree(), self, NOTHING))
+
+
+def read_reasons(store: Store) -> dict[str, str]:
+    return {row.name: row.missing for row in store.read(Read("/", below=True, data=False)).rows}
+
+
+async def test_baseline_takes_the_smallest_values_and_is_stored_once(tmp_path: Path) -> None:
+    server = FakeServer({"/huge": 90_000, "/large": 50_000, "/medium": 42_000, "/small": 500, "/tiny": 5})
+    for _ in range(2):
+        store = open_store(tmp_path, int(100_000 / BASELINE_RATIO))
+        server.compare(store)
+        await server.backfill(store)
+        assert read_reasons(store) == {"huge": "over-budget", "large": "", "medium": "", "small": "", "tiny": ""}
+        assert [row.data for row in store.read(Read("/medium")).rows] == [server.znodes["/medium"].data]
+        store.close()
+    assert sorted(server.fetched) == ["/large", "/medium", "/small"]
+
+
+async def test_missing_values_have_their_reason(tmp_path: Path) -> None:
+    server = FakeServer(dict.fromkeys(["/locked", "/redacted", "/changed", "/deleted", "/protected"], 2_000))
+    store = open_store(tmp_path)
+    server.compare(store, locked=["/locked"], redacted=["/redacted"])
+    assert read_reasons(store)["changed"] == "pending"
+    server.znodes["/changed"] = Znode(3, 9, data_length=1, data=b"x")
+    server.znodes["/protected"] = Znode(5, 5, locked=True)
+    del server.znodes["/deleted"]
+    await server.backfill(store)
+    assert read_reasons(store) == {
+        "locked": "was-unreadable",
+        "redacted": "was-redacted",
+        "changed": "overwritten",
+        "deleted": "overwritten",
+        "protected": "was-unreadable",
+    }
+    store.close()

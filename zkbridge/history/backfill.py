@@ -1,0 +1,72 @@
+"""Fetch the values that the history lacks, while ZooKeeper still has them.
+
+The mirror retains only a preview of each value, so that its memory use does not depend on the size of the data. Rows
+that are derived from it (the baseline, and changes found after a reconnect or a restart) are therefore stored as
+'pending' and completed here, one page at a time. A restart resumes with the rows that are still pending.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Protocol
+
+import msgspec
+
+from zkbridge.history.messages import Row
+from zkbridge.mirror.tree import Tree
+from zkbridge.model.hidden import Hidden
+from zkbridge.model.znode import Znode, join
+
+
+class ValueSource(Protocol):
+    """Provides complete values. `zkbridge.mirror.mirror.Mirror` implements it."""
+
+    def get_complete(self, path: str) -> Znode | None: ...
+
+    async def fetch_complete(self, paths: Sequence[str]) -> Mapping[str, Znode | None]: ...
+
+
+def with_value(row: Row, znode: Znode | None, hidden: Hidden) -> Row:
+    """Return a write with its value, or with the reason why the value is missing.
+
+    Args:
+        row: A 'created' or 'data' row.
+        znode: The state of its znode at or after the row's zxid. None if the znode no longer exists.
+        hidden: The redacted paths.
+    """
+    replace = msgspec.structs.replace
+    if hidden.redacts(join(row.parent, row.name)):
+        return replace(row, missing="was-redacted")
+    if znode is not None and znode.locked:
+        return replace(row, missing="was-unreadable")
+    # Not `!=`: an inexact row has an upper bound as its zxid.
+    if znode is None or znode.mzxid > row.zxid:
+        return replace(row, missing="overwritten")
+    if len(znode.data) < znode.data_length:
+        return replace(row, missing="pending", size=znode.data_length)
+    return replace(row, data=None if znode.null else znode.data, missing="", size=znode.data_length)
+
+
+async def fetch_values(rows: Sequence[Row], tree: Tree, source: ValueSource, hidden: Hidden) -> list[Row]:
+    """Return the rows with their values, or with the final reason why a value is missing.
+
+    Raises:
+        ZooKeeperError: The connection was lost.
+        TimeoutError: The server did not respond.
+    """
+    finished: list[Row] = []
+    remaining: list[tuple[str, Row]] = []
+    for row in rows:
+        path = join(row.parent, row.name)
+        znode = tree.get(path)
+        # The tree can lag behind the learner's rows. If it does not, it often makes a request unnecessary.
+        if znode is not None and znode.mzxid >= row.zxid:
+            result = with_value(row, znode, hidden)
+            if result.missing != "pending":
+                finished.append(result)
+                continue
+        remaining.append((path, row))
+    if remaining:
+        znodes = await source.fetch_complete(list(dict.fromkeys(path for path, _ in remaining)))
+        finished += [with_value(row, znodes[path], hidden) for path, row in remaining]
+    return finished
