@@ -331,3 +331,10 @@ def test_a_snapshot_of_the_leader_tells_acls_and_kinds_of_before(store: Store) -
         "/ttl": ("[]", "ttl", 500),
     }
     assert store.read_subtree(ReadSubtree("/gone", (2, 0))).znodes[0].acl == ""
+
+
+def test_builtin_znodes_are_not_listed_as_changes_in_1970(store: Store) -> None:
+    znodes = {"/": Znode(), "/zookeeper": Znode(), "/app": Znode(1, 1, 0, NOW, NOW)}
+    store.listed(Listed({path: pack(znode) for path, znode in znodes.items()}))
+    store.compare(Compare(1, NOW + 1))
+    assert [(change.name, change.ms) for change in store.read(Read("/", below=True)).rows] == [("app", NOW)]

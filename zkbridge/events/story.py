@@ -721,7 +721,7 @@ class Storyteller:
             self._tell_group(told, group, draft.latest)
         if not groups:
             told.go_on().text(
-                f"The tree has {count(opening.znodes, 'znode')}; no election, lock or other group is in it."
+                f"The tree has {count(opening.znodes, 'znode')}; no election, lock or other group was detected."
             )
         elif more := sum(bool(group.kind) for group in groups[_GROUPS:]):
             what = "more group" if chronicle.lab else "more system"

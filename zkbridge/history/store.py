@@ -664,7 +664,8 @@ class Store:
 
     def read(self, wanted: Read) -> Found:
         """The rows that are ``wanted``."""
-        values: dict[str, Any] = {"first": wanted.first, "last": wanted.last}
+        # Rows at time 0 are state, not changes: znodes that ZooKeeper creates itself, or whose Stat is unreadable.
+        values: dict[str, Any] = {"first": max(wanted.first, 1), "last": wanted.last}
         span = "ms >= $first"
         for beyond, sign in ((wanted.after, ">"), (wanted.before, "<")):
             if beyond is not None:

@@ -28,7 +28,7 @@ class AlertMonitor:
     def __init__(
         self,
         rules: Mapping[str, Rule],
-        members: Callable[[str], int],
+        members: Callable[[str], int | None],
         untold: Container[str] = (),
         passing: Container[str] = (),
         restarting: Collection[str] = (),

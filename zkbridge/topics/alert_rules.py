@@ -20,12 +20,13 @@ LEADS = frozenset({"leading", "standalone"})
 
 class Figures(msgspec.Struct, frozen=True):
     """All that rules look at. ``ensemble`` is None until servers were asked; ``no_quorum`` says that it is known to be
-    lost; ``members(path)`` counts a group; ``churn`` is None if no source counts sessions."""
+    lost; ``members(path)`` counts a group, or is None if Zooscope cannot list it; ``churn`` is None if no
+    source counts sessions."""
 
     session: SessionFacts
     ensemble: Ensemble | None
     no_quorum: bool
-    members: Callable[[str], int]
+    members: Callable[[str], int | None]
     churn: SessionChurn | None
     untold: Container[str] = ()
     """Servers that tell no more of latency than the average since they began."""
@@ -108,6 +109,8 @@ def _members(rule: Rule, figures: Figures) -> Findings | None:
     if not figures.session.served:
         return None
     found, wanted = figures.members(rule.path), rule.fewer or 0
+    if found is None:
+        return {rule.path: UNKNOWN}
     words = f"{clean(rule.path)} has {count(found, 'member')}, fewer than {wanted:,}."
     return {rule.path: Finding(found < wanted, found >= rule.over, float(found), words)}
 

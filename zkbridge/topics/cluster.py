@@ -32,6 +32,7 @@ from zkbridge.model.observations import (
 from zkbridge.model.process_log import Record, is_node
 from zkbridge.model.seen_clients import SeenClient
 from zkbridge.model.transactions import Missed, Transaction
+from zkbridge.model.znode import parent_of
 from zkbridge.protocol.alert_rules import DEFAULTS, Rule
 from zkbridge.protocol.alerts import Alert, Delivery, Sender
 from zkbridge.protocol.base import Hex, Message, Ms, Path, Problem
@@ -114,7 +115,7 @@ class ClusterState:
         self._sessions = sessions = SessionRegistry(self._ensemble_state, self._chronicle)
         self.alert_monitor = AlertMonitor(
             rules,
-            self._finder.count,
+            self._count_members,
             self._ensemble_state.paces.untold,
             self._ensemble_state.passing,
             self.restart_plan.restarting,
@@ -472,6 +473,14 @@ class ClusterState:
         return self._stamps.topic(stamped(topic))
 
     # ---- inside ----
+
+    def _count_members(self, path: Path) -> int | None:
+        """Return the size of the group at ``path``, or None if an ACL keeps Zooscope from listing it."""
+        nearest = path
+        while nearest != "/" and self._tree.get(nearest) is None:
+            nearest = parent_of(nearest)
+        znode = self._tree.get(nearest)
+        return None if znode is not None and znode.locked else self._finder.count(path)
 
     def _called(self, session: int) -> str:
         """'' where nothing names it."""

@@ -244,7 +244,8 @@ class SessionRegistry:
                 self._on[probe.member.id] = (probe.at, probe.sessions)
             elif not serves or now - self._on.get(probe.member.id, (0.0, ()))[0] > FRESH:
                 self._on.pop(probe.member.id, None)
-            serving += serves
+            # A server that Zooscope cannot reach may still have clients.
+            serving += serves or (not probe.mode and self._ensemble.role(probe.member.id) == "unknown")
             told += serves and probe.member.id in self._on
             missing = missing or (probe.missing if serves else "")
             if probe.expiries is not None and probe.mode in ("leader", "standalone"):
@@ -657,7 +658,7 @@ def _warnings(owned: int, groups: int, row: Row, is_partial_view: bool) -> list[
     elif is_partial_view:
         found.append("It owns no visible ephemeral znode. Part of the tree is not visible.")
     else:
-        found.append("It owns no ephemeral znode, so the tree does not change.")
+        found.append("It owns no visible ephemeral znodes.")
     if groups >= MANY:
         found.append(f"It takes part in {groups} groups.")
     if row.known.connected is not False:

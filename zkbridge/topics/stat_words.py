@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 
+from msgspec.structs import replace
+
 from zkbridge.model.observations import hexadecimal
 from zkbridge.model.text import count
 from zkbridge.model.znode import Znode, sequence_of
 from zkbridge.protocol.znodes import Explained, ShownKind
+from zkbridge.zookeeper.requests import CONFIG
 
 _TTL_BITS = (1 << 40) - 1
 
@@ -16,7 +19,7 @@ OVERFLOWED = "There were more changes than the counter can hold, so it has overf
 
 def explain(path: str, znode: Znode, holder: str, kind: ShownKind) -> list[Explained]:
     """``holder`` is the name of the node that owns it, or ''."""
-    return [
+    explanations = [
         Explained("czxid", hexadecimal(znode.czxid), _transaction(znode.czxid, "created it")),
         Explained(
             "ctime", _moment(znode.ctime), "When it was created, by the clock of the server that led the ensemble."
@@ -31,6 +34,22 @@ def explain(path: str, znode: Znode, holder: str, kind: ShownKind) -> list[Expla
         Explained("dataLength", f"{znode.data_length:,}", _length(znode)),
         Explained("numChildren", f"{znode.num_children:,}", _children(path, znode)),
     ]
+    overrides = _explain_builtin(path, znode)
+    return [replace(entry, words=overrides.get(entry.field, entry.words)) for entry in explanations]
+
+
+def _explain_builtin(path: str, znode: Znode) -> dict[str, str]:
+    """Explain the placeholder values of the znodes that ZooKeeper creates itself, without a transaction."""
+    overrides = {}
+    if znode.ctime == 0:
+        overrides["ctime"] = "ZooKeeper records no creation time for its built-in znodes."
+        overrides["mtime"] = "When its data were last written." if znode.mtime else "Its data have never been written."
+    if path == CONFIG and znode.version == -1:
+        overrides["mzxid"] = "The version of the ensemble's configuration."
+        overrides["version"] = "Always -1: servers do not count writes to the configuration."
+    if path == CONFIG and znode.aversion == -1:
+        overrides["aversion"] = "ZooKeeper sets it to -1 when it creates this znode."
+    return overrides
 
 
 def _transaction(zxid: int, did: str) -> str:
@@ -40,6 +59,8 @@ def _transaction(zxid: int, did: str) -> str:
 
 
 def _moment(ms: int) -> str:
+    if ms == 0:
+        return "not set"
     try:
         return datetime.fromtimestamp(ms / 1000, UTC).strftime("%Y-%m-%d %H:%M:%S.%f")[:-3] + " UTC"
     except (OverflowError, OSError, ValueError):

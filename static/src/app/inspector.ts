@@ -35,7 +35,7 @@ export function overview(view: View): TemplateResult {
             <dd>${ensemble.quorum.words}</dd>`
         : nothing}
       <dt>Tree</dt>
-      <dd>${plural(status.znodes ?? 0, "znode")}</dd>
+      <dd>${status.znodes ? plural(status.znodes, "znode") : "not loaded"}</dd>
       ${status.server
         ? html`<dt>Watched</dt>
             <dd>through ${visible(status.server)}</dd>`
@@ -59,6 +59,7 @@ function cost(cost: Cost): TemplateResult {
 }
 
 function checkWords({ checked = 0, mismatches = 0, last_mismatch: last }: Cost): string {
+  if (!checked) return "no samples yet";
   const samples = `${plural(checked, "sample")} of the tree compared with ZooKeeper`;
   if (!mismatches || last === undefined) return `${samples}, none wrong`;
   const found = mismatches === 1 ? `1 was wrong, at ${timeOfDay(last)}` : `${count(mismatches)} were wrong, the last at ${timeOfDay(last)}`;
@@ -72,6 +73,7 @@ function summary(view: View): TemplateResult {
   const next = stage?.next ? stage.nodes[stage.next] : undefined;
   const name = (id: string, words: string) => html`<button class="name" @click=${() => view.send({ want: "select", what: { kind: "node", id } })}>${visible(words)}</button>`;
   if (view.ensemble?.answered === false) return html`No ZooKeeper server has answered yet.`;
+  if (!stage || !view.status?.znodes) return html`The tree has not been loaded yet.`;
   if (!nodes.length) return html`No nodes are running.`;
   const group = view.groups?.groups[stage?.group ?? ""];
   if (group?.kind === "") return html`${visible(group.why ?? "")}`;

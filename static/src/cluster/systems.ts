@@ -245,6 +245,11 @@ const IN_USE = 10_000;
 /** So few leave room for the changes, too. */
 const FEW = 4;
 
+function formatEmptyState({ groups, status }: View): string {
+  if (!groups || !status?.znodes) return "The tree has not been loaded yet.";
+  return "No known application was detected. The Sessions page lists ephemeral znodes by owner.";
+}
+
 function draw(view: View, state: Listed): TemplateResult {
   const groups = Object.values(view.groups?.groups ?? {});
   const changes = state.changes ?? groups.length <= FEW;
@@ -262,7 +267,7 @@ function draw(view: View, state: Listed): TemplateResult {
     <section class="what-changes" aria-label="Changes">
       ${groups.length
         ? html`<button class="fold" aria-expanded=${changes} @click=${turn}>${icon(changes ? "i-down" : "i-right")}<h2>Changes</h2></button>`
-        : html`<header><h2>What changes here</h2><p>${view.groups ? "No session holds ephemeral znodes here, so there is no system to show." : "Loading the systems."}</p></header>`}
+        : html`<header><h2>What changes here</h2><p>${formatEmptyState(view)}</p></header>`}
       ${changes ? html`<div class="changes-frame">${drawLog(view, state.log, Math.max(260, view.height))}</div>` : nothing}
     </section>`;
 }
@@ -373,7 +378,7 @@ function ensembleLine(view: View, ensemble: Ensemble): TemplateResult {
   return html`<div class="ensemble-foot"><a class="ensemble-line ${view.liveness.held ? "of-then" : isLost(ensemble.quorum) ? "lost" : ""}" href=${at("/ensemble")} @click=${open}>
     <h2>The ensemble</h2>
     <span class="squares" aria-hidden="true">${servers.slice(0, 9).map(({ id, role }) => html`<s class="is-${role}" title="server ${visible(id)}: ${ROLE_WORDS[role]}">${visible(id).slice(0, 3)}</s>`)}</span>
-    <p>${view.liveness.held ? `As of ${timeOfDay(view.now)}: ` : nothing}${alone ? html`<b>${ensembleNotes(ensemble)[0]!.replace(/^has /, "Has ")}</b>` : html`<b>${quorumLine(ensemble)}</b> ${leader ? `Server ${visible(leader.id)} leads${latency < 0.1 ? "" : `, ${duration(latency)} a request`}.` : nothing}`}
+    <p>${view.liveness.held ? `As of ${timeOfDay(view.now)}: ` : nothing}${alone ? html`<b>${ensembleNotes(ensemble)[0]!.replace(/^has /, "Has ")}</b>` : html`<b>${quorumLine(ensemble)}</b> ${leader ? `Server ${visible(leader.id)} leads${latency < 0.1 ? "" : `, ${duration(latency)} a request${leader.recent === undefined ? " (lifetime average)" : ""}`}.` : nothing}`}
       ${alerts.length ? html`<b class="bad">${plural(alerts.length, "alert")}: ${visible(alerts[0]!.words)}</b>` : nothing}</p>
   </a></div>`;
 }

@@ -179,8 +179,8 @@ export function serverLines(server: Server, now: number): [string[], string[]] {
     return [[why, ...(process && why !== process ? [process] : [])], [`for ${age(now - server.since)}`]];
   }
   if (server.role === "looking") return [[visible(server.reason || "knows no leader"), "no leader"], [`for ${age(now - server.since)}`]];
-  const lasted = server.recent ?? server.latency;
-  const latency = lasted === undefined ? "" : duration(lasted);
+  const lifetimeAverage = server.latency === undefined ? "" : `avg ${duration(server.latency)}`;
+  const latency = server.recent === undefined ? lifetimeAverage : duration(server.recent);
   const count = server.connections;
   const load = count === undefined ? [] : [plural(count, "connection"), `${count} conn.`];
   const first = latency && load.length ? [...load.map((one) => `${latency} · ${one}`), latency] : latency ? [latency] : load;

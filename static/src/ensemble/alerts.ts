@@ -68,7 +68,7 @@ function quiet(rules: [string, AlertRule][]): string {
   if (!rules.length) return "No alert rules apply to this cluster.";
   const unknown = rules.filter(([, rule]) => rule.state === "unknown").map(([name]) => visible(name));
   const pending = rules.filter(([, rule]) => rule.state === "pending").map(([name]) => visible(name));
-  const said = [`No alerts. ${plural(rules.length, "rule")} checked.`];
+  const said = [`No alerts. ${plural(rules.length - unknown.length, "rule")} checked.`];
   if (pending.length) said.push(`${pending.join(", ")}: condition met, waiting before it alerts.`);
   if (unknown.length) said.push(`${unknown.join(", ")}: cannot be checked at the moment.`);
   return unknown.length === rules.length ? "The rules cannot be checked at the moment." : said.join(" ");

@@ -136,7 +136,7 @@ class Board implements Local {
         ${panels.map((panel) => this.plot(panel))}
       </div>
       ${this.failed ? html`<p class="plots-say">The plots could not be loaded. The table shows the same data.</p>` : nothing}
-      ${quiet ? html`<p class="plots-note">No requests were waiting in ${words(chosen)}.</p>` : nothing}
+      ${quiet ? html`<p class="plots-note">No waiting requests were observed in ${words(chosen)}.</p>` : nothing}
       ${kept(value)} ${table(picture, chosen)}
     `;
   }

@@ -65,7 +65,7 @@ export function livenessOf({ socket, beat, status, fresh, outdated, offset, now 
     return {
       word: "BRIDGE GONE",
       since: beat.frame.since ?? heard + offset,
-      why: `${BRIDGE.gone} ${beat.frame.command ? `It has not answered yet. If nothing else starts it, use: ${beat.frame.command}` : "The cluster itself is not affected."}`,
+      why: `${BRIDGE.gone} ${beat.frame.command ? `It has not answered yet. If nothing else starts it, use: ${beat.frame.command}` : "The state of the cluster is unknown until it is back."}`,
       held: true,
     };
   if (beat?.frame.bridge === "silent")

@@ -193,7 +193,7 @@ function detail(view: FullView, list: SessionList, session: Session): TemplateRe
     </section>
     <section>
       <h3>If it ended now</h3>
-      ${parting.losses?.length ? html`<ul class="ss-losses">${parting.losses.map((loss) => html`<li data-led=${loss.led ?? false}>${visible(loss.words ?? "")}</li>`)}</ul>` : html`<p class="ss-note">No group would change.</p>`}
+      ${parting.losses?.length ? html`<ul class="ss-losses">${parting.losses.map((loss) => html`<li data-led=${loss.led ?? false}>${visible(loss.words ?? "")}</li>`)}</ul>` : html`<p class="ss-note">No detected group would change.</p>`}
       ${more((parting.groups ?? 0) - (parting.losses?.length ?? 0))}
     </section>
     ${view.may.has("watches.read") ? html`<section><h3>Watches</h3>${watches(view, list, session)}</section>` : nothing}
@@ -201,7 +201,7 @@ function detail(view: FullView, list: SessionList, session: Session): TemplateRe
 }
 
 function owns(view: View, { owns = [], session }: Parting): TemplateResult {
-  if (!owns.length) return html`<p class="ss-note">No ephemeral znode.</p>`;
+  if (!owns.length) return html`<p class="ss-note">No visible ephemeral znodes.</p>`;
   return html`<div class="ss-owns">${owns.slice(0, SOME).map((path) => znodeLink(view, path))}</div>
     ${more((session?.owned ?? owns.length) - Math.min(SOME, owns.length))}`;
 }
@@ -414,7 +414,8 @@ function empty(list: SessionList, value: Sessions): TemplateResult {
   const { filter, show } = list.asked;
   if (!value.total) return html`<p class="ss-none">No sessions found.</p>`;
   if (filter) return html`<p class="ss-none">No session matches.</p>`;
-  return html`<p class="ss-none">${{ all: "No sessions found.", unconnected: "All sessions are connected.", owning: "No session owns ephemeral znodes.", members: "No session is a member of a group." }[show]}</p>`;
+  const unconnected = value.connections === false ? "Unknown: not every server lists its connections." : "All sessions are connected.";
+  return html`<p class="ss-none">${{ all: "No sessions found.", unconnected, owning: "No session owns a visible ephemeral znode.", members: "No session is a member of a detected group." }[show]}</p>`;
 }
 
 function pages(list: SessionList, { offset, matching, order }: Sessions): TemplateResult | typeof nothing {

@@ -39,7 +39,7 @@ export function goneWords(gone: Departed): string {
 export function summary(value: Sessions, quorum = true): string {
   const { total, unconnected = 0, ephemerals = 0 } = value;
   if (!total) return "Who is connected to the ensemble.";
-  const parts = [`${plural(total, "session")} and ${plural(ephemerals, "ephemeral znode")}`];
+  const parts = [`${value.connections === false ? "At least " : ""}${plural(total, "session")} and ${plural(ephemerals, "ephemeral znode")}`];
   if (unconnected) parts.push(`${plural(unconnected, "session has", "sessions have")} no connection${quorum ? " and will expire" : ""}`);
   return `${parts.join("; ")}.`;
 }

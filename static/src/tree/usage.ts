@@ -157,7 +157,7 @@ function places(view: FullView, reading: Reading, value: Usage): TemplateResult 
   if (value.problem && (order === "growth" || order === "writes")) return nothing;
   const found = value.places.filter((branch) => of(branch) > 0).sort((a, b) => of(b) - of(a) || (a.path < b.path ? -1 : 1));
   const shown = all ? found : found.slice(0, SOME);
-  if (!found.length) return html`<p class="us-none">${order === "growth" ? "Nothing has grown in this time." : "Nothing was written in this time."}</p>`;
+  if (!found.length) return html`<p class="us-none">${order === "growth" ? "No growth was recorded in this time range." : "No writes were recorded in this time range."}</p>`;
   const most = of(found[0]!);
   return html`<table class="us-table" data-order=${order}>
       <thead>

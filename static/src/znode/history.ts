@@ -166,7 +166,7 @@ export function historyTab(view: FullView, state: ZnodeState) {
   const head = choice(view, history);
   if (!rows) return html`${head}${problem ? problemNote(problem) : html`<p class="zn-empty">Reading.</p>`}`;
   return html`${head}${problemNote(problem)}
-    ${rows.length ? nothing : html`<p class="zn-empty">No changes in this time.</p>`}
+    ${rows.length ? nothing : html`<p class="zn-empty">No changes were recorded in this time range.</p>`}
     <ol class="history" aria-label="Changes, the newest first">
       ${together(rows).map((some) => html`<li data-kind=${some[0].change.kind}>${some.length > 1 ? deletionsView(view, state, some) : rowView(view, state, some[0])}</li>`)}
     </ol>

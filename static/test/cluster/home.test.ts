@@ -188,3 +188,9 @@ describe("one system", () => {
     expect(changesOf(led.slice(0, 2))).toEqual([]);
   });
 });
+
+it("makes no claim about ephemeral znodes when no application is detected", () => {
+  const view: View = { ...sample("systems-9"), groups: { groups: {} } };
+  expect(text(systemsPanel(view))).toContain("No known application was detected.");
+  expect(text(systemsPanel({ ...view, status: { ...view.status!, state: "connecting", znodes: 0 } }))).toContain("The tree has not been loaded yet.");
+});

@@ -34,7 +34,7 @@ test("while nothing fires there is no badge, and what is not known is said", () 
   expect(drawn(null, alertBadge).querySelector("button")).toBeNull();
   expect(text(drawn(ALERTS["quiet"]!, alertsSection))).toContain("No alerts. 5 rules checked.");
   const unknown: Alerts = { rules: { lag: { kind: "lag", severity: "warning", words: "lag", state: "unknown" }, down: { kind: "server-down", severity: "warning", words: "down" } } };
-  expect(text(drawn(unknown, alertsSection))).toContain("lag: cannot be checked at the moment.");
+  expect(text(drawn(unknown, alertsSection))).toContain("1 rule checked. lag: cannot be checked at the moment.");
   expect(text(drawn({}, alertsSection))).toContain("No alert rules apply to this cluster.");
 });
 

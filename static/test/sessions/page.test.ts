@@ -86,6 +86,16 @@ describe("the list", () => {
     expect(formatChurn({ ended: 5, complete: true, estimated: true })).toContain("about 5 sessions");
   });
 
+  it("does not claim that all sessions are connected when servers do not list connections", async () => {
+    const room = new Room(0, "bare");
+    room.all = [session(0)];
+    delete room.all[0]!.connected;
+    await room.draw();
+    await room.press("No connection");
+    expect(room.text(".ss-none")).toBe("Unknown: not every server lists its connections.");
+    expect(room.text(".why")).toContain("At least 1 session");
+  });
+
   it("counts the ephemerals of a session in one group", async () => {
     const room = new Room(1);
     room.all = [session(0, { places: [{ group: "/team/locks", kind: "", path: "/team/locks/a", znodes: 3 }, { group: "/locks", kind: "lock", path: "/locks/b", znodes: 2 }], stands: 2 })];
