@@ -251,7 +251,7 @@ class Bridge:
             lab=lab is not None,
         )
         self._lists = WatchReader(self._members, clock, tls, lambda: self._session.zxid, self._on_watches)
-        self._commands = self._commands_for(lab, preview, tls, identity)
+        self._commands = self._commands_for(lab, preview, tls, identity, allowed)
         self._engine = staged(
             self._cluster_state.value,
             lambda call: self._dispatcher.answer(call),
@@ -291,7 +291,7 @@ class Bridge:
         return hearing(tls=tls if kind == "tls" else None) if kind else None
 
     def _commands_for(
-        self, lab: LabDescription | None, preview: int, tls: TlsContext | None, identity: Identity | None
+        self, lab: LabDescription | None, preview: int, tls: TlsContext | None, identity: Identity | None, allowed: bool
     ) -> Commands:
         asker = CommandClient(
             self._session,
@@ -324,6 +324,7 @@ class Bridge:
                 lists=self._lists,
                 lab=lab is not None,
                 guarded=lab is not None and lab.guarded,
+                allow_changes=allowed,
             )
         )
 

@@ -214,8 +214,19 @@ async def test_a_server_that_closed_nothing_is_followed_by_another(monkeypatch: 
 async def test_after_a_close_no_other_server_is_tried(monkeypatch: pytest.MonkeyPatch) -> None:
     bench = Bench(monkeypatch, Unsure("the connection was lost"))
     assert (await bench.refused(A)).code == "unknown" and len(bench.tried) == 1
-    bench = Bench(monkeypatch, Gone("this session has already ended"))
-    assert (await bench.refused(A)).code == "no-such-session" and len(bench.tried) == 1
+
+
+@pytest.mark.parametrize(("at_home", "code"), [(Gone(), "no-such-session"), (NotEnded("unreachable"), "not-live")])
+async def test_session_has_ended_only_if_its_own_server_confirms_it(
+    monkeypatch: pytest.MonkeyPatch, at_home: NotEnded, code: str
+) -> None:
+    bench = Bench(monkeypatch, Gone(), at_home)
+    assert (await bench.refused(A)).code == code
+    assert [server for _, server, _ in bench.tried] == ["b:2", "a:1"]
+
+
+async def test_local_session_is_closed_on_its_own_server(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert (await Bench(monkeypatch, Gone()).expire(A)).server == "a:1"
 
 
 async def test_a_session_that_is_seen_to_go_has_ended_though_nobody_acknowledged_it(

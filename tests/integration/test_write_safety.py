@@ -48,7 +48,7 @@ class Commands:
             mirrored.mirror.catch_up,
             lambda: ensemble.plan.members,
         )
-        self._calls = {**Znodes(client).calls, **SubtreeStepCommand(client).calls, **expiring.calls}
+        self._calls = {**Znodes(client, allow_changes=True).calls, **SubtreeStepCommand(client).calls, **expiring.calls}
 
     async def call(self, method: str, **params: Any) -> Any:
         await self._mirrored.mirror.catch_up()

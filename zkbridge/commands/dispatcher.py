@@ -90,6 +90,7 @@ class Dependencies(msgspec.Struct, frozen=True):
     """Whether a lab started the cluster."""
     guarded: bool
     """Whether other users of the machine can only read the lab's znodes."""
+    allow_changes: bool
 
 
 class Commands:
@@ -113,7 +114,7 @@ class Commands:
         rights = Rights(dependencies.tree, hidden, dependencies.look)
         subtrees = Subtrees(asker, dependencies.tree, catch_up, hidden)
         self.calls = {
-            **Znodes(asker, hidden).calls,
+            **Znodes(asker, hidden, allow_changes=dependencies.allow_changes).calls,
             **IdentityCommand(asker, hidden, dependencies.tls).calls,
             **OutcomeCommand(asker).calls,
             **subtrees.calls,

@@ -181,13 +181,19 @@ class Expiring:
                 raise Refused("failed", why) from error
 
         problems: list[str] = []
-        gone, owned, began = False, session in self._tree.owners, self._asker.clock()
-        for host, port in self._servers(session, on):
+        owned = session in self._tree.owners
+        began = self._asker.clock()
+        is_unknown_somewhere = False
+        unchecked_home_servers = self._home_servers(session, on)
+        for host, port in dict.fromkeys([*self._servers(session, on), *unchecked_home_servers]):
+            if is_unknown_somewhere and (host, port) not in unchecked_home_servers:
+                continue
             try:
                 return await end(session, host, port, lasts, self._asker.clock, before, self._tls, self._identity)
             except Gone:
-                gone = True
-                break
+                # A global session has ended. A local one (localSessionsEnabled) is known only to its own server.
+                is_unknown_somewhere = True
+                unchecked_home_servers = [server for server in unchecked_home_servers if server != (host, port)]
             except NotEnded as error:
                 problems.append(f"{spell_address(host, port)}: {error}")
             except Unsure as unsure:
@@ -198,7 +204,14 @@ class Expiring:
                     f"{spell_address(host, port)}: {unsure}. The session may or may not have ended.",
                     "Check whether it still exists.",
                 ) from None
-        if gone:
+        if is_unknown_somewhere and unchecked_home_servers and self._is_there(session):
+            raise Refused(
+                "not-live",
+                f"The session is still listed, but the servers that answered do not know it. It may be a local session "
+                f"on a server that Zooscope cannot use, so nothing was done. {'; '.join(problems)}.",
+                "Check that Zooscope can reach the client port of the session's server.",
+            )
+        if is_unknown_somewhere:
             raise Refused(
                 "no-such-session",
                 "This session has already ended.",
@@ -207,6 +220,12 @@ class Expiring:
         raise Refused(
             "not-live", f"No server accepted this, so nothing was done. {'; '.join(problems)}.", "Try again soon."
         )
+
+    def _home_servers(self, session: int, server_id: str) -> list[tuple[str, int]]:
+        """Return the server that would hold ``session`` if it is local, or all servers if it is not known."""
+        server_id = server_id or str(session >> 56 & 0xFF)
+        home = [(member.host, member.port) for member in self._members() if member.id == server_id]
+        return home or list(self._asker.session.hosts.servers)
 
     def _servers(self, session: int, on: str) -> list[tuple[str, int]]:
         """Where the bridge is first, for that one serves; last the one that the client is on, ``on`` (an id).

@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 
 import msgspec
 
-from zkbridge.commands.client import AFTER, SMALL_REQUEST, Answer, CommandClient
+from zkbridge.commands.client import AFTER, PREPARE, SMALL_REQUEST, Answer, CommandClient
 from zkbridge.commands.errors import Change, FoundAfterwards, Identities, denied, explain, may_be_super, short
 from zkbridge.model.hidden import NOTHING, Hidden
 from zkbridge.model.observations import hexadecimal
@@ -54,9 +54,14 @@ MOST_PARENTS = 64
 
 
 class Znodes:
-    """``calls`` has its methods. Each returns a value, or raises `Refused`."""
+    """``calls`` has its methods. Each returns a value, or raises `Refused`.
 
-    def __init__(self, asker: CommandClient, hidden: Hidden = NOTHING) -> None:
+    Without ``allow_changes``, reads never send the request that tests whether the servers enforce ACLs.
+    """
+
+    def __init__(self, asker: CommandClient, hidden: Hidden = NOTHING, *, allow_changes: bool = False) -> None:
+        self._allow_changes = allow_changes
+        self._skips_acls_by_epoch: dict[int, bool] = {}
         self._asker, self._hidden = asker, hidden
         self._ephemeral_lock = asyncio.Lock()
         hosts = asker.session.hosts
@@ -209,6 +214,10 @@ class Znodes:
         identities = who.value if isinstance(who, Answer) else None
         fixed = entries is not None and not may_administer(entries, identities)
         unwritable = entries is not None and not may("w", entries, identities)
+        if unwritable and await self._skips_acls(WriteData(name, b"", _wrong_version(znode.version))):
+            fixed = unwritable = False
+        elif fixed and await self._skips_acls(WriteAcl(name, entries or (), _wrong_version(znode.aversion))):
+            fixed = False
         return Whole(
             path,
             True,
@@ -224,6 +233,25 @@ class Znodes:
             denied("write", path, identities).problem if unwritable else None,
             identities,
         )
+
+    async def _skips_acls(self, probe: Sent) -> bool:
+        """Return whether the servers ignore ACLs (``skipACL=yes``), which no read reveals. Tested once per connection.
+
+        Args:
+            probe: A write that the znode's ACL denies and that has a wrong version, so it fails either way. The leader
+                checks the ACL before the version (PrepRequestProcessor).
+        """
+        epoch = self._asker.session.epoch
+        if self._allow_changes and epoch not in self._skips_acls_by_epoch:
+            try:
+                async with asyncio.timeout(PREPARE):
+                    await self._asker.change(probe)
+            except ZooKeeperError as error:
+                if error.code in (NO_AUTH, errors.BAD_VERSION):
+                    self._skips_acls_by_epoch = {epoch: error.code == errors.BAD_VERSION}
+            except (Refused, TimeoutError):
+                pass  # The read is still answered, from the ACL alone.
+        return self._skips_acls_by_epoch.get(epoch, False)
 
     async def mark(self, params: Params) -> Mark:
         look = read_params(params, Look)
@@ -253,6 +281,11 @@ class Znodes:
         if self._asker.session.read_only:
             return await self._asker.read(*requests)
         return (await self._asker.read(Sync(name), *requests))[1:]
+
+
+def _wrong_version(version: int) -> int:
+    """Return a version that is at least 2**30 writes away, and never -1, which matches any."""
+    return -2 if version >= 0 else 1 << 30
 
 
 def may_administer(acl: Sequence[Ace], identities: Identities) -> bool:

@@ -35,10 +35,10 @@ from zkbridge.mirror.reader import Reader
 from zkbridge.mirror.reconcile import MOST, Backlog, Reconciler, found, rewound
 from zkbridge.mirror.self_check import SelfCheck
 from zkbridge.mirror.transactions import NEVER, Heard, Update
-from zkbridge.mirror.tree import Tree
+from zkbridge.mirror.tree import Difference, Tree
 from zkbridge.mirror.walk import Walk
 from zkbridge.model.members import members
-from zkbridge.model.observations import Costs, Member, SessionFacts, WatchEvent
+from zkbridge.model.observations import Costs, Member, SessionFacts, WatchEvent, hexadecimal
 from zkbridge.model.transactions import Missed, Transaction
 from zkbridge.model.znode import Packed, Znode, name_of, pack, parent_of, unpack
 from zkbridge.protocol.base import Ms, Problem
@@ -577,7 +577,11 @@ class Mirror:
         self._raise_floor()
         self._trouble_chroot()
         entries = self._reconciler.entries(batch.events, later, differences, tree, zxid, now)
-        changes = self._logged(entries)
+        # A znode whose ACL does not name Zooscope counts as locked until a read succeeds, as it does with skipACL, an
+        # ip entry or a super user. That is not an ACL change, so observers refresh the znode but nothing is logged.
+        readable = {difference.path for difference in differences if _is_readable_with_same_acl(difference)}
+        changes = self._logged([entry for entry in entries if entry.kind != "acl" or entry.path not in readable])
+        changes += [Change(self._log.last, now, "acl", path, hexadecimal(zxid), found=True) for path in readable]
         self._tell()
         if changes:
             self._complete = {path: packed for path, packed in batch.complete.items() if states.get(path) is not None}
@@ -670,6 +674,11 @@ class Mirror:
         if facts != before:
             self._facts = facts
             _call(self.on_session, facts)
+
+
+def _is_readable_with_same_acl(difference: Difference) -> bool:
+    old, new = difference.old, difference.new
+    return old is not None and new is not None and old.locked and not new.locked and old.aversion == new.aversion
 
 
 def _tell_all(waiting: Iterable[Callable[[], None]]) -> None:
