@@ -33,6 +33,7 @@ from zkbridge.lens import feed
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.mirror.mirror import Mirror
 from zkbridge.mirror.tree import Tree
+from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.connect_string import Hosts
 from zkbridge.model.dynamic_config import read
 from zkbridge.model.hidden import NOTHING, Hidden
@@ -41,9 +42,10 @@ from zkbridge.model.observations import Details, ListedWatches, Member, Probe, S
 from zkbridge.model.process_log import Record
 from zkbridge.model.seen_clients import SeenClient
 from zkbridge.model.transactions import Missed, Transaction
+from zkbridge.model.visibility import Visibility
 from zkbridge.monitoring.election import Election
 from zkbridge.monitoring.service import Monitoring, MonitoringService
-from zkbridge.protocol.base import Ms, Problem, Refused
+from zkbridge.protocol.base import Ms, Problem, Refused, Sources
 from zkbridge.protocol.clusters import PREVIEW, Bridges, Cluster
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.frames import Hello
@@ -174,6 +176,7 @@ class Bridge:
         self._lab = BridgeLab(lab, self._on_hosts) if lab is not None else None
         self._tree, self._log = Tree(), ChangeLog()
         self._hidden = hidden
+        self._visibility = Visibility(hidden, self._tree)
         self._session = Session(hosts, clock, tls=tls, identity=identity, hidden=hidden)
         self._may_read = (identity or Identity(Cluster(""))).reader()
         if self._lab is not None:
@@ -190,6 +193,7 @@ class Bridge:
             may_read=self._may_read,
             on_changes=self._on_changes,
             on_session=self._on_session,
+            on_protected=self._on_protected,
         )
         self._discovery = Discovery(lambda: self._mirror.config, lambda: self._session.hosts, self._answering, tls)
         self._leader_check = LeaderCheck(lambda: self._cluster_state.doubted, self._on_pulse, tls)
@@ -249,6 +253,7 @@ class Bridge:
             lambda problem: self._on_recorder("topics", problem),
             self._cluster_state.marks.take,
             lab=lab is not None,
+            list_sources=self._cluster_state.list_sources,
         )
         self._lists = WatchReader(self._members, clock, tls, lambda: self._session.zxid, self._on_watches)
         self._commands = self._commands_for(lab, preview, tls, identity, allowed)
@@ -282,6 +287,7 @@ class Bridge:
         self._problem: Problem | None = None
         self._failed = -QUIET
         self._state = ""
+        self._has_read_tree = False
         self._stop = asyncio.Event()
 
     def _learner_for(self, kind: Literal["", "plain", "tls"], tls: TlsContext | None) -> Learner | None:
@@ -308,9 +314,10 @@ class Bridge:
                 tree=self._tree,
                 preview=preview,
                 catch_up=self._mirror.catch_up,
-                look=self._mirror.check,
+                look=self._mirror.recheck,
                 recorder=self._recorder,
                 recording=self._recording,
+                name_sources=lambda: self._cluster_state.used,
                 lines=self._cluster_state.lines,
                 called=self._cluster_state.called,
                 accept=self._mirror.accept,
@@ -470,7 +477,7 @@ class Bridge:
                 read = False
                 with contextlib.suppress(TimeoutError):  # a tree that is read anew may take long
                     async with asyncio.timeout(HELD):
-                        read = await self._mirror.check(due | found)
+                        read = await self._mirror.check(due | {path for path in found if path in self._tree})
                 self._access_check.answered(due, read=read)
                 if read:
                     self._searches.read(found)
@@ -542,11 +549,23 @@ class Bridge:
             self._searches.on_changes(changes)
         self._server.wake()
 
+    def _on_protected(self, revocation: Revocation) -> None:
+        protected_until = revocation.protected_until
+        self._log.retain(lambda path: self._visibility.allows(Sources([path]), protected_until))
+        self._recording.on_protected(revocation.protected)
+        with self._safely():
+            self._cluster_state.on_protected(revocation, clock())
+        self._sought.set()
+        self._server.wake()
+
     def _on_session(self, facts: SessionFacts) -> None:
         if self._stop.is_set():  # Zooscope ends its own session then, and no alert may fire because of that
             return
         with self._safely():
             self._cluster_state.on_session(facts, clock())
+        if self._tree.readings and not self._has_read_tree:
+            self._has_read_tree = True
+            self._recording.on_protected(self._tree.locked)  # ACLs may have changed since the last run.
         self._sought.set()
         self._server.wake()
         self._log_state(facts)
@@ -571,7 +590,7 @@ class Bridge:
         """The leader told these. Whoever wants to know of transactions gets them here."""
         seen = [self._filter.heard(one) for one in heard]
         with self._safely():
-            self._recorder.on_transactions(seen, self._session.hosts.chroot, self._may_read)
+            self._recorder.on_transactions(seen, self._session.hosts.chroot, self._mirror.may_read)
         with self._safely():
             self._cluster_state.on_transactions(seen, self._session.hosts.chroot, clock())
         assert self._learner is not None
@@ -722,7 +741,9 @@ class Bridge:
         if topic.name in ("children", "znode"):
             return [topic.parameters["path"]]
         if topic.name == "search":
-            return self._searches.shown(topic)
+            return [path for path in self._searches.shown(topic) if path in self._tree]
+        if topic.name == "lens":
+            return self._cluster_state.traced_parents
         return self._cluster_state.used if topic.name in NAMING else ()
 
     def _read_whole(self) -> None:

@@ -458,9 +458,9 @@ def _apart(path: str, to: str) -> None:
 async def newest(request: HttpRequest) -> HttpResponse:
     await job_rows.find_abandoned()
     who = None if await _sees_others(request) else request.auth.get_username()
-    return JsonResponse(
-        {"jobs": [shown(job) for job in await job_rows.newest(clusters.of(request).name, who, MOST_SHOWN)]}
-    )
+    cluster = clusters.of(request)
+    jobs = await job_rows.newest(cluster.name, who, MOST_SHOWN)
+    return JsonResponse({"jobs": [shown(job) for job in jobs if not job_rows.is_withheld(job, cluster)]})
 
 
 @router.get("/{id}", response=Begun, summary="The progress or the result of a job")
@@ -487,7 +487,7 @@ async def cancel(request: HttpRequest, id: JobId) -> HttpResponse:
 async def _visible(request: HttpRequest, id: str) -> models.Job:
     job = await _found(request, id)
     mine = job is not None and job.who == request.auth.get_username()
-    if job is None or not (mine or await _sees_others(request)):
+    if job is None or job_rows.is_withheld(job, clusters.of(request)) or not (mine or await _sees_others(request)):
         raise Refused(errors.problem("no-such-job", "There is no job with this id that you may see.", "See /api/jobs."))
     return job
 

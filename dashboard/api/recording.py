@@ -34,6 +34,9 @@ router = Router(tags=["cluster"])
 KEPT = 32_000_000
 """Bytes of packed stretches that are kept for each cluster."""
 
+STRETCH_CACHE_SECONDS = 3.0
+"""Short, because the bridge withholds frames when a znode becomes unreadable."""
+
 FRESH = 1.0
 """Seconds for which an overview is kept."""
 
@@ -48,6 +51,7 @@ class Lately:
         self.run = run
         self._stretches: OrderedDict[float, Stretch] = OrderedDict()
         """By their begin."""
+        self._cleared_at = time.monotonic()
         self._overview: tuple[float, dict[str, Any], Overview] | None = None
         """The last one: until when it is kept, and what was asked for."""
         self._asked: dict[str, asyncio.Event] = {}
@@ -66,6 +70,9 @@ class Lately:
         return await self._once(f"{at}", lambda: self._find(at), read)
 
     def _find(self, at: float) -> Stretch | None:
+        if time.monotonic() - self._cleared_at > STRETCH_CACHE_SECONDS:
+            self._stretches.clear()
+            self._cleared_at = time.monotonic()
         for begin, stretch in self._stretches.items():
             if begin <= at < stretch.end:
                 self._stretches.move_to_end(begin)

@@ -18,10 +18,15 @@ from django.utils import timezone
 from dashboard.accounts import audit_log
 from dashboard.jobs.context import Outcome
 from dashboard.models import AuditRow, Job
+from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Problem
+from zkbridge.protocol.clusters import Cluster
 
 LOST_AFTER = timedelta(seconds=20)
 """If a row was not updated for this long, its worker is gone. A worker updates it every three seconds."""
+
+CONFIGURED_AT = timezone.now()
+"""When this process read the clusters' configuration."""
 
 ABANDONED = Problem(
     "unknown",
@@ -117,6 +122,16 @@ def newest(cluster: str, who: str | None, limit: int) -> list[Job]:
     """The latest jobs on a cluster, of one person or of all."""
     jobs = Job.objects.filter(cluster=cluster)
     return list((jobs if who is None else jobs.filter(who=who))[:limit])
+
+
+def is_withheld(job: Job, cluster: Cluster) -> bool:
+    """Return whether a job may have reported on a path before that path was hidden or redacted."""
+    restricted = (*cluster.hidden, *cluster.redacted)
+    if not restricted or job.begun >= CONFIGURED_AT:
+        return False
+    values = (job.path, *json.loads(job.parameters or "{}").values())
+    paths = [value for value in values if isinstance(value, str) and value.startswith("/")]
+    return any(prefixes.at(restricted, path) or prefixes.below(restricted, path) for path in paths)
 
 
 def problem_text(problem: Problem | None) -> str:

@@ -11,12 +11,15 @@ import msgspec
 import pytest
 
 from zkbridge.commands import sessions as ensemble_state
+from zkbridge.commands.moment import grown
 from zkbridge.commands.sessions import Expiring, session_of
 from zkbridge.commands.watches import EACH, MOST, WatchCommands
 from zkbridge.model.connect_string import parse
 from zkbridge.model.hidden import NOTHING, Hidden
 from zkbridge.model.observations import Member, hexadecimal
 from zkbridge.model.process_log import Record
+from zkbridge.model.visibility import Visibility
+from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import Problem, Refused
 from zkbridge.protocol.sessions import Loss, Parting, Session, Tells
 from zkbridge.topics.sessions import WatchCounts, mark
@@ -303,7 +306,8 @@ def reading(watchers: dict[str, list[int]], hosts: str = "a:1", hidden: Hidden =
             silent = ServerWatches(Member("2", "b", 2), problem="It needs …")
             return Round(5.0, 1.0, (ServerWatches(Member("1", "a", 1), watchers, "AdminServer"), silent))
 
-    return WatchCommands(CommandClient(hosts), Lists(), ClusterState(), hidden)  # type: ignore[arg-type]
+    tree = grown({parse(hosts).relative(path) or "/": Znode() for path in watchers})
+    return WatchCommands(CommandClient(hosts), Lists(), ClusterState(), Visibility(hidden, tree))  # type: ignore[arg-type]
 
 
 async def test_watches_by_znode_and_by_session() -> None:

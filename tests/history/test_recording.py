@@ -15,8 +15,11 @@ from tests.topics.world import World
 from zkbridge.history import recording as module
 from zkbridge.history.recorder import Kept
 from zkbridge.history.recording import TOPICS, Recording
+from zkbridge.history.stretches import TOPICS_WITHOUT_ZNODES
+from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.hidden import NOTHING
 from zkbridge.model.observations import SessionFacts
+from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import Problem, Refused
 from zkbridge.protocol.recording import ReadOverview
 from zkbridge.publisher.subscriptions import Values
@@ -30,7 +33,13 @@ class Recorded:
         values = Values(world.cluster_state)
         lab = world.lab is not None
         self.recording = Recording(
-            Kept(str(folder), 1 << 30), values, NOTHING, lambda: world.now, self.told.append, lab=lab
+            Kept(str(folder), 1 << 30),
+            values,
+            NOTHING,
+            lambda: world.now,
+            self.told.append,
+            lab=lab,
+            list_sources=world.cluster_state.list_sources,
         )
 
     async def pass_by(self, ms: float) -> None:
@@ -157,3 +166,26 @@ async def test_without_room_it_says_so_and_goes_on_later(tmp_path: Path, monkeyp
     assert len(await recorded.frames(recorded.world.now)) >= len(TOPICS)
     running.cancel()
     await asyncio.wait([running])
+
+
+async def test_playback_and_live_topics_drop_names_from_a_protected_subtree(tmp_path: Path) -> None:
+    world = World(lab=False)
+    recorded = Recorded(tmp_path, world)
+    world.put("/locks")
+    member = world.sequential("/locks", "lock-", b"secret-label", 0x77)
+    await recorded.pass_by(5_000)
+    before = world.now
+    recorded.recording.on_protected(["/unrelated"])
+    assert "secret-label" in repr(await recorded.frames(before))
+
+    world.tree.apply({"/locks": Znode(locked=True), member: None})
+    world.wait(1_000)
+    world.cluster_state.on_protected(Revocation(["/locks"], [member]), world.now)
+    recorded.recording.on_protected(["/locks"])
+    await recorded.pass_by(1_000)
+    assert {frame["topic"] for frame in await recorded.frames(before)} == TOPICS_WITHOUT_ZNODES
+    await recorded.pass_by(1_000)
+    frames = await recorded.frames(world.now - 1)
+    assert {frame["topic"] for frame in frames} >= set(TOPICS)
+    assert "secret-label" not in repr(frames)
+    assert "lock-0" not in repr(frames)

@@ -73,10 +73,11 @@ class Stack(Running):
         self.cookie = "; ".join(f"{cookie.name}={cookie.value}" for cookie in jar)
         assert self.cookie, "joining gave no session"
 
-    def launch_bridge(self, cluster: str = "") -> subprocess.Popen[bytes]:
+    def launch_bridge(self, cluster: str = "", *options: str) -> subprocess.Popen[bytes]:
         """``cluster``: its name in the file ZOOSCOPE_CONFIG, if there is one."""
         which = ["--cluster", cluster] if cluster else ["--zookeeper", self.hosts]
-        return self._launch("bridge", *MANAGE, "bridge", *which, "--socket", self.environment["ZOOSCOPE_BRIDGE"])
+        socket = self.environment["ZOOSCOPE_BRIDGE"]
+        return self._launch("bridge", *MANAGE, "bridge", *which, "--socket", socket, *options)
 
     def launch_web(self, port: int = 0) -> subprocess.Popen[bytes]:
         """``port``: of one more web process. Without it, this is the one at `origin`."""

@@ -9,7 +9,7 @@ from collections.abc import AsyncIterator
 import pytest
 
 from tests.integration.conftest import Factory
-from tests.integration.ensemble import BOB, SCALE, RunningEnsemble
+from tests.integration.ensemble import BOB, LOCKED, SCALE, RunningEnsemble
 from tests.integration.listening import Listening
 from tests.integration.mirroring import Mirroring, mirroring
 from tests.integration.test_learner import disturb, end, load
@@ -112,3 +112,20 @@ async def test_watches_drive_the_tree_while_the_leader_tells_nothing(ensemble: R
                 for turn in range(2)
                 for line in [("created", f"/{turn}"), ("gap", "/"), ("created", f"/{turn}/below")]
             ]
+
+
+async def test_learner_reveals_no_unlistable_names(ensemble: RunningEnsemble) -> None:
+    with ensemble.client() as client:
+        client.add_auth("digest", BOB)
+        client.create("/later/secret-old", makepath=True)
+        async with following(ensemble) as (mirrored, _):
+            client.create("/vault", acl=LOCKED)
+            client.create("/vault/secret/below", makepath=True)
+            client.set_acls("/later", LOCKED)
+            client.create("/later/secret-new")
+            client.create("/done")
+            await mirrored.until("the last change arrives", lambda: "/done" in mirrored.tree)
+            await mirrored.until("the old child is removed", lambda: not mirrored.tree.names("/later"))
+            paths = [*dict(mirrored.tree.walk()), *(change.path for change in mirrored.changes)]
+            assert "/vault" in paths
+            assert not [path for path in paths if "secret" in path]

@@ -211,3 +211,19 @@ async def test_alerts_go_to_the_receivers_of_their_rule_alone(tmp_path: Path) ->
     await life.session("stale")
     assert life.service.receivers == ["webhook"] and not life.messages
     life.end()
+
+
+async def test_stored_alerts_about_a_newly_hidden_path_are_dropped(tmp_path: Path) -> None:
+    first = Life(tmp_path)
+    await first.service.change({"few": Rule("members", path="/secret/workers", fewer=1, hold=0)}, "ann")
+    for _ in range(2):
+        await first.session("live")
+    first.end()
+    file = tmp_path / "zoo" / "all" / "alerts.json"
+    assert first.waiting == ["firing"]
+    assert "/secret" in file.read_text()
+
+    second = Life(tmp_path, Hidden(["/secret"]))
+    await second.session("live")
+    second.end()
+    assert "/secret" not in file.read_text()

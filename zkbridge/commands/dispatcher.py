@@ -13,7 +13,7 @@ from typing import Any
 import msgspec
 
 from zkbridge.commands.client import ASKER, CommandClient
-from zkbridge.commands.history import HistoryCommand, Rights
+from zkbridge.commands.history import CHECK, HistoryCommand, Rights
 from zkbridge.commands.identity import IdentityCommand
 from zkbridge.commands.lab import LabCommands, only, printable
 from zkbridge.commands.lives import LifeCommands
@@ -27,6 +27,7 @@ from zkbridge.commands.sessions import Expiring
 from zkbridge.commands.subtree_steps import SubtreeStepCommand
 from zkbridge.commands.subtrees import Subtrees
 from zkbridge.commands.usage import UsageCommand
+from zkbridge.commands.visible_history import VisibleHistory
 from zkbridge.commands.watches import WatchCommands
 from zkbridge.commands.workload import WorkloadCommands
 from zkbridge.commands.znodes import Handler, Znodes
@@ -37,6 +38,7 @@ from zkbridge.mirror.tree import Tree, TreeReader
 from zkbridge.model.hidden import Hidden
 from zkbridge.model.observations import Member
 from zkbridge.model.process_log import Record
+from zkbridge.model.visibility import Visibility
 from zkbridge.protocol.base import Hex, Message, Ms, Problem, Refused
 from zkbridge.protocol.calls import ACCEPT, ALLOWED, BY, METHODS, PATIENCE
 from zkbridge.protocol.ensemble import Ensemble
@@ -69,9 +71,11 @@ class Dependencies(msgspec.Struct, frozen=True):
     """How many bytes of each znode's data the tree has."""
     catch_up: Callable[[], Awaitable[None]]
     look: Callable[[Collection[str]], Awaitable[bool]]
-    """Reads znodes again; see `Mirror.check`."""
+    """Reads znodes again; see `Mirror.recheck`."""
     recorder: Recorder
     recording: Recording
+    name_sources: Callable[[], Collection[str]]
+    """Returns the znodes whose data names the members of groups."""
     lines: Callable[[TreeReader], Lines]
     """Finds elections and locks in a tree."""
     called: Callable[[Hex], str]
@@ -112,6 +116,10 @@ class Commands:
             identity=dependencies.identity,
         )
         rights = Rights(dependencies.tree, hidden, dependencies.look)
+        visibility = Visibility(hidden, dependencies.tree)
+        history = VisibleHistory(
+            dependencies.recorder, dependencies.tree, visibility, dependencies.look, dependencies.called
+        )
         subtrees = Subtrees(asker, dependencies.tree, catch_up, hidden)
         self.calls = {
             **Znodes(asker, hidden, allow_changes=dependencies.allow_changes).calls,
@@ -123,20 +131,22 @@ class Commands:
             **self.members.calls,
             **self.ordering.calls,
             **ending.calls,
-            **HistoryCommand(dependencies.recorder, rights).calls,
-            **MomentCommand(dependencies.recorder, rights, dependencies.lines, dependencies.called).calls,
+            **HistoryCommand(history, rights).calls,
+            **MomentCommand(history, rights, dependencies.lines, dependencies.called).calls,
             **PastTreeCommand(dependencies.recorder, asker, hidden, dependencies.lines, dependencies.called).calls,
-            **RecordingCommands(dependencies.recording).calls,
+            **RecordingCommands(
+                dependencies.recording, lambda: rights.checked(dependencies.name_sources(), CHECK)
+            ).calls,
             **UsageCommand(
-                dependencies.recorder,
+                history,
                 dependencies.tree,
                 hidden,
                 dependencies.clock,
                 dependencies.shown.known_sessions,
                 asker.session.hosts.chroot,
             ).calls,
-            **LifeCommands(dependencies.recorder, dependencies.shown, hidden).calls,
-            **WatchCommands(asker, dependencies.lists, dependencies.shown, hidden).calls,
+            **LifeCommands(history, dependencies.shown, hidden).calls,
+            **WatchCommands(asker, dependencies.lists, dependencies.shown, visibility).calls,
             ACCEPT: _accepting(dependencies.accept),
         }
 

@@ -9,12 +9,13 @@ from collections.abc import Awaitable, Callable, Collection, Mapping
 import msgspec
 
 from zkbridge.commands.sessions import session_of
+from zkbridge.commands.visible_history import VisibleHistory
 from zkbridge.commands.znodes import Handler, Params, check, read_params
 from zkbridge.history.messages import END, PastZnode, Place, Read, ReadDifferences, ReadSubtree, Row
-from zkbridge.history.recorder import Recorder
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import Hidden
 from zkbridge.model.observations import hexadecimal
+from zkbridge.model.visibility import Access, Visibility
 from zkbridge.model.znode import join
 from zkbridge.protocol import history as protocol
 from zkbridge.protocol.base import Path, Refused
@@ -46,7 +47,8 @@ class Rights:
     if there was no connection."""
 
     def __init__(self, tree: Tree, hidden: Hidden, look: Callable[[Collection[Path]], Awaitable[bool]]) -> None:
-        self.hidden, self._tree, self._look = hidden, tree, look
+        self.hidden, self._look = hidden, look
+        self._visibility = Visibility(hidden, tree)
 
     async def checked(self, paths: Collection[Path], seconds: float) -> bool:
         """Whether it is known now which of these znodes Zooscope may read."""
@@ -59,10 +61,7 @@ class Rights:
     def locked(self, path: Path, zxid: int, closed: Mapping[Path, int]) -> bool:
         """Whether Zooscope may not read a znode today, or could not in the end. ``zxid``: of its data. There can be
         another znode at this path today."""
-        znode = self._tree.get(path)
-        if znode is not None and (znode.locked or zxid >= znode.czxid):
-            return znode.locked
-        return zxid <= closed.get(path, -1)
+        return self._visibility.access(path, zxid, closed) in (Access.PROTECTED, Access.UNLISTED)
 
     def unseen(self, path: Path, zxid: int, closed: Mapping[Path, int], *, missing: MissingValue, live: bool) -> Unseen:
         """Why its data are not shown; '' if they are. ``live``: from `checked`."""
@@ -74,7 +73,7 @@ class Rights:
 
 
 class HistoryCommand:
-    def __init__(self, recorder: Recorder, rights: Rights) -> None:
+    def __init__(self, recorder: VisibleHistory, rights: Rights) -> None:
         self._recorder, self._rights, self._hidden = recorder, rights, rights.hidden
         self.calls: dict[str, Handler] = {
             "history.read": self.read,

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from zkbridge.commands.sessions import session_of
+from zkbridge.commands.visible_history import VisibleHistory
 from zkbridge.commands.znodes import Handler, Params, check, read_params
 from zkbridge.history.messages import END, AddUp, PastSession, Read, ReadSessions
-from zkbridge.history.recorder import Recorder
 from zkbridge.model.hidden import Hidden
 from zkbridge.model.observations import hexadecimal
 from zkbridge.model.znode import join
@@ -20,7 +20,7 @@ WENT = 200
 
 
 class LifeCommands:
-    def __init__(self, recorder: Recorder, shown: SessionTopics, hidden: Hidden) -> None:
+    def __init__(self, recorder: VisibleHistory, shown: SessionTopics, hidden: Hidden) -> None:
         self._recorder, self._shown, self._hidden = recorder, shown, hidden
         self.calls: dict[str, Handler] = {"session.lives": self.lives, "session.life": self.life}
 

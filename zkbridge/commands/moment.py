@@ -12,9 +12,9 @@ import msgspec
 from msgspec.structs import replace
 
 from zkbridge.commands.history import CHECK, Rights
+from zkbridge.commands.visible_history import VisibleHistory
 from zkbridge.commands.znodes import Handler, Params, read_params
 from zkbridge.history.messages import FOUND, Logged, PastDirectory, ReadDirectory, ReadLog, Row
-from zkbridge.history.recorder import Recorder
 from zkbridge.mirror.change_log import ChangeLog, Entry
 from zkbridge.mirror.tree import Tree, TreeReader
 from zkbridge.model.observations import hexadecimal
@@ -34,7 +34,11 @@ class MomentCommand:
     """``lines`` finds elections and locks in a tree, and ``called`` what a session is called now, or ''."""
 
     def __init__(
-        self, recorder: Recorder, rights: Rights, lines: Callable[[TreeReader], Lines], called: Callable[[Hex], str]
+        self,
+        recorder: VisibleHistory,
+        rights: Rights,
+        lines: Callable[[TreeReader], Lines],
+        called: Callable[[Hex], str],
     ) -> None:
         self._recorder, self._rights, self._lines, self._called = recorder, rights, lines, called
         self.calls: dict[str, Handler] = {"history.topic": self.topic}

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Awaitable, Callable
+
 from zkbridge.commands.znodes import Handler, Params, read_params
 from zkbridge.history.recording import Recording
 from zkbridge.protocol.base import Refused
@@ -9,13 +11,15 @@ from zkbridge.protocol.recording import MOST_PARTS, Overview, ReadOverview, Read
 
 
 class RecordingCommands:
-    """``calls`` by method."""
+    """``calls`` by method. ``recheck_acls`` notices protected znodes, so that their frames are withheld first."""
 
-    def __init__(self, recording: Recording) -> None:
+    def __init__(self, recording: Recording, recheck_acls: Callable[[], Awaitable[object]]) -> None:
+        self._recheck_acls = recheck_acls
         self._recording = recording
         self.calls: dict[str, Handler] = {"recording.read": self.read, "recording.overview": self.overview}
 
     async def read(self, params: Params) -> Stretch:
+        await self._recheck_acls()
         return await self._recording.read(read_params(params, ReadStretch).at)
 
     async def overview(self, params: Params) -> Overview:

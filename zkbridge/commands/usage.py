@@ -10,9 +10,9 @@ from itertools import repeat
 
 import msgspec
 
+from zkbridge.commands.visible_history import VisibleHistory
 from zkbridge.commands.znodes import Handler, Params, read_params
 from zkbridge.history.messages import AddUp, Writes, Written
-from zkbridge.history.recorder import Recorder
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import Hidden
 from zkbridge.model.observations import hexadecimal
@@ -46,7 +46,7 @@ class UsageCommand:
 
     def __init__(
         self,
-        recorder: Recorder,
+        recorder: VisibleHistory,
         tree: Tree,
         hidden: Hidden,
         clock: Callable[[], Ms],
@@ -56,6 +56,7 @@ class UsageCommand:
         self._recorder, self._tree, self._hidden, self._clock, self._known = recorder, tree, hidden, clock, known
         self._chroot = len(chroot.encode())
         self._turn = asyncio.Lock()
+        self._access_version = (0, 0)
         self._kept: dict[int, tuple[float, Usage]] = {}
         """By hours: until when it counts, and the answer."""
         self.calls: dict[str, Handler] = {"usage.read": self.read}
@@ -65,6 +66,10 @@ class UsageCommand:
         if not 0 <= hours <= LONGEST:
             raise Refused("bad-request", f"You can ask for 0 to {LONGEST:,} hours.")
         async with self._turn:  # many may ask at once
+            access_version = (self._tree.readings, len(self._tree.locked))
+            if access_version != self._access_version:  # Cached answers may name znodes that are protected now.
+                self._access_version = access_version
+                self._kept.clear()
             until, usage = self._kept.get(hours, (0.0, None))
             if usage is None or until < time.monotonic():
                 began = time.monotonic()

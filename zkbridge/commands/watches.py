@@ -8,8 +8,8 @@ from collections.abc import Awaitable, Callable
 from zkbridge.commands.client import CommandClient
 from zkbridge.commands.sessions import session_of
 from zkbridge.commands.znodes import Params, check, read_params
-from zkbridge.model.hidden import NOTHING, Hidden
 from zkbridge.model.observations import hexadecimal
+from zkbridge.model.visibility import Visibility
 from zkbridge.protocol.base import Hex, Message, Path
 from zkbridge.protocol.sessions import Asked, ReadWatches, Session, Watchers, Watches, Watching
 from zkbridge.topics.sessions import SessionTopics, WatchCounts
@@ -38,10 +38,8 @@ RECURSIVE = (
 
 
 class WatchCommands:
-    def __init__(
-        self, asker: CommandClient, lists: WatchReader, shown: SessionTopics, hidden: Hidden = NOTHING
-    ) -> None:
-        self._lists, self._shown, self._hidden = lists, shown, hidden
+    def __init__(self, asker: CommandClient, lists: WatchReader, shown: SessionTopics, visibility: Visibility) -> None:
+        self._lists, self._shown, self._visibility = lists, shown, visibility
         self._hosts = asker.session.hosts
         self.calls: dict[str, Callable[[Params], Awaitable[Message]]] = {"watches.read": self.read}
 
@@ -132,4 +130,4 @@ class WatchCommands:
 
     def _counts(self, absolute: str) -> bool:
         path = self._hosts.relative(absolute)
-        return path is not None and not self._hidden.hides(path)
+        return path is not None and self._visibility.shows_observed(path)

@@ -6,6 +6,7 @@ Both have a memory of their own, for the log has room for few events.
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Callable
 
 import msgspec
 
@@ -125,6 +126,10 @@ class Absences:
                 del missing[next(iter(missing))]
         elif isinstance(event, ev.GroupRemoved):
             self._of.pop(event.group, None)
+
+    def retain(self, is_unaffected: Callable[[Path], bool]) -> None:
+        """Forget the absent members of other groups: their names have no recorded sources."""
+        self._of = {group: missing for group, missing in self._of.items() if is_unaffected(group)}
 
     def told(self, group: Group, now: Ms) -> Group:
         """The group, with its members that are away: those that went, and those that its znodes name."""

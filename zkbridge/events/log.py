@@ -74,6 +74,17 @@ class Log:
             if event.at - effect.at < _LATE:
                 follow(effect, event)
 
+    def retain(self, is_visible: Callable[[Event], bool]) -> None:
+        """Forget the events that may no longer be shown, also as causes of others."""
+        for shelf in self.shelves:
+            for event in list(shelf.values()):
+                if not is_visible(event):
+                    del shelf[event.id]
+                elif not all(map(is_visible, causes(event))):
+                    event.cause = None
+        self.new = list(filter(is_visible, self.new))
+        self._known = OrderedDict((key, event) for key, event in self._known.items() if is_visible(event))
+
     def get(self, key: Key) -> Event | None:
         return self._known.get(key)
 

@@ -70,6 +70,12 @@ class Names:
                 del self._names[member.session]
                 self.changes += 1
 
+    def retain(self, is_allowed: Callable[[Sources], bool]) -> None:
+        """Forget the names whose sources may no longer be shown."""
+        for session in [session for session in self._names if not is_allowed(self.sources(session))]:
+            del self._names[session]
+            self.changes += 1
+
     def of(self, session: Hex) -> str:
         """'' where nothing names it."""
         name = self._names.get(session)

@@ -7,6 +7,7 @@ A chapter that is over keeps what it said.
 from __future__ import annotations
 
 from collections import Counter, deque
+from collections.abc import Callable
 
 import msgspec
 
@@ -214,6 +215,24 @@ class Storyteller:
         newest = max((draft.latest for draft in self._drafts), default=0)
         order = sorted(self._drafts, key=lambda draft: self._gravity(draft, newest))
         return Story(chapters, [draft.id for draft in order if draft.id in chapters])
+
+    def retain(self, is_allowed: Callable[[Sources], bool], is_visible: Callable[[Event], bool]) -> None:
+        """Drop the chapters that may no longer be shown. The opening chapter is written again instead."""
+
+        def is_shown(draft: Draft) -> bool:
+            sources = Sources.of([draft.under, *draft.tops.values()]) | draft.since.sources
+            if draft.told is not None and draft.told.sources is not None:
+                sources |= draft.told.sources
+            return is_allowed(sources) and all(map(is_visible, draft.events))
+
+        opening = self._first
+        if not is_shown(opening):
+            opening.events = list(filter(is_visible, opening.events))
+            opening.told = None
+            opening.over = False
+        self._drafts = [draft for draft in self._drafts if draft is opening or is_shown(draft)]
+        self._of = {event_id: draft for event_id, draft in self._of.items() if draft in self._drafts}
+        self.stamp += 1
 
     def _gravity(self, draft: Draft, newest: Ms) -> int:
         """Of what happens at the same time the worst is the headline."""

@@ -177,6 +177,8 @@ class Read(msgspec.Struct, frozen=True, tag=True):
     gaps: bool = False
     session: int = 0
     data: bool = True
+    excluded: dict[Path, int] = {}
+    """Omit the descendants of these znodes, each up to the given zxid."""
 
 
 class ReadSubtree(msgspec.Struct, frozen=True, tag=True):
@@ -247,6 +249,13 @@ class ReadSessions(msgspec.Struct, frozen=True, tag=True):
     limit: int = 100
 
 
+class ReadProtection(msgspec.Struct, frozen=True, tag=True):
+    """Read what `zkbridge.model.visibility` needs to decide on recorded ``paths`` and on the names of ``sessions``."""
+
+    paths: list[Path]
+    sessions: list[int]
+
+
 class ReadSpan(msgspec.Struct, frozen=True, tag=True):
     """Read the whole tree as it was at the moment ``first``, and the changes after it until ``last`` (ms): so many
     ``znodes`` and ``changes`` at the most."""
@@ -275,6 +284,7 @@ Question = (
     | AddUp
     | ReadSessions
     | ReadSpan
+    | ReadProtection
 )
 
 WRITES = Add | Listed | Compare | Ruled | Fill
@@ -398,6 +408,15 @@ class Differences(msgspec.Struct, frozen=True, tag=True):
     """As in `Found`."""
 
 
+class Protection(msgspec.Struct, frozen=True, tag=True):
+    """The answer to `ReadProtection`."""
+
+    protected_until: dict[Path, int]
+    """Like ``closed`` in `Found`. It also covers the ephemerals and their ancestors."""
+    ephemerals: list[tuple[int, Path, int]]
+    """Session, path and czxid of ephemerals: every one that was ever unreadable, and one for each other parent."""
+
+
 class PastLog(msgspec.Struct, frozen=True, tag=True):
     """The answer to `ReadLog`, oldest first."""
 
@@ -511,6 +530,7 @@ Answer = (
     | AddedUp
     | FoundSessions
     | PastSpan
+    | Protection
     | Failed
     | QueryFailed
 )

@@ -34,6 +34,7 @@ from zkbridge.history.messages import (
     ReadDirectory,
     ReadLog,
     ReadPending,
+    ReadProtection,
     ReadSessions,
     ReadSpan,
     ReadSubtree,
@@ -228,6 +229,8 @@ def _answer(store: Store, question: messages.Question) -> messages.Answer:
             return store.read_sessions(question)
         case ReadSpan():
             return store.read_span(question)
+        case ReadProtection():
+            return store.read_protection(question)
         case Setup():
             raise ValueError("there is one setup")
     return Done()

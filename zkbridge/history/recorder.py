@@ -417,6 +417,12 @@ class Recorder:
         assert isinstance(found, FoundSessions)
         return found
 
+    async def read_protection(self, query: messages.ReadProtection) -> messages.Protection:
+        """Return which recorded znodes were unreadable. Raise `Refused`."""
+        protection = await self._answer(query, PATIENCE)
+        assert isinstance(protection, messages.Protection)
+        return protection
+
     async def read_span(self, wanted: ReadSpan) -> PastSpan:
         """The whole tree as it was, and the changes after that. Raise `Refused`."""
         found = await self._answer(wanted, LONG)

@@ -21,6 +21,7 @@ import msgspec
 from zkbridge.history.recorder import CODE, HINT, SHARE, Kept
 from zkbridge.history.stretches import Piece, Stretches
 from zkbridge.model.hidden import Hidden
+from zkbridge.model.znode import parent_of
 from zkbridge.monitoring.plot_files import UnusableFolder
 from zkbridge.protocol.base import Ms, Problem, Refused
 from zkbridge.protocol.patch import Json, difference
@@ -36,6 +37,9 @@ TOPICS: tuple[str, ...] = (
     *("status", "ensemble", "servers", "lab", "stage", "groups", "story", "timeline", "workload", "alerts"),
     *("scenario", "class", SESSIONS),
 )
+
+NAMING_TOPICS = frozenset({"groups", "sessions"})
+"""One of these changes whenever another znode becomes the source of a name."""
 
 OTHERS = 12
 """Groups beside the main one whose stages are recorded. If there are more, none of these is. Fewer than
@@ -92,7 +96,7 @@ _encode = msgspec.json.Encoder().encode
 
 class Recording:
     """`run` it. ``marks`` gives the marks since it was last called. ``tell`` is told why nothing can be recorded, and
-    None when that is over."""
+    None when that is over. ``list_sources`` returns the znodes whose data or child names the topics show now."""
 
     def __init__(
         self,
@@ -104,9 +108,17 @@ class Recording:
         marks: Callable[[Ms], Sequence[RecordedMark]] = lambda now: (),
         *,
         lab: bool,
+        list_sources: Callable[[], Collection[str]] = tuple,
     ) -> None:
         self._kept, self._values, self._clock, self._tell, self._marks = kept, values, clock, tell, marks
         self._lab = lab
+        self._list_sources = list_sources
+        self._sources: set[str] = set()
+        """The sources of the growing stretch."""
+        self._new_sources: set[str] = set()
+        self._protected: set[str] = set()
+        """Znodes that have become unreadable, until the file knows that."""
+        self._withholding = asyncio.Lock()
         self._pace = INTERVAL if lab else SECOND
         rules = _encode([sorted(hidden.hidden), sorted(hidden.redacted)]).decode()
         self._stretches = Stretches(Path(kept.folder) / "recording", int(kept.size * (1 - SHARE)), kept.days, rules)
@@ -135,10 +147,33 @@ class Recording:
 
     def on_changes(self, changes: Sequence[Change]) -> None:
         """The mirror has these changes."""
+        if self._kept:
+            self._new_sources.update(parent_of(change.path) for change in changes)
         for change in changes:
             if self._known and not change.found and change.kind not in ("gap", "children"):
                 second = int(change.at) // SECOND * SECOND
                 self._changes[second] = self._changes.get(second, 0) + change.writes
+
+    def on_protected(self, paths: Collection[str]) -> None:
+        """These znodes have become unreadable."""
+        if self._kept:
+            self._protected.update(paths)
+
+    async def _withhold(self) -> None:
+        """Withhold what was recorded of protected znodes. Raise `UnusableFolder`."""
+        async with self._withholding:
+            if not self._protected:
+                return
+            paths = set(self._protected)
+            await self._write()
+            was_recorded = await self._apart(self._stretches.withhold, paths)
+            self._protected -= paths
+            if was_recorded and self._begin:
+                # The next stretch must not start from the values that were recorded last.
+                self._latest.clear()
+                self._stamps.clear()
+                self._most = -1
+                await self._record_topics()
 
     async def read(self, at: Ms) -> Stretch:
         """The stretch that has this moment; or else the first one after it, or the last one. Raise `Refused`."""
@@ -161,6 +196,7 @@ class Recording:
         if not self._kept:
             raise Refused("no-recording", "This Zooscope records nothing.", "Whoever runs it can set 'history_size'.")
         try:
+            await self._withhold()
             return await self._apart(work, *arguments)
         except UnusableFolder as unusable:
             raise Refused(CODE, f"The recording cannot be read: {unusable}.", HINT) from None
@@ -232,6 +268,10 @@ class Recording:
     # What is new
 
     async def _look(self) -> None:
+        await self._withhold()
+        await self._record_topics()
+
+    async def _record_topics(self) -> None:
         """Compute what may have changed."""
         self._turn(int(self._clock()))
         for topic in list(self._topics.values()):
@@ -284,6 +324,8 @@ class Recording:
                 return
         self._turn(int(now))
         self._latest[topic.key], self._written[topic.key] = value, now
+        if topic.name in NAMING_TOPICS:
+            self._new_sources.update(self._list_sources())
         self._add(topic.key, "patch" if before is not None else "data", patch)
         if topic.key in ("groups", "stage"):
             self._follow()
@@ -296,6 +338,8 @@ class Recording:
                 self._pieces.append(self._piece())
             self._known = now if missed else max(self._known, now)
             self._begin, self._first, self._follows, self._size = self._known, True, not missed, 0
+            self._sources.clear()
+            self._new_sources.update(self._list_sources())
             for key, value in self._latest.items():
                 self._add(key, "data", value)
             self._most = max(LARGEST, 3 * self._size)
@@ -316,7 +360,11 @@ class Recording:
         frames, self._frames = b",".join(self._frames), []
         changes, self._changes = self._changes, {}
         first, self._first = self._first, False
-        return Piece(self._begin, self._known, frames, first, self._follows, changes, self._marks(self._clock()))
+        sources = self._new_sources - self._sources
+        self._sources |= sources
+        self._new_sources = set()
+        marks = self._marks(self._clock())
+        return Piece(self._begin, self._known, frames, first, self._follows, changes, marks, sources)
 
 
 def _without(value: Json, objects: str, fields: Collection[str]) -> Json:

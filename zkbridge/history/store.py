@@ -38,10 +38,12 @@ from zkbridge.history.messages import (
     PastSubtree,
     PastZnode,
     Place,
+    Protection,
     Read,
     ReadDifferences,
     ReadDirectory,
     ReadLog,
+    ReadProtection,
     ReadSessions,
     ReadSpan,
     ReadSubtree,
@@ -50,11 +52,14 @@ from zkbridge.history.messages import (
     Turn,
 )
 from zkbridge.history.moments import Moments
+from zkbridge.history.purge import open_purged
 from zkbridge.history.values import HAS_DIGEST, MAX_INLINE_BYTES, VALUES_FILE, ValueStore
+from zkbridge.model.visibility import ancestors
 from zkbridge.model.znode import join, kind_shown, name_of, owner_of, parent_of, unpack
 from zkbridge.monitoring.plot_files import Folder, UnusableFolder
 from zkbridge.protocol.editing import OPEN
 from zkbridge.protocol.znodes import MissingValue
+from zkbridge.topics.sessions import OWN
 
 FILE = "changes.duckdb"
 
@@ -405,6 +410,14 @@ SELECT path(parent, name), max(until) FROM (
 """
 """Znodes that could not be read in the end, and the last transaction before there was another one at this path."""
 
+_EPHEMERALS = """
+SELECT session, arg_min(path(parent, name), zxid), min(zxid) FROM changes
+WHERE session IN ({sessions}) AND znode_kind = 'ephemeral'
+    AND session NOT IN (SELECT session FROM turns WHERE name = $own_name)
+GROUP BY session, parent, if(own IN (SELECT own FROM changes WHERE NOT readable), name, '')
+"""
+"""See `Protection`. Rows of Zooscope's own session carry the names of users, which no znode is the source of."""
+
 _SPECIAL = """
 SELECT path(parent, name), arg_max(znode_kind, place(zxid, number)) AS last_kind, arg_max(ttl, place(zxid, number))
 FROM changes WHERE kind IN ('created', 'deleted')
@@ -458,19 +471,12 @@ class Store:
         with _explained():
             settings: dict[str, str | bool | int | float | list[str]]
             settings = {"threads": 1, "memory_limit": "256MB", "autoinstall_known_extensions": False}
-            self._database = duckdb.connect(str(self._folder.path / FILE), config=settings)
-            self._database.execute(_SCHEMA)
+            file = self._folder.path / FILE
+            self._database = open_purged(
+                file, lambda: duckdb.connect(str(file), config=settings).execute(_SCHEMA), hidden, redacted
+            )
             self._values = ValueStore(self._folder.path)
             self._moments = Moments(self._database, self._values, _COLUMNS)
-            for path in hidden:
-                for table in ("sorted", "recent", "counters"):
-                    self._database.execute(f"DELETE FROM {table} WHERE {_AT}", _of(path))
-            for table in ("sorted", "recent"):
-                for path in redacted:
-                    where = "true" if path == "/" else _AT
-                    update = f"UPDATE {table} SET data = NULL, missing = 'was-redacted'"
-                    words = f"{update} WHERE data IS NOT NULL AND {where}"
-                    self._database.execute(words, {} if path == "/" else _of(path))
             self._sweep_values(self._database)
 
     def close(self) -> None:
@@ -684,6 +690,9 @@ class Store:
             where, more = f"{where} AND contains(lower(path(parent, name)), lower($text))", more | {"text": wanted.text}
         if wanted.session:
             where = f"session = {wanted.session:d} AND {where}"
+        for index, (path, zxid) in enumerate(wanted.excluded.items()):
+            where += f" AND NOT (zxid <= {zxid:d} AND name <> '' AND starts_with(path(parent, name), $prefix{index}))"
+            more = more | {f"prefix{index}": join(path, "")}
         order = "zxid DESC, number DESC" if wanted.latest else "zxid, number"
         rows, gap, where = [], f"{_GAP} AND {span} AND since <= $last", f"{where} AND {span} AND ms <= $last"
         with _explained():
@@ -878,6 +887,16 @@ class Store:
         """Who wrote, and how much. It can run beside all others."""
         with _explained(), contextlib.closing(self._database.cursor()) as database:
             return sums.read_sessions(database, wanted)
+
+    def read_protection(self, query: ReadProtection) -> Protection:
+        """Return which recorded znodes were unreadable."""
+        with _explained():
+            ephemerals = []
+            if query.sessions:
+                statement = _EPHEMERALS.format(sessions=", ".join(f"{session:d}" for session in query.sessions))
+                ephemerals = self._database.execute(statement, {"own_name": OWN}).fetchall()
+            lineage = {step for _, path, _ in ephemerals for step in (path, *ancestors(path))}
+            return Protection(self._closed({*query.paths, *lineage}), ephemerals)
 
     def _closed(self, paths: set[str]) -> dict[str, int]:
         """As in `zkbridge.history.messages.Found`."""

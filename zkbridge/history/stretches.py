@@ -12,7 +12,7 @@ import gzip
 import os
 import sqlite3
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import get_args
 
@@ -23,7 +23,7 @@ from zkbridge.protocol.recording import MOST_GAPS, MOST_MARKS, MarkKind, Overvie
 
 FILE = "recording.sqlite"
 
-FORMAT = 2
+FORMAT = 3
 """Of the tables, and of what is in them. A recording with another one is deleted."""
 
 DAY = 86_400_000
@@ -45,7 +45,7 @@ PRAGMA auto_vacuum = INCREMENTAL;
 PRAGMA journal_mode = WAL;
 CREATE TABLE IF NOT EXISTS rules (text TEXT);
 CREATE TABLE IF NOT EXISTS stretches (
-    number INTEGER PRIMARY KEY, begin INTEGER, until INTEGER, gap INTEGER, body BLOB
+    number INTEGER PRIMARY KEY, begin INTEGER, until INTEGER, gap INTEGER, body BLOB, withheld INTEGER DEFAULT 0
 );
 CREATE INDEX IF NOT EXISTS moments ON stretches (begin, until);
 CREATE INDEX IF NOT EXISTS gaps ON stretches (begin, gap) WHERE gap IS NOT NULL;
@@ -53,8 +53,16 @@ CREATE TABLE IF NOT EXISTS pieces (number INTEGER PRIMARY KEY, frames BLOB);
 CREATE TABLE IF NOT EXISTS counts (step INTEGER, at INTEGER, changes INTEGER, PRIMARY KEY (step, at)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS marks (at REAL, gravity INTEGER, mark TEXT);
 CREATE INDEX IF NOT EXISTS gravest ON marks (gravity, at);
+CREATE TABLE IF NOT EXISTS sources (path TEXT PRIMARY KEY, first INTEGER, last INTEGER) WITHOUT ROWID;
 """
-"""``gap``: the end of the stretch before, if nothing was recorded between that and ``begin``."""
+"""``gap``: the end of the stretch before, if nothing was recorded between that and ``begin``. ``sources``: when frames
+were derived from the data or the child names of a znode. ``withheld``: one of those znodes has become unreadable."""
+
+TOPICS_WITHOUT_ZNODES = frozenset({"status", "ensemble", "servers", "alerts"})
+"""What remains of a withheld stretch."""
+
+_IN_SUBTREE = "path = :path OR (path >= rtrim(:path, '/') || '/' AND path < rtrim(:path, '/') || '0')"
+"""The character '0' follows '/'."""
 
 _SIZE = """
 SELECT sum(
@@ -81,6 +89,8 @@ class Piece(msgspec.Struct, frozen=True):
     changes: dict[int, int] = {}
     """How many changes of znodes there were, by the second (in ms) in which they were made."""
     marks: Sequence[RecordedMark] = ()
+    sources: Collection[str] = ()
+    """Znodes whose data or child names the frames may show."""
 
 
 class Stretches:
@@ -129,6 +139,27 @@ class Stretches:
         database.executemany(words, rows)
         marks = [(one.at, GRAVITY.index(one.kind), msgspec.json.encode(one).decode()) for one in piece.marks]
         database.executemany("INSERT INTO marks VALUES (?, ?, ?)", marks)
+        statement = "INSERT INTO sources VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET last = excluded.last"
+        database.executemany(statement, [(path, piece.begin, piece.until) for path in piece.sources])
+
+    def withhold(self, paths: Iterable[str]) -> bool:
+        """Stop serving what was derived from these znodes or their descendants. Return whether there was any.
+
+        Frames are rendered text and merge patches, so the affected parts cannot be told apart. Every stretch since the
+        first use is reduced to `TOPICS_WITHOUT_ZNODES`, including the growing one: the caller must begin another.
+        """
+        with self._used() as database:
+            first_uses: list[int] = []
+            for path in paths:
+                rows = database.execute(f"SELECT first FROM sources WHERE {_IN_SUBTREE}", {"path": path})
+                first_uses += [first for (first,) in rows]
+                database.execute(f"DELETE FROM sources WHERE {_IN_SUBTREE}", {"path": path})
+            if first_uses:
+                since = min(first_uses)
+                database.execute("UPDATE stretches SET withheld = 1 WHERE begin >= ?", [since])
+                names_znodes = "json_extract(mark, '$.group') <> '' OR json_extract(mark, '$.kind') = 'session'"
+                database.execute(f"DELETE FROM marks WHERE at >= ? AND ({names_znodes})", [since])
+            return bool(first_uses)
 
     def read(self, at: float) -> Stretch | None:
         """The stretch that has this moment; or else the first one after it, or the last one. None if there is none."""
@@ -139,17 +170,14 @@ class Stretches:
                 ("begin > :at", "begin"),
                 ("true", "until DESC"),
             ):
-                words = f"SELECT number, begin, until, gap, body FROM stretches WHERE {where} ORDER BY {order} LIMIT 1"
+                words = f"""SELECT number, begin, until, gap, body, withheld FROM stretches
+                    WHERE {where} ORDER BY {order} LIMIT 1"""
                 found = database.execute(words, {"at": at}).fetchone()
                 if found is not None:
-                    number, begin, until, gap, body = found
+                    number, begin, until, gap, body, withheld = found
                     complete = number != self._current
-                    return Stretch(
-                        begin,
-                        until,
-                        complete,
-                        body or _packed(database, begin, until, gap=gap is not None, complete=complete),
-                    )
+                    body = body or _packed(database, begin, until, gap=gap is not None, complete=complete)
+                    return Stretch(begin, until, complete, _without_znodes(body) if withheld else body)
         return None
 
     def overview(self, wanted: ReadOverview, now: float) -> Overview:
@@ -239,6 +267,7 @@ class Stretches:
             database.execute(words, values)
             (first,) = database.execute("SELECT min(begin) FROM stretches").fetchone()
             database.execute("DELETE FROM marks WHERE at < ?", [first])
+            database.execute("DELETE FROM sources WHERE last < ?", [first])
             for step in STEPS:
                 database.execute("DELETE FROM counts WHERE step = ? AND at < ?", [step, first // step])
         with self._used() as database:
@@ -256,6 +285,12 @@ def _used_bytes(database: sqlite3.Connection) -> int:
         database.execute(f"PRAGMA {name}").fetchone()[0] for name in ("page_count", "freelist_count", "page_size")
     )
     return int((pages - free) * size)
+
+
+def _without_znodes(body: bytes) -> bytes:
+    stretch = msgspec.json.decode(gzip.decompress(body))
+    stretch["frames"] = [frame for frame in stretch["frames"] if frame["topic"] in TOPICS_WITHOUT_ZNODES]
+    return gzip.compress(msgspec.json.encode(stretch), 1, mtime=0)
 
 
 def _packed(database: sqlite3.Connection, begin: int, end: int, *, gap: bool, complete: bool) -> bytes:

@@ -30,8 +30,9 @@ LONGEST = 300
 """Characters of a path in a `ClientStep`."""
 
 NO_NODE = -101
+NO_SUCH_ZNODE = "no such znode"
 _ERRORS = {
-    NO_NODE: "no such znode",
+    NO_NODE: NO_SUCH_ZNODE,
     -102: "not allowed",
     -103: "another version",
     -108: "an ephemeral znode has no children",

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from collections import OrderedDict, deque
+from collections.abc import Callable
 from itertools import islice
 from typing import Literal
 
@@ -93,6 +94,10 @@ class ChangeLog:
         prefix = under if under == "/" else under + "/"
         matching = (c for c in reversed(self._ring) if c.kind == "gap" or c.path == under or c.path.startswith(prefix))
         return list(islice(matching, limit))[::-1]
+
+    def retain(self, is_visible: Callable[[str], bool]) -> None:
+        """Drop the entries of paths that may no longer be shown."""
+        self._ring = deque((change for change in self._ring if is_visible(change.path)), self._ring.maxlen)
 
     def touched(self, path: str) -> tuple[Ms, str] | None:
         """When ``path`` last changed, and how ('created', 'data' or 'children'), if that is known. When a child is

@@ -36,6 +36,7 @@ from zkbridge.mirror.reconcile import MOST, Backlog, Reconciler, found, rewound
 from zkbridge.mirror.self_check import SelfCheck
 from zkbridge.mirror.transactions import NEVER, Heard, Update
 from zkbridge.mirror.tree import Difference, Tree
+from zkbridge.mirror.unlisted import Revocation, UnlistedNames
 from zkbridge.mirror.walk import Walk
 from zkbridge.model.members import members
 from zkbridge.model.observations import Costs, Member, SessionFacts, WatchEvent, hexadecimal
@@ -82,7 +83,7 @@ class Mirror:
     children (`zkbridge.model.hidden`).
 
     ``leader_tells`` says whether the leader tells its transactions now, which `hear` gets. ``may_read`` says whether an
-    ACL certainly lets Zooscope read."""
+    ACL certainly lets Zooscope read. ``on_protected`` is called when znodes have become unreadable."""
 
     def __init__(
         self,
@@ -97,6 +98,7 @@ class Mirror:
         may_read: Callable[[tuple[Ace, ...]], bool] = lambda acl: True,
         on_changes: Callable[[list[Change]], None] = lambda changes: None,
         on_session: Callable[[SessionFacts], None] = lambda facts: None,
+        on_protected: Callable[[Revocation], None] = lambda revocation: None,
     ) -> None:
         self.on_changes = on_changes
         self.on_session = on_session
@@ -123,7 +125,8 @@ class Mirror:
         """Events that came while the last part of a walk was read."""
         self._told = 0.0
         self._due = False
-        self._leader_tells, self._may_read, self._preview = leader_tells, may_read, preview
+        self._leader_tells, self._preview = leader_tells, preview
+        self._unlisted = UnlistedNames(tree, may_read, partial(_call, on_protected))
         self._heard = Heard()
         self._following = False
         """Whether the leader drives the tree."""
@@ -178,6 +181,10 @@ class Mirror:
                 moments.append(events[0].at)
         return min(moments)
 
+    def may_read(self, acl: tuple[Ace, ...]) -> bool:
+        """Return whether Zooscope is known to be allowed to read a znode with this ACL."""
+        return self._unlisted.may_read(acl)
+
     async def read(self, path: str) -> tuple[Znode, bytes] | None:
         """`Reader.read`: one znode with all of its data, as it is now."""
         return await self._reader.read(path)
@@ -214,8 +221,16 @@ class Mirror:
         await caught.wait()
 
     async def check(self, paths: Collection[str]) -> bool:
-        """Read znodes again, with the right to read them, and their children if they have changed. A znode that exists
-        but is not in the tree is added. Returns False if the connection was not live all the time."""
+        """`recheck` znodes that a user asked for by path. They are added even if their parent cannot be listed."""
+        with self._unlisted.requesting(paths):
+            return await self.recheck(paths)
+
+    async def recheck(self, paths: Collection[str]) -> bool:
+        """Reread znodes and their ancestors, because no event reports a changed ACL. Also reread changed child lists.
+
+        Returns:
+            False if the connection was not live all the time.
+        """
         epoch, rest = self._session.epoch, iter(paths)
         while part := list(islice(rest, CHECKED)):
             # first these znodes, then the names of their new children, then these children
@@ -288,6 +303,7 @@ class Mirror:
         if event.path in ("", CONFIG):
             self._read_config()
         if event.path and not self._following:
+            event = self._unlisted.mask(event)
             self._backlog.add(event, self._session.zxid)
             if self._walk is not None:
                 self._walk.changed(affected([event]))
@@ -360,11 +376,12 @@ class Mirror:
         if len(heard.waiting) > max(KEPT, len(tree) // WORTH):
             self._read_again(held=True)
             return
-        update = Update(tree.get, self._session.hosts.chroot, self._preview, self._may_read, now)
+        update = Update(tree.get, self._session.hosts.chroot, self._preview, self._unlisted.may_read, now)
         for _ in range(min(MOST, len(heard.waiting))):
             update.add(heard.next())
         tree.apply(update.states, heard.since if heard.waiting else heard.until)
         tree.kinds = heard.kinds
+        self._unlisted.after_transactions(update.acl_writes, update.states)
         for event in update.events if self._session.connected else ():
             self._backlog.add(event, 0)
         self._raise_floor()
@@ -477,9 +494,10 @@ class Mirror:
         entries: list[Entry] = []
         if first:
             tree.adopt(walk.fresh_tree, session.epoch, zxid)
+            self._unlisted.prune(tree.locked)  # Events during the walk may have named their children.
             self._reconciler.begin(tree, self._backlog.waiting.events)
         else:
-            differences = tree.replace(walk.fresh_tree, session.epoch, zxid)
+            differences = self._unlisted.after_walk(tree.replace(walk.fresh_tree, session.epoch, zxid))
             held = self._published == session.epoch
             if not held and not self._accepted:
                 self._restored = rewound(differences, tree.get) or self._restored
@@ -570,6 +588,7 @@ class Mirror:
         states.update(self.self_check.missing(batch, later))
         zxid = self._session.zxid
         differences = tree.apply(self._correct(states), 0 if self._following else self._backlog.reflected(zxid))
+        differences = self._unlisted.after_read(states, differences)
         self._backlog.answered()
         if batch.self_check:
             self.self_check.count(batch, differences, now)
@@ -577,6 +596,7 @@ class Mirror:
         self._raise_floor()
         self._trouble_chroot()
         entries = self._reconciler.entries(batch.events, later, differences, tree, zxid, now)
+        entries = self._unlisted.reportable(entries, differences, later)
         # A znode whose ACL does not name Zooscope counts as locked until a read succeeds, as it does with skipACL, an
         # ip entry or a super user. That is not an ACL change, so observers refresh the znode but nothing is logged.
         readable = {difference.path for difference in differences if _is_readable_with_same_acl(difference)}

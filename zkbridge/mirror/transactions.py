@@ -14,6 +14,7 @@ import msgspec
 from zkbridge.mirror.change_log import Entry
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.transactions import Missed, Transaction, Write
+from zkbridge.model.visibility import ancestors
 from zkbridge.model.znode import Znode, ahead, owner_of, parent_of
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.editing import Ace
@@ -120,6 +121,8 @@ class Update:
         """The same as watches would tell it, with changes of ACLs."""
         self.doubtful: list[Path] = []
         """Znodes to read, because only the server can say whether Zooscope may read them."""
+        self.acl_writes: dict[Path, Write] = {}
+        """The last write of each znode whose new ACL may not let Zooscope read."""
         self._get, self._chroot, self._preview, self._may_read, self._now = get, chroot, preview, may_read, now
 
     def add(self, transaction: Transaction) -> None:
@@ -129,6 +132,10 @@ class Update:
         for write in transaction.writes:
             path, kind = write.path[len(self._chroot) :] or "/", write.kind
             old = self._znode(path)
+            if old is None and path != "/" and self._skip_unlisted(path, write, zxid, counted):
+                continue
+            if write.acl is not None and not self._may_read(write.acl):
+                self.acl_writes[path] = write
             if old is not None and old.czxid >= zxid and path not in made:
                 old = None  # the tree has this transaction already, and maybe another znode since
             elif kind == "created":
@@ -149,6 +156,17 @@ class Update:
 
     def _znode(self, path: Path) -> Znode | None:
         return self.states[path] if path in self.states else self._get(path)
+
+    def _skip_unlisted(self, path: Path, write: Write, zxid: int, counted: set[Path]) -> bool:
+        """Return whether the name of a znode that is not in the tree is unlistable. Its parent still counts it."""
+        ancestor = next((one for one in ancestors(path) if self._znode(one) is not None), "/")
+        znode = self._znode(ancestor)
+        if znode is None or not znode.locked:
+            return False
+        if write.kind in ("created", "deleted") and ancestor == parent_of(path):
+            self._count(ancestor, 1 if write.kind == "created" else -1, zxid, counted)
+            self.events.append(WatchEvent("children", ancestor, self._now, zxid))
+        return True
 
     def _created(self, write: Write, transaction: Transaction) -> Znode:
         zxid, at = transaction.zxid, int(transaction.at)

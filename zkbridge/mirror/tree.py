@@ -48,7 +48,7 @@ class Tree:
     def __init__(self) -> None:
         self.epoch = 0
         self.readings = 0
-        """How many times the whole tree was replaced."""
+        """How many times the tree was replaced or pruned. Whatever was derived from it before is outdated then."""
         self.zxid = 0
         self.kinds = 0
         """Up to which transaction the kind of each new znode is known. Of those that were created later, and that no

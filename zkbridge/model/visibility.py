@@ -1,4 +1,4 @@
-"""The visibility policy: what viewers may learn about a znode. Pure.
+"""The visibility policy: what viewers may learn about a znode.
 
 Every read path asks `Visibility`. The answer combines the cluster's configuration (`zkbridge.model.hidden`) with what
 ZooKeeper's ACLs allow Zooscope's own credentials to do. ZooKeeper uses one permission, READ, for both getData and
@@ -15,11 +15,14 @@ from typing import Protocol
 
 from zkbridge.model.hidden import Hidden
 from zkbridge.model.znode import Znode, parent_of
-from zkbridge.protocol.base import Path
+from zkbridge.protocol.base import Path, Sources
 from zkbridge.protocol.editing import Ace
 
 CURRENT_ZXID = 1 << 63
 """Higher than any zxid: refers to the znode that is at a path now."""
+
+ANY_ZXID = 0
+"""Lower than any zxid: a path counts as protected if any of its znodes ended up that way."""
 
 _NO_PATHS: Mapping[Path, int] = MappingProxyType({})
 
@@ -82,6 +85,20 @@ class Visibility:
         if self._is_protected(path, zxid, protected_until):
             return Access.PROTECTED
         return Access.REDACTED if self.configured.redacts(path) else Access.READABLE
+
+    def allows(self, sources: Sources, protected_until: Mapping[Path, int] = _NO_PATHS) -> bool:
+        """Return whether to show a record that is derived from ``sources``, at an unknown zxid."""
+        return all(self.access(path, ANY_ZXID, protected_until).shows_name for path in sources.paths) and all(
+            self.access(path, ANY_ZXID, protected_until).shows_data for path in sources.data
+        )
+
+    def shows_observed(self, path: Path) -> bool:
+        """Return whether to show a path that another client has used, as seen by the proxy or in a watch list.
+
+        Servers send no event when an unreadable znode is created, so a missing ancestor may be one. The path is shown
+        only if the mirror knows that its parent can be listed.
+        """
+        return self.access(path).shows_name and (path == "/" or self._tree.get(parent_of(path)) is not None)
 
     def unlistable_ancestor(
         self, path: Path, zxid: int = CURRENT_ZXID, protected_until: Mapping[Path, int] = _NO_PATHS

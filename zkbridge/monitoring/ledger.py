@@ -12,6 +12,7 @@ from typing import Any
 
 import msgspec
 
+from zkbridge.model.hidden import Hidden
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.alerts import Alert
 from zkbridge.protocol.base import Ms
@@ -95,6 +96,21 @@ class Ledger:
 
     def _ident(self, one: Seen) -> str:
         return hashlib.sha256(f"{self.run} {one.number} {one.key}".encode()).hexdigest()[:24]
+
+
+def without_hidden(book: Book, hidden: Hidden) -> Book:
+    """Drop the rules, alerts and messages about paths that were hidden after the book was written."""
+    changed = book.changed
+    if changed is not None:
+        rules = {name: rule for name, rule in changed.rules.items() if not hidden.hides(rule.path)}
+        changed = msgspec.structs.replace(changed, rules=rules)
+    return msgspec.structs.replace(
+        book,
+        firing=[alert for alert in book.firing if not hidden.hides(alert.subject)],
+        waiting=[waiting for waiting in book.waiting if not hidden.hides(waiting.get("subject", ""))],
+        told={key: count for key, count in book.told.items() if not hidden.hides("/" + key.partition(":/")[2])},
+        changed=changed,
+    )
 
 
 def new_run() -> str:

@@ -14,7 +14,7 @@ import msgspec
 from zkbridge.model.hidden import Hidden
 from zkbridge.monitoring.alert_file import AlertFile
 from zkbridge.monitoring.election import Election
-from zkbridge.monitoring.ledger import Book, ChangedRules, Ledger, began, key_of, message, new_run
+from zkbridge.monitoring.ledger import Book, ChangedRules, Ledger, began, key_of, message, new_run, without_hidden
 from zkbridge.monitoring.notices import Address, notices
 from zkbridge.monitoring.plot_files import PlotKeeper, folder_of
 from zkbridge.monitoring.webhook import Outbox, Webhook
@@ -67,6 +67,7 @@ class MonitoringService:
         self._file: AlertFile | None = None
         self._webhook: Webhook | None = None
         self._configured = monitoring.rules
+        self._hidden = hidden
         self._changed: ChangedRules | None = None
         self._ledger = Ledger()
         self._election = election
@@ -160,6 +161,7 @@ class MonitoringService:
         """Where an earlier life was when it wrote ``book``."""
         if book is None:
             return
+        book = without_hidden(book, self._hidden)
         self._adopt(book.changed)
         if self._election is None:
             self._ledger.told = dict.fromkeys(map(key_of, book.firing), 1) | self._ledger.told
@@ -237,6 +239,7 @@ class MonitoringService:
             self._ledger.forget(now - REMEMBERED)
         book = await election.news()
         if book is not None:
+            book = without_hidden(book, self._hidden)
             self._adopt(book.changed)
             if not self._ledger.take(book):
                 for outbox in self._outboxes:
@@ -249,6 +252,7 @@ class MonitoringService:
         place, book = election.place, await election.read()
         if book is None or not election.connected:
             return False
+        book = without_hidden(book, self._hidden)
         self._adopt(book.changed)
         if not self._ledger.take(book):
             for outbox in self._outboxes:

@@ -150,6 +150,11 @@ class Finder:
         """Znodes whose data names and sentences are made of. Very many that are only counted are not among them."""
         return set().union(*(used for path, used in self._used.items() if path in self._groups))
 
+    @property
+    def member_parents(self) -> Collection[str]:
+        """The parents of all ephemerals and services."""
+        return self._held.keys()
+
     def _note(self, path: str, *, written: bool) -> None:
         """``written``: only its data differ. Many members write theirs every few seconds and nobody is told."""
         self._reading.drop(path)

@@ -213,6 +213,9 @@ class ChildrenTopic:
         """The whole tree was read again."""
         self._sorted.forget()
 
+    def forget_deleted(self) -> None:
+        self._ghosts = RecentlyDeleted()
+
     def fade(self, now: Ms) -> list[str]:
         """The parents of children that were deleted long enough ago."""
         return list(self._ghosts.fade(now))

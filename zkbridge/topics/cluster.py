@@ -7,6 +7,7 @@ and no method blocks.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
+from functools import partial
 
 import msgspec
 
@@ -16,7 +17,10 @@ from zkbridge.events.log import Log
 from zkbridge.events.names import Names
 from zkbridge.events.story import Opening, Storyteller
 from zkbridge.events.timeline import Lanes
+from zkbridge.events.types import Event, MemberAbsent
 from zkbridge.mirror.tree import LogReader, TreeReader
+from zkbridge.mirror.unlisted import Revocation
+from zkbridge.model.hidden import NOTHING
 from zkbridge.model.observations import (
     Costs,
     Details,
@@ -32,10 +36,11 @@ from zkbridge.model.observations import (
 from zkbridge.model.process_log import Record, is_node
 from zkbridge.model.seen_clients import SeenClient
 from zkbridge.model.transactions import Missed, Transaction
+from zkbridge.model.visibility import Visibility, ancestors
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol.alert_rules import DEFAULTS, Rule
 from zkbridge.protocol.alerts import Alert, Delivery, Sender
-from zkbridge.protocol.base import Hex, Message, Ms, Path, Problem
+from zkbridge.protocol.base import Hex, Message, Ms, Path, Problem, Sources
 from zkbridge.protocol.ensemble import Role
 from zkbridge.protocol.events import Timeline
 from zkbridge.protocol.groups import Groups
@@ -87,6 +92,8 @@ class ClusterState:
         self._facts = SessionFacts("connecting", now)
         self._rates, self._meter = Rates(), Meter()
         self._stamps = Stamps()
+        # Hidden and redacted znodes are filtered before they get here, which leaves the ACLs.
+        self._visibility = Visibility(NOTHING, tree)
         self._authors = changes_view.Authors()
 
         def owned(session: Hex) -> Collection[Path]:
@@ -124,7 +131,7 @@ class ClusterState:
         self.session_topics = SessionTopics(
             tree, sessions, self._chronicle, self._finder, self._stamps, chroot, has_hidden_paths
         )
-        self._lens = LensView(tree, self._chronicle, self._finder)
+        self._lens = LensView(tree, self._chronicle, self._finder, self._visibility)
         self._stages = Stages(tree, self._chronicle, self._finder, lab, sessions, self._faults.state, self._lens)
         self._workload = WorkloadView(tree, self._chronicle, lab.registry if lab else "")
         self._scenarios = Scenarios({}, [])
@@ -155,7 +162,38 @@ class ClusterState:
         groups = self._stages.refresh(now)
         self._chronicle.tree(self._ready([] if held else told), groups, now)
         self._tell_tasks()
-        self._stamps.touch("status", "changes", "timeline", "stage", "groups")
+        self._stamps.touch("status", "changes", "timeline", "stage", "groups", "lens")
+        self._settle(now)
+
+    def on_protected(self, revocation: Revocation, now: Ms) -> None:
+        """Forget everything that was derived from znodes that have become unreadable."""
+        protected_until = revocation.protected_until
+        is_allowed = partial(self._visibility.allows, protected_until=protected_until)
+        lineage = {step for path in revocation.protected for step in (path, *ancestors(path))}
+
+        def is_unaffected(group: Path) -> bool:
+            return group not in lineage and is_allowed(Sources.of([group]))
+
+        def is_visible(event: Event) -> bool:
+            if isinstance(event, MemberAbsent):
+                return is_unaffected(event.group)
+            return is_allowed(Sources.of([event.path, event.group]))
+
+        self._finder.note(Change(0, now, "deleted", path) for path in revocation.pruned)
+        self._chronicle.tree((), self._stages.refresh(now), now)
+        self._delayed = [change for change in self._delayed if is_allowed(Sources([change.path]))]
+        self._chronicle.names.retain(is_allowed)
+        self._chronicle.log.retain(is_visible)
+        self._story.retain(is_allowed, is_visible)
+        self._stages.retain(is_allowed)
+        self._absences.retain(is_unaffected)
+        self.marks.retain(is_visible)
+        self._lens.on_protected(protected_until)
+        self._children.forget_deleted()
+        self._children.forget()
+        self.session_topics.changed()
+        self._stamps.touch_all_paths()
+        self._stamps.touch("status", "changes", "groups", "stage", "story", "timeline", "lens")
         self._settle(now)
 
     def on_session(self, facts: SessionFacts, now: Ms) -> None:
@@ -217,6 +255,15 @@ class ClusterState:
     def used(self) -> Collection[Path]:
         """Znodes whose data names of clients, and what is said of systems, are made of."""
         return self._finder.used
+
+    @property
+    def traced_parents(self) -> Collection[Path]:
+        """Parents of the znodes that traced clients have used."""
+        return self._lens.parents
+
+    def list_sources(self) -> set[Path]:
+        """Return the znodes whose data or child names the groups and the sessions currently show."""
+        return {*self.used, *self._finder.member_parents, *(group.path for group in self._finder.all())}
 
     def wanted(self, now: Ms, most: int) -> list[str]:
         """Up to this many znodes whose whole data a system needs. Call `on_data` for each one that was read."""

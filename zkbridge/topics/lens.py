@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import partial
 
 import msgspec
 
 from zkbridge.events.chronicle import Chronicle
+from zkbridge.events.names import keep
 from zkbridge.lens import verdict
+from zkbridge.lens.client import NO_SUCH_ZNODE
 from zkbridge.lens.verdict import Judged
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.observations import hexadecimal
 from zkbridge.model.seen_clients import SeenClient
+from zkbridge.model.visibility import ANY_ZXID, Visibility
 from zkbridge.model.znode import join, name_of, parent_of, sequence_of
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.lens import Lens, LensClient
@@ -21,6 +24,8 @@ from zkbridge.systems.finder import Finder
 MOST_SHOWN = 200
 MOST_WATCHES = 100
 MOST_REMEMBERED = 1_000
+
+MAX_CONCEALED_PATHS = 50_000
 
 LONGEST_LINE = 5_000
 """Znodes in a line that is still judged."""
@@ -47,8 +52,11 @@ class _Last(msgspec.Struct):
 class LensView:
     """`take` whatever is new of a client; `judge` when anything has changed."""
 
-    def __init__(self, tree: TreeReader, chronicle: Chronicle, finder: Finder) -> None:
+    def __init__(self, tree: TreeReader, chronicle: Chronicle, finder: Finder, visibility: Visibility) -> None:
         self._tree, self._chronicle, self._finder = tree, chronicle, finder
+        self._visibility = visibility
+        self._concealed: dict[Path, None] = {}
+        """Traced paths that were unlistable. Deleting and recreating their parent must not reveal them."""
         self.address = ""
         self.clients: dict[tuple[int, str], SeenClient] = {}
         self._last: dict[tuple[int, str], _Last] = {}
@@ -69,10 +77,23 @@ class LensView:
         key = (client.session, "" if client.session else client.address)
         self.clients.pop(key, None)
         self.clients[key] = client
+        self._conceal(client, {})
         if len(self.clients) > MOST_REMEMBERED:
             first = next(iter(self.clients))
             del self.clients[first]
             self._last.pop(first, None)
+
+    def on_protected(self, protected_until: Mapping[Path, int]) -> None:
+        """These znodes have become unreadable. See `Visibility.access`."""
+        for client in self.clients.values():
+            self._conceal(client, protected_until)
+
+    def _conceal(self, client: SeenClient, protected_until: Mapping[Path, int]) -> None:
+        for step in client.steps:
+            # The proxy outlives the bridge, which does not know the ACLs from before its start.
+            is_older = step.at < self._chronicle.start
+            if step.path and (is_older or self._visibility.unlistable_ancestor(step.path, ANY_ZXID, protected_until)):
+                keep(self._concealed, step.path, None, MAX_CONCEALED_PATHS)
 
     def take_node(self, client: SeenClient) -> None:
         self.nodes.pop(client.session, None)
@@ -109,6 +130,12 @@ class LensView:
                 self._last[key] = self._judge(client, self._last.get(key), lines)
         return before != {key: msgspec.structs.astuple(last) for key, last in self._last.items()}
 
+    @property
+    def parents(self) -> set[Path]:
+        """The znodes whose ACLs decide whether the paths in the clients' requests may be shown."""
+        paths = {step.path for client in self.clients.values() for step in client.steps if step.path}
+        return {parent for parent in set(map(parent_of, paths)) if self._tree.get(parent) is not None}
+
     def value(self) -> Lens:
         latest = sorted(self.clients.items(), key=lambda item: item[1].began, reverse=True)
         shown = [self._client(client, self._last.get(key, _Last(_NEW))) for key, client in latest[:MOST_SHOWN]]
@@ -116,7 +143,10 @@ class LensView:
 
     def _client(self, client: SeenClient, last: _Last) -> LensClient:
         session = hexadecimal(client.session) if client.session else ""
+        client = self._visible(client)
         children = client.children | client.always | client.below
+        if last.path and not self._visibility.access(last.path).shows_name:
+            last = _Last(_NOWHERE)
         return LensClient(
             session,
             sorted(self._own(client))[:MOST_WATCHES],
@@ -135,6 +165,20 @@ class LensView:
             last.moved,
             client.steps,
         )
+
+    def _visible(self, client: SeenClient) -> SeenClient:
+        """Drop paths that Zooscope's credentials cannot list. ACLs change, so this cannot be done on arrival."""
+        # A request that failed for a missing parent is a common mistake, and names no znode.
+        absent = client.missing | {step.path for step in client.steps if step.failed == NO_SUCH_ZNODE}
+        visibility = self._visibility
+
+        def show(path: Path) -> Path | None:
+            if path in self._concealed and self._tree.get(path) is None:
+                return None
+            is_visible = visibility.access(path).shows_name if path in absent else visibility.shows_observed(path)
+            return path if is_visible else None
+
+        return client.shown(show)
 
     def _judge(self, client: SeenClient, before: _Last | None, lines: dict[Path, verdict.Line | None]) -> _Last:
         if client.unread:

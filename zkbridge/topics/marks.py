@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Callable
 
 from zkbridge.events import types as ev
 from zkbridge.events.chronicle import Chronicle, why_ended
@@ -58,6 +59,10 @@ class Marks:
     def _hear(self, event: Event) -> None:
         if type(event) in KINDS and event.at >= self._chronicle.start and not event.found:
             self._events.append(event)
+
+    def retain(self, is_visible: Callable[[Event], bool]) -> None:
+        """Forget the pending events that may no longer be shown."""
+        self._events = deque(filter(is_visible, self._events), MOST)
 
     def on_class(self, value: Class) -> None:
         """Phones are not in the log of events. Of them, people look for changes of the leader."""

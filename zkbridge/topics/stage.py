@@ -355,6 +355,13 @@ class Stages:
         self._finder.rescan()
         return self.refresh(now)
 
+    def retain(self, is_allowed: Callable[[Sources], bool]) -> None:
+        """Remove the members whose znodes may no longer be named."""
+        for places in self._places():
+            for ident, slot in list(places.slots.items()):
+                if not is_allowed(Sources.of([slot.path])):
+                    places.dismiss(ident)
+
     def play(self, group: Path, began: Ms) -> None:
         """A scenario is about ``group``; '' for the main one. It ``began`` then."""
         self._played, self._began = group, began

@@ -1,0 +1,42 @@
+"""Hiding or redacting a path removes its bytes from the history's files."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from tests.history.test_store import row
+from tests.integration.canary import find_markers, read_files
+from zkbridge.history.messages import Read, Turn
+from zkbridge.history.store import Store
+
+NAME = "name5f0c9e41d7b2a8"
+SMALL_VALUE = "small83d1c6f0e9a47b"
+LARGE_VALUE = "large27be04a9c5d3f1"
+LABEL = "label9a6e3b58c1f0d4"
+UNRESTRICTED = "open4c7d20e8b6a19f"
+
+
+@pytest.mark.parametrize(
+    ("rule", "remaining"), [("hidden", {UNRESTRICTED}), ("redacted", {UNRESTRICTED, NAME})], ids=["hidden", "redacted"]
+)
+def test_restricting_a_path_later_removes_its_bytes(tmp_path: Path, rule: str, remaining: set[str]) -> None:
+    markers = {NAME, SMALL_VALUE, LARGE_VALUE, LABEL, UNRESTRICTED}
+    store = Store(tmp_path, 1 << 30, 30)
+    store.open()
+    rows = [
+        row(1, "created", "/secret", LARGE_VALUE.encode() * 100),
+        row(2, "created", f"/secret/{NAME}", SMALL_VALUE.encode(), session=7, who=LABEL, znode_kind="ephemeral"),
+        row(3, "created", "/secretary", UNRESTRICTED.encode(), session=7, who=LABEL),
+        row(4, "data", "/secretary", b"", session=8, who="ann"),
+    ]
+    store.add(rows, 0, turns=[Turn(7, 5, 0, closed=True, name=LABEL)])
+    store.close()
+    raw_files = {name: content for name, content in read_files(tmp_path).items() if not name.startswith("rows of")}
+    assert find_markers(markers, raw_files).keys() == markers, "compression must not hide a marker from the search"
+
+    store.open(**{rule: ["/secret"]})
+    assert find_markers(markers, read_files(tmp_path)).keys() == remaining
+    assert [change.who for change in store.read(Read("/secretary")).rows] == ["", "ann"]
+    store.close()

@@ -1,0 +1,72 @@
+"""The mirror holds no names that Zooscope's credentials cannot list."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.mirror.test_transactions import ANN, apply
+from zkbridge.mirror.change_log import Entry
+from zkbridge.mirror.reconcile import Waiting
+from zkbridge.mirror.tree import Tree
+from zkbridge.mirror.unlisted import UnlistedNames
+from zkbridge.model.observations import WatchEvent
+from zkbridge.model.transactions import Transaction, Write
+from zkbridge.model.znode import Znode
+from zkbridge.protocol.editing import OPEN
+
+
+class Bench:
+    def __init__(self) -> None:
+        self.tree = Tree()
+        self.tree.apply({"/": Znode(), "/app": Znode(1), "/app/child": Znode(2)})
+        self.protected: list[str] = []
+        self.names = UnlistedNames(
+            self.tree, lambda acl: acl == OPEN, lambda revocation: self.protected.extend(revocation.protected)
+        )
+
+    def read(self, states: dict[str, Znode]) -> list[str]:
+        """Apply a server's reply, and return the paths that are reported as changed."""
+        return [difference.path for difference in self.names.after_read(states, self.tree.apply(states))]
+
+    def commit(self, zxid: int, *writes: Write) -> list[str]:
+        update = apply(self.tree, Transaction(zxid, 0, 7, writes))
+        self.names.after_transactions(update.acl_writes, update.states)
+        return [entry.path for entry in update.entries]
+
+
+@pytest.fixture
+def bench() -> Bench:
+    return Bench()
+
+
+def test_protecting_a_znode_removes_its_descendants(bench: Bench) -> None:
+    assert bench.read({"/app": Znode(1, locked=True), "/app/new": Znode(3)}) == ["/app"]
+    assert not bench.tree.names("/app")
+    assert bench.protected == ["/app"]
+    assert bench.names.mask(WatchEvent("created", "/app/a/b", 0)) == WatchEvent("children", "/app", 0)
+
+
+def test_only_requested_children_of_a_protected_znode_are_added(bench: Bench) -> None:
+    bench.read({"/app": Znode(1, locked=True)})
+    with bench.names.requesting(["/app/known"]):
+        assert bench.read({"/app/known": Znode(3), "/app/other": Znode(4)}) == ["/app/known"]
+
+
+def test_transactions_below_a_protected_znode_are_only_counted(bench: Bench) -> None:
+    writes = [Write("created", "/vault", 0, unread=True, acl=ANN), Write("created", "/vault/a", 0, acl=OPEN)]
+    assert bench.commit(5, *writes, Write("created", "/vault/a/b", 0, acl=OPEN)) == ["/vault"]
+    assert (bench.tree.get("/vault") or Znode()).num_children == 1
+    assert bench.commit(6, *(Write("deleted", path) for path in ("/vault/a/b", "/vault/a", "/vault"))) == ["/vault"]
+
+
+def test_server_decides_whether_an_unknown_acl_protects(bench: Bench) -> None:
+    bench.commit(5, Write("acl", "/app", 1, acl=ANN))
+    bench.read({"/app": Znode(1, aversion=1)})
+    assert "/app/child" in bench.tree
+    assert not bench.protected
+    assert bench.names.may_read(ANN)
+
+
+def test_events_below_an_ancestor_that_was_never_seen_are_dropped(bench: Bench) -> None:
+    entries = [Entry("created", path, 0) for path in ("/unseen/child/open", "/brief", "/brief/child")]
+    assert [entry.path for entry in bench.names.reportable(entries, [], Waiting())] == ["/brief", "/brief/child"]

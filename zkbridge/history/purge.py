@@ -1,0 +1,83 @@
+"""Remove what the configuration now hides or redacts from the history's DuckDB file.
+
+DELETE and UPDATE leave the old bytes in row groups, free blocks and the write-ahead log. The remaining rows are
+therefore copied to a new file, which replaces the old one.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Sequence
+from pathlib import Path
+
+import duckdb
+
+from zkbridge.topics.sessions import OWN
+
+_CHANGE_TABLES = ("sorted", "recent")
+
+_IN_SUBTREE = "starts_with(path(parent, name) || '/', rtrim($path, '/') || '/')"
+
+# Sessions are named after their ephemerals. Rows of Zooscope's own session carry the names of users instead.
+_OWNERS = f"""
+SELECT session FROM changes WHERE znode_kind = 'ephemeral' AND session <> 0 AND {_IN_SUBTREE}
+EXCEPT SELECT session FROM turns WHERE name = $own_name
+"""
+
+
+def open_purged(
+    file: Path, connect: Callable[[], duckdb.DuckDBPyConnection], hidden: Sequence[str], redacted: Sequence[str]
+) -> duckdb.DuckDBPyConnection:
+    """Connect to ``file``, after purging the paths that were not hidden or redacted when it was last opened.
+
+    The applied rules are stored only once the file is clean, so an interrupted purge is repeated.
+
+    Raises:
+        duckdb.Error, OSError: The file cannot be rewritten, for example because there is no room for the copy.
+    """
+    database = connect()
+    database.execute("CREATE TABLE IF NOT EXISTS applied_rules (is_hidden BOOLEAN, path VARCHAR)")
+    rules = {(True, path) for path in hidden} | {(False, path) for path in redacted}
+    applied_rules = set(database.execute("FROM applied_rules").fetchall())
+    if new_rules := rules - applied_rules:
+        try:
+            for is_hidden, path in new_rules:
+                _erase(database, path, is_hidden=is_hidden)
+            copy = _copy(database, file)
+        finally:
+            database.close()
+        # Closing has checkpointed the old file, so no write-ahead log is left to be replayed into the new one.
+        os.replace(copy, file)
+        database = connect()
+    if rules != applied_rules:
+        database.execute("DELETE FROM applied_rules")
+        for rule in rules:
+            database.execute("INSERT INTO applied_rules VALUES (?, ?)", rule)
+    return database
+
+
+def _erase(database: duckdb.DuckDBPyConnection, path: str, *, is_hidden: bool) -> None:
+    # Names go first: once the rows are deleted, nothing shows which sessions owned them.
+    owners = {"path": path, "own_name": OWN}
+    database.execute(f"UPDATE turns SET name = '' WHERE name <> '' AND session IN ({_OWNERS})", owners)
+    for table in _CHANGE_TABLES:
+        database.execute(f"UPDATE {table} SET who = '' WHERE who <> '' AND session IN ({_OWNERS})", owners)
+    if is_hidden:
+        for table in (*_CHANGE_TABLES, "counters"):
+            database.execute(f"DELETE FROM {table} WHERE {_IN_SUBTREE}", {"path": path})
+    else:
+        for table in _CHANGE_TABLES:
+            update = f"UPDATE {table} SET data = NULL, missing = 'was-redacted'"
+            database.execute(f"{update} WHERE data IS NOT NULL AND {_IN_SUBTREE}", {"path": path})
+
+
+def _copy(database: duckdb.DuckDBPyConnection, file: Path) -> Path:
+    copy = file.with_name(f"{file.name}.purged")
+    for leftover in file.parent.glob(f"{copy.name}*"):
+        leftover.unlink()
+    ((source,),) = database.execute("SELECT current_database()").fetchall()
+    quoted_path = str(copy).replace("'", "''")
+    database.execute(f"ATTACH '{quoted_path}' AS purged")
+    database.execute(f'COPY FROM DATABASE "{source}" TO purged')
+    database.execute("DETACH purged")
+    return copy

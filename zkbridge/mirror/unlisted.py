@@ -1,0 +1,155 @@
+"""Keep names that Zooscope's credentials cannot list out of the mirror.
+
+The learner receives every transaction, and servers before 3.8.4 send watch events for unreadable znodes
+(CVE-2024-23944). The tree therefore holds a child of an unreadable znode only if a user opened it by its full path.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from typing import NamedTuple
+
+from zkbridge.mirror.change_log import Entry
+from zkbridge.mirror.reconcile import Waiting
+from zkbridge.mirror.tree import Difference, Tree
+from zkbridge.model.hidden import NOTHING
+from zkbridge.model.observations import WatchEvent
+from zkbridge.model.transactions import Write
+from zkbridge.model.visibility import CURRENT_ZXID, Visibility, ancestors
+from zkbridge.model.znode import join, parent_of
+from zkbridge.protocol.base import Path
+from zkbridge.protocol.editing import Ace
+
+MAX_CONFIRMED_ACLS = 1_000
+
+Acl = tuple[Ace, ...]
+
+
+class Revocation(NamedTuple):
+    """Zooscope has lost read access to some znodes."""
+
+    protected: Collection[Path]
+    """The znodes whose ACL changed. Some may have been deleted since."""
+    pruned: Collection[Path]
+    """Their descendants, which have left the tree without entries in the change log."""
+
+    @property
+    def protected_until(self) -> dict[Path, int]:
+        """For `Visibility.access`."""
+        return dict.fromkeys(self.protected, CURRENT_ZXID)
+
+
+class UnlistedNames:
+    """Remove unlistable names from the tree, from watch events and from the change log.
+
+    Args:
+        may_read: Whether an ACL certainly lets Zooscope read. The server may allow more, for example to a super user.
+        on_protected: Called when znodes have become unreadable.
+    """
+
+    def __init__(self, tree: Tree, may_read: Callable[[Acl], bool], on_protected: Callable[[Revocation], None]) -> None:
+        self._tree = tree
+        self._visibility = Visibility(NOTHING, tree)
+        self._may_read = may_read
+        self._on_protected = on_protected
+        self._requested = Counter[Path]()
+        self._unconfirmed: dict[Path, Write] = {}
+        """Znodes that the tree treats as unreadable because of a transaction, until the server has answered."""
+        self._confirmed_acls: set[Acl] = set()
+
+    def may_read(self, acl: Acl) -> bool:
+        """Return whether Zooscope is known to be allowed to read a znode with this ACL."""
+        return acl in self._confirmed_acls or self._may_read(acl)
+
+    @contextmanager
+    def requesting(self, paths: Iterable[Path]) -> Iterator[None]:
+        """Admit znodes that a user asked for by path, even if their parent is unreadable."""
+        missing = Counter({step for path in paths if path not in self._tree for step in (path, *ancestors(path))})
+        self._requested += missing
+        try:
+            yield
+        finally:
+            self._requested -= missing
+
+    def mask(self, event: WatchEvent) -> WatchEvent:
+        """Replace an event about an unlistable znode with one that only rereads its unreadable ancestor."""
+        ancestor = self._visibility.unlistable_ancestor(event.path)
+        return event if ancestor is None else WatchEvent("children", ancestor, event.at, event.zxid)
+
+    def after_transactions(self, acl_writes: dict[Path, Write], changed: Iterable[Path]) -> None:
+        """Note which of the ``acl_writes`` still need the server's verdict."""
+        self._unconfirmed |= acl_writes
+        settled = {
+            path: self._unconfirmed.pop(path)
+            for path in changed
+            if path in self._unconfirmed and path not in self._tree.locked
+        }
+        # No verdict will come for a znode that was protected and deleted at once, so assume the worst.
+        self._revoke([path for path, write in settled.items() if write.kind == "acl" and path not in self._tree])
+
+    def after_read(self, read: Iterable[Path], differences: Sequence[Difference]) -> list[Difference]:
+        """Prune the tree after the server has answered for the paths in ``read``.
+
+        Returns:
+            The ``differences`` that may be reported.
+        """
+        tree = self._tree
+        protected = {path for path in read if path in self._unconfirmed and self._confirm(path)}
+        if not tree.locked and not protected:
+            return list(differences)
+        for difference in differences:
+            old, new, path = difference.old, difference.new, difference.path
+            if old is not None and not old.locked and new is not None and new.locked:
+                protected.add(path)
+            if old is None and path != "/" and parent_of(path) in tree.locked and path not in self._requested:
+                tree.apply({path: None})
+        self._revoke(protected)
+        return [
+            difference
+            for difference in differences
+            if (difference.new is None and parent_of(difference.path) not in protected)
+            or self._visibility.unlistable_ancestor(difference.path) is None
+        ]
+
+    def after_walk(self, differences: Sequence[Difference]) -> list[Difference]:
+        """The same as `after_read`, after the whole tree was read."""
+        return self.after_read(list(self._unconfirmed), differences)
+
+    def prune(self, paths: Iterable[Path]) -> list[Path]:
+        """Remove the descendants of these znodes from the tree, and return their paths."""
+        removed = self._tree.apply({join(path, name): None for path in paths for name in self._tree.names(path)})
+        self._tree.readings += bool(removed)
+        return [difference.path for difference in removed]
+
+    def reportable(self, entries: Sequence[Entry], differences: Iterable[Difference], later: Waiting) -> list[Entry]:
+        """Drop entries from watch events whose names are not known to be listable.
+
+        An event can be queued before its ancestor turns out to be unreadable. And newer servers report a readable znode
+        even if they sent no event for its unreadable ancestor, which is then missing from the tree.
+        """
+        reported = {difference.path for difference in differences}
+        logged = {entry.path for entry in entries}
+
+        def is_listable(path: Path) -> bool:
+            return self._visibility.unlistable_ancestor(path) is None and all(
+                ancestor in self._tree or ancestor in reported or ancestor in logged or later.at(ancestor)
+                for ancestor in ancestors(path)
+            )
+
+        return [entry for entry in entries if entry.path in reported or is_listable(entry.path)]
+
+    def _confirm(self, path: Path) -> bool:
+        """Take the server's verdict on an ACL. Return whether it has revoked Zooscope's access."""
+        write, znode = self._unconfirmed.pop(path), self._tree.get(path)
+        if znode is None or znode.locked:
+            return write.kind == "acl"
+        # Otherwise a super user would miss the first children of every znode with such an ACL.
+        if write.acl is not None and znode.aversion == write.version and len(self._confirmed_acls) < MAX_CONFIRMED_ACLS:
+            self._confirmed_acls.add(write.acl)
+        return False
+
+    def _revoke(self, protected: Collection[Path]) -> None:
+        if protected:
+            self._on_protected(Revocation(protected, self.prune(protected)))
