@@ -214,6 +214,7 @@ class Bridge:
             facts,
             clock(),
             monitoring.rules,
+            cpu_clock=time.thread_time,
             chroot=self._session.hosts.chroot,
             has_hidden_paths=bool(hidden.hidden),
         )

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import gzip
 import json
 import re
+import time
 from collections.abc import Iterator
 
 import pytest
 from kazoo.client import KazooClient
 
-from tests.integration.ensemble import RunningEnsemble
+from tests.integration.ensemble import SCALE, RunningEnsemble
 from tests.integration.stack import Page, Stack
 
 
@@ -169,3 +171,33 @@ async def test_a_failover_is_told_in_the_words_of_the_system(
             return {one.get("name") for one in page.values["sessions"]["sessions"].values()}
 
         await page.until("the list of sessions calls it so, too", lambda: "pg2" in names())
+
+
+@pytest.mark.thorough
+async def test_compression_bombs_do_not_stall_the_bridge(stack: Stack, people: list[KazooClient]) -> None:
+    """Some of the documents exceed the byte budget, and the others together exceed the time budget."""
+    client, _ = people
+
+    def plant() -> None:
+        client.create("/k/brokers/ids", makepath=True)
+        client.create("/k/controller_epoch")
+        for number in range(300):
+            lists = 320_000 if number < 30 else 150_000
+            data = gzip.compress(b'{"a":[' + b"[]," * lists + b"[%d]]}" % number)
+            client.create(f"/k/brokers/topics/t/partitions/{number}/state", data, makepath=True)
+
+    async def check_responsive(election: str) -> None:
+        async with Page(stack, "groups") as page:
+            await page.until("Kafka is listed", lambda: "/k" in told(page))
+            started = time.monotonic()
+            await asyncio.to_thread(client.create, f"{election}/c_", ephemeral=True, sequence=True, makepath=True)
+            await page.until("the election is listed", lambda: election in told(page))
+            assert time.monotonic() - started < 1.5 * SCALE
+            assert page.values["groups"]["groups"]["/k"]["incomplete"]
+
+    await asyncio.to_thread(plant)
+    await check_responsive("/before-restart")
+    stack.process("bridge").kill()
+    await asyncio.to_thread(stack.process("bridge").wait)
+    stack.launch_bridge()
+    await check_responsive("/after-restart")

@@ -25,7 +25,7 @@ from zkbridge.model.znode import Znode
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.znodes import Change
 from zkbridge.systems import known
-from zkbridge.systems.declaring import Place, State, System, parsed
+from zkbridge.systems.declaring import Place, State, System
 from zkbridge.systems.finder import MOST_COUNTED, REMEMBER, Finder
 
 A, B, C = 0x100000000000001, 0x100000000000002, 0x100000000000003
@@ -746,23 +746,6 @@ def test_a_znode_that_no_session_holds_is_no_member_and_no_session() -> None:
     assert group is not None and [(one.called, one.note) for one in group.members] == [("pg1", "replica")]
     group = finder.get("/y")
     assert finder.get("/x") is None and group is not None and group.says == "2 sessions hold ephemerals here."
-
-
-def test_data_are_unpacked_once_for_all_partitions_and_not_at_any_length() -> None:
-    """8 KB that became 8 MB took 120 MB for good, and 19 s with 200 partitions."""
-    topic = "/brokers/topics/t"
-    tree = build(("/brokers/ids/1", A, b"{}"), ("/controller", A, b"{}"))
-    for number in range(50):
-        grow(tree, f"{topic}/partitions/{number}/state", Znode(data=b"{}", data_length=2))
-    for length, state in ((1_000_000, "ok"), (3_000_000, "unknown")):
-        data = gzip.compress(b'{"partitions":{},"a":"' + b" " * length + b'"}')
-        tree.apply({topic: Znode(mzxid=length, data=data[:64], data_length=len(data))})
-        finder = find(tree)
-        finder.arrived(topic, length, data)
-        finder.refresh(0.0)
-        group = finder.get("/")
-        assert group is not None and group.state == state, group.says
-        assert parsed.cache_info().misses < 10
 
 
 def test_the_data_of_one_system_leave_room_for_those_of_others(monkeypatch: pytest.MonkeyPatch) -> None:

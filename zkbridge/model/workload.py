@@ -123,7 +123,7 @@ def read(data: bytes, kind: type[T]) -> T:
     """The value in ``data``, or the default if somebody else wrote something different."""
     try:
         return msgspec.json.decode(data, type=kind) if data else kind()
-    except (msgspec.DecodeError, UnicodeDecodeError):
+    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
         return kind()
 
 

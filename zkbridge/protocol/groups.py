@@ -86,6 +86,8 @@ class Group(Message, frozen=True):
     """Those that are missing, where names are ``lasting``. ``state`` and ``says`` tell of them too."""
     failed: bool = False
     """Its declaration failed: who leads it is not known."""
+    incomplete: bool = False
+    """Some of its data is unread, malformed or too large to analyze, so it may have problems that are not listed."""
 
     @property
     def leads(self) -> str:

@@ -6,9 +6,7 @@ created again, another session may lead.
 
 from __future__ import annotations
 
-import json
 import re
-import zlib
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
 from typing import Any, Generic, NamedTuple, TypeVar
@@ -18,6 +16,7 @@ import msgspec
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.znode import Znode, join, name_of, parent_of, sequence_of
 from zkbridge.protocol.groups import Kind
+from zkbridge.systems.decoding import JsonDecoder
 
 N = r"(?:(?<!\d)\d{10}|-[12]?\d{9})"
 """In a mark: the number that ZooKeeper appends to the name of a sequential znode."""
@@ -29,8 +28,8 @@ _PLAIN = re.compile(r"[\w-]+")
 """A name in a mark that is no pattern."""
 
 _ABSENT = Znode()
-_UNPACKED = 2_000_000
-"""Bytes of data that are read, after they were unpacked. As objects of Python they may take 20 times that."""
+# Protobuf is parsed in Python, byte by byte. The messages that name a server are about 100 bytes long.
+_MAX_PROTOBUF_BYTES = 1_024
 
 
 class Look:
@@ -41,9 +40,15 @@ class Look:
         tree: TreeReader,
         held: Mapping[str, Collection[str]],
         whole: Mapping[str, tuple[int, bytes]],
-        counted: Callable[[], Mapping[Any, int]] = dict,
+        decoder: JsonDecoder,
+        decode_budget_bytes: int,
     ) -> None:
-        self.tree, self.held, self.whole, self.counted = tree, held, whole, counted
+        self.tree, self.held, self.whole = tree, held, whole
+        self.counted: Callable[[], Mapping[Any, int]] = dict
+        self.decoder = decoder
+        self.decode_budget_bytes = decode_budget_bytes
+        self.has_rejected_data = False
+        """Whether data was malformed or exceeded the budget."""
         self.seen: set[str] = set()
         """Paths of znodes. If a path ends with '/', the children of the znode were listed."""
         self.lacks: set[str] = set()
@@ -134,42 +139,31 @@ class Place:
 
     @property
     def json(self) -> Mapping[str, Any]:
-        """Its data, if they are a JSON object, also if it is packed with gzip; otherwise an empty object. If they are
-        too long, the system is 'unknown'."""
-        read = parsed(self.data)
-        if read is None:
-            self._look.lacks.add(self.path)
-        return read or {}
+        """Its data as a JSON object, which may be compressed with gzip or zlib.
+
+        Empty if the znode has no data. Also empty if the data is not read yet, is malformed or exceeds the budget; the
+        application's status is then incomplete.
+        """
+        look = self._look
+        data = self.data
+        if self.path in look.lacks:
+            return {}
+        document, cost_bytes = look.decoder.decode(data, look.decode_budget_bytes)
+        look.decode_budget_bytes -= cost_bytes
+        if document is None:
+            self.reject()
+        return document or {}
+
+    def reject(self) -> None:
+        """Mark the application's status as incomplete, because this znode's data does not have the expected form."""
+        if self.path not in self._look.lacks:
+            self._look.has_rejected_data = True
 
     @property
     def strings(self) -> list[str]:
         """All texts in its data, which must be a protobuf message, with those in nested messages. This is enough to
         find names."""
-        return list(_strings(self.first.rpartition(b"PBUF")[2]))  # before that HBase writes a header
-
-
-@lru_cache(4)
-def parsed(packed: bytes) -> Mapping[str, Any] | None:
-    """The JSON object in a znode's data; None where it is too long. It is kept until the next refresh, because each
-    partition of a topic asks for the same."""
-    data = unzipped(packed)
-    if len(data) >= _UNPACKED:
-        return None
-    try:
-        read = json.loads(data)
-    except (ValueError, RecursionError):
-        return {}
-    return read if isinstance(read, dict) else {}
-
-
-def unzipped(data: bytes) -> bytes:
-    """Of gzip'd data that were cut, what there is."""
-    if data[:2] != b"\x1f\x8b":
-        return data
-    try:
-        return zlib.decompressobj(31).decompress(data, _UNPACKED)
-    except zlib.error:
-        return b""
+        return list(_strings(self.first[:_MAX_PROTOBUF_BYTES].rpartition(b"PBUF")[2]))  # HBase prepends a header
 
 
 def _strings(message: bytes, depth: int = 4) -> Iterator[str]:
@@ -317,16 +311,15 @@ class Marks(Generic[Named]):
     """An index of marks by name, so that a znode is looked up and no tree searched."""
 
     def __init__(self, marks: Iterable[tuple[str, Named]]) -> None:
-        self._named: dict[tuple[int, str], list[tuple[re.Pattern[str], Named]]] = {}
+        self._named: dict[tuple[int, str], list[tuple[int, re.Pattern[str], Named]]] = {}
         """By the last name in a mark that is no pattern, and how far it is from the end."""
         patterns: dict[str, list[Named]] = {}
         for mark, named in marks:
             names = mark.split("/")
             plain = next((i for i, name in enumerate(reversed(names)) if _PLAIN.fullmatch(name)), None)
             if plain is not None:
-                # Each '.+' is one name: else a long path could be read in very many ways.
-                whole = re.compile("(.*)/" + mark.replace(".+", "[^/]+"), re.DOTALL)
-                self._named.setdefault((plain, names[-1 - plain]), []).append((whole, named))
+                pattern = re.compile(mark.replace(".+", "[^/]+"), re.DOTALL)
+                self._named.setdefault((plain, names[-1 - plain]), []).append((len(names), pattern, named))
             else:
                 assert len(names) == 1, f"{mark!r} has several names, of which one must be no pattern"
                 patterns.setdefault(mark, []).append(named)
@@ -339,12 +332,13 @@ class Marks(Generic[Named]):
     def of(self, path: str) -> list[tuple[str, Named]]:
         """Where a znode may belong: the path of a system, and what was given with the mark."""
         names = path.rsplit("/", self._depth)
-        found = [
-            (fits[1] or "/", named)
-            for depth in range(min(self._depth, len(names)))
-            for whole, named in self._named.get((depth, names[-1 - depth]), ())
-            if (fits := whole.fullmatch(path))
-        ]
+        found = []
+        for depth in range(min(self._depth, len(names))):
+            for length, pattern, named in self._named.get((depth, names[-1 - depth]), ()):
+                # Matching only the last segments keeps backtracking linear in the length of the path.
+                top, *segments = path.rsplit("/", length)
+                if len(segments) == length and pattern.fullmatch("/".join(segments)):
+                    found.append((top or "/", named))
         for pattern, several in self._patterns:
             if pattern.fullmatch(names[-1]):
                 found += [(parent_of(path), named) for named in several]

@@ -22,9 +22,11 @@ from zkbridge.model.znode import join, name_of, parent_of, sequence_of
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.groups import Away, Condition, Group, Groups, Member
 from zkbridge.protocol.znodes import Change
-from zkbridge.systems.declaring import HEX, UUID, Index, Look, Place, State, System, expand, parsed
+from zkbridge.systems.budget import CpuBudget
+from zkbridge.systems.declaring import HEX, UUID, Index, Look, Place, State, System, expand
+from zkbridge.systems.decoding import MAX_DECODED_BYTES
 from zkbridge.systems.known import KNOWN
-from zkbridge.systems.reading import Reading, Tally
+from zkbridge.systems.reading import MAX_TALLY_KEYS, MAX_TOTAL_TALLY_BYTES, Reading, Tally, estimate_charge_bytes
 
 MOST_MEMBERS = 1_000
 """Members of one group that are listed."""
@@ -34,6 +36,9 @@ _LARGE = 200
 
 MOST_COUNTED = 2_000
 """Znodes that are counted in one `refresh`: about a fifth of a second. The others are counted in the next ones."""
+
+# How long an application may wait for CPU time before its status is marked as incomplete.
+MAX_DEFERRAL_MS = 1_000
 
 _SENTENCE, _WRONG = 400, 20
 """Letters of a sentence, and how many sentences tell what is wrong: names in them are from outside."""
@@ -55,6 +60,8 @@ _NAMELESS = System("", "", "")
 _NOTHING = Tally()
 
 _UNREAD = "Not all of its data have been read."
+_REJECTED = "The status is incomplete: some znode data is malformed or too large to analyze."
+_DEFERRED = "The status may be out of date: Zooscope is still analyzing recent changes."
 _BROKE = "Its declaration failed: the bridge's log says why."
 
 _index = lru_cache(4)(Index)
@@ -63,11 +70,24 @@ logger = logging.getLogger(__name__)
 
 
 class Finder:
-    """Keeps the groups of ``tree``. ``pinned``: what lies at a path that is known, even while nobody takes part."""
+    """Track the applications in ``tree``.
+
+    Args:
+        pinned: Applications known to be at a path, even while they have no members.
+        cpu_clock: Returns the thread's CPU time in seconds. With it, `refresh` defers work that exceeds its time slice.
+    """
+
+    _decode_budget_bytes = MAX_DECODED_BYTES
 
     def __init__(
-        self, tree: TreeReader, pinned: Mapping[str, System] | None = None, systems: tuple[System, ...] = KNOWN
+        self,
+        tree: TreeReader,
+        pinned: Mapping[str, System] | None = None,
+        systems: tuple[System, ...] = KNOWN,
+        cpu_clock: Callable[[], float] | None = None,
     ) -> None:
+        self._budget = CpuBudget(cpu_clock or (lambda: 0.0))
+        self._deferred_since: dict[str, Ms] = {}
         self._tree = tree
         self._index = _index(systems)
         self._pinned = dict(pinned or {})
@@ -82,8 +102,9 @@ class Finder:
         """The same, by the path of the system."""
         self._reading = Reading(tree, self._held)
         self._tallies: dict[str, tuple[System, Tally]] = {}
-        self._uncounted: dict[str, set[str]] = {}
-        """By path of a system: znodes that it counts, and that changed or were not counted yet."""
+        self._uncounted: dict[str, dict[str, None]] = {}
+        """By path of a system: znodes that it counts, and that changed or were not counted yet. The order keeps
+        siblings together, because they share cached documents."""
         self._left = 0
         """How many of them may still be counted in this `refresh`."""
         self._dirty: set[str] = set()
@@ -106,6 +127,7 @@ class Finder:
         for one in (self._held, self._marks, self._marked, self._read_at, self._tallies, self._uncounted):
             one.clear()
         self._reading.restart()
+        self._budget.extend_next_slice()
         for paths in (*self._tree.owners.values(), self._tree.services, self._tree.named(self._index.staying)):
             for path in paths:
                 self._place(path)
@@ -169,12 +191,12 @@ class Finder:
         """What had looked at ``path`` is to be read again; where it was only ``written``, what had read its data."""
         for place, system, _ in self._index.counts(path):
             if self._tallies.get(place, (None,))[0] is system:
-                self._uncounted.setdefault(place, set()).add(path)
+                self._uncounted.setdefault(place, {})[path] = None
             elif place not in self._tallies and system in self._marked.get(place, ()):
                 self._dirty.add(place)  # it may have been none only because there was nothing to count
         for place, part in self._reading.readers(path):
             if part:
-                self._uncounted.setdefault(place, set()).add(part)
+                self._uncounted.setdefault(place, {})[part] = None
             elif not written or path in self._used.get(place, ()):
                 self._dirty.add(place)
 
@@ -218,46 +240,90 @@ class Finder:
     # ---- groups out ----
 
     def refresh(self, now: Ms) -> dict[str, tuple[Group | None, Group | None]]:
-        """Read again what changed; return the groups that differ, as (before, after).
+        """Evaluate the applications that changed, and return the groups that differ as (before, after).
 
-        One that has very many znodes to look at is read only so often that it takes a tenth of the time. It `waits`
-        until then.
+        Work that exceeds the CPU budget is left for later calls. An application with very many znodes is also
+        evaluated less often. In both cases `waits` is true in the meantime.
         """
-        parsed.cache_clear()
-        differ: dict[str, tuple[Group | None, Group | None]] = {}
-        old = {
+        previous: dict[str, Group | None] = {}
+        expired = {
             path
             for path, since in self._empty.items()
             if now - since >= (REMEMBER if self._groups[path].kind else FORGET)
         }
         self._left = MOST_COUNTED
-        self._dirty.update([place for place in sorted(self._uncounted) if self._catch_up(place)])
-        later = {path for path in self._dirty if self._rests(path, now)}
-        due, self._dirty = self._dirty - later | old, later - old
-        while due:
-            spread: set[str] = set()
-            for path in sorted(due):  # what is around others comes before them
-                before, spanned = self._groups.get(path), self._spans(path)
-                if forget := path in old:
-                    old.discard(path)
-                    del self._empty[path]
-                    if path not in self._pinned:
-                        self._systems.pop(path, None)
-                after = self._read(path, None if forget else before)
-                if after is not None:
-                    self._groups[path] = after
-                else:
-                    self._groups.pop(path, None)
-                if after is None or path in self._pinned or (path in self._marked if after.kind else _several(after)):
-                    self._empty.pop(path, None)
-                else:
-                    self._empty.setdefault(path, now)
-                differ[path] = differ.get(path, (before,))[0], after
-                if spanned != (spans := self._spans(path)):
-                    spread.add((spans or spanned or _NAMELESS).place(path))
-            # What is below a system that came or went may be its own now, or no more.
-            due = {place for place in {*self._held, *self._groups} if spread and _below(place, spread)} - due
-        return {path: (before, after) for path, (before, after) in differ.items() if before != after}
+        self._dirty |= expired
+        due = self._dirty | self._uncounted.keys()
+        with self._budget.run_slice(now):
+            while due:
+                changed_roots = self._evaluate(due, expired, previous, now)
+                # An application that appears claims the znodes under it, and one that disappears releases them.
+                candidates = {*self._held, *self._groups} if changed_roots else set()
+                due = {path for path in candidates if _below(path, changed_roots)}
+                self._dirty |= due
+                for path in due:
+                    self._read_at.pop(path, None)
+        if not self._uncounted:
+            self._reading.decoder.clear()
+        return {path: (before, after) for path, before in previous.items() if before != (after := self.get(path))}
+
+    def _evaluate(self, paths: set[str], expired: set[str], previous: dict[str, Group | None], now: Ms) -> set[str]:
+        """Evaluate as many of ``paths`` as the budget admits, saving their groups in ``previous`` first.
+
+        Returns:
+            The top znodes of the applications that appeared or disappeared.
+        """
+        changed_roots = set()
+        # Applications precede the paths under them, so that those are not briefly reported as groups of their own.
+        known = paths & {*self._groups.keys() & paths, *self._index.root_children}
+        for batch in (sorted(sorted(known), key=self._budget.rank), sorted(paths - known)):
+            for path in batch:
+                if not self._budget.admits(path):
+                    if path not in known:
+                        break
+                    self._defer(path, previous, now)
+                    continue
+                self._deferred_since.pop(path, None)
+                previous.setdefault(path, self._groups.get(path))
+                old_system = self._spans(path)
+                with self._budget.measure(path):
+                    self._update(path, now, has_expired=path in expired)
+                expired.discard(path)
+                if path not in self._groups:
+                    self._budget.forget(path)
+                if old_system != (new_system := self._spans(path)):
+                    changed_roots.add((new_system or old_system or _NAMELESS).place(path))
+        return changed_roots
+
+    def _update(self, path: str, now: Ms, *, has_expired: bool) -> None:
+        if path in self._uncounted and self._catch_up(path):
+            self._dirty.add(path)
+        if has_expired:
+            del self._empty[path]
+            if path not in self._pinned:
+                self._systems.pop(path, None)
+        elif path not in self._dirty or self._rests(path, now):
+            return
+        self._dirty.discard(path)
+        group = self._read(path, None if has_expired else self._groups.get(path))
+        if group is not None:
+            self._groups[path] = group
+        else:
+            self._groups.pop(path, None)
+        if group is None or path in self._pinned or (path in self._marked if group.kind else _several(group)):
+            self._empty.pop(path, None)
+        else:
+            self._empty.setdefault(path, now)
+
+    def _defer(self, path: str, previous: dict[str, Group | None], now: Ms) -> None:
+        group = self._groups.get(path)
+        if group is None or group.incomplete or now - self._deferred_since.setdefault(path, now) < MAX_DEFERRAL_MS:
+            return
+        previous.setdefault(path, group)
+        self._dirty.add(path)
+        state = "unknown" if group.state == "ok" else group.state
+        says = clean(" ".join([_DEFERRED, *group.wrong]), _SENTENCE * 2)
+        self._groups[path] = msgspec.structs.replace(group, state=state, says=says, incomplete=True)
 
     def waits(self, path: str) -> bool:
         """Whether a znode may belong to a group that is not read again yet."""
@@ -330,7 +396,7 @@ class Finder:
         return ""
 
     def _read(self, path: str, before: Group | None) -> Group | None:
-        look, group, found = self._reading.look(), None, None
+        look, group, found = self._reading.look(self._decode_budget_bytes), None, None
         if not (f"{path}/".startswith(_SYSTEM) or self._tree.get(path) is None or self._around(path)):
             systems = self._candidates(path)
             for found in systems:
@@ -376,7 +442,7 @@ class Finder:
     def _unknown(self, path: str, before: Group | None, used: set[str]) -> Group | None:
         """Who holds ephemerals there, where no declaration knows more."""
         held = self._held.get(path, ())
-        look = self._reading.look()
+        look = self._reading.look(self._decode_budget_bytes)
         places = [Place(look, one) for one in sorted(held)]
         sessions = len({place.owner for place in places} - {0})
         # Anybody may put an ephemeral anywhere: by itself it makes no group.
@@ -411,7 +477,7 @@ class Finder:
             self._fails(system)
             members = [_member(place, "", system) for place in places[:MOST_MEMBERS]]
             name = clean(_own_name(path) or system.title)
-            return Group(path, system.kind, system.title, members, name=name, says=_BROKE, failed=True)
+            return Group(path, system.kind, system.title, members, name=name, says=_BROKE, failed=True, incomplete=True)
 
     def _told(self, path: str, system: System, state: State, total: int, look: Look) -> Group:
         """What a declaration read, as a group. ``total``: znodes that fit a mark, of which not all may be listed."""
@@ -419,7 +485,6 @@ class Finder:
             _member(place, name or self._hosts.get(place.owner, ""), system, state.notes)
             for place, name in state.members
         ]
-        uncounted = bool(self._tallies.get(path, (system, _NOTHING))[1].failed)
         counting = path in self._uncounted
         if counting:
             state = state._replace(says="", wrong=(), belongs=())
@@ -458,9 +523,20 @@ class Finder:
             lasting=system.lasting,
             away=[Away(clean(name)) for name in away[:MOST_MEMBERS]],
         )
-        unread = _UNREAD if counting or look.lacks or self._reading.lacks(path) else ""
-        condition, says = describe(system, state, leader, members, waiting, _BROKE if uncounted else unread)
-        return msgspec.structs.replace(group, state=condition, says=clean(says, _SENTENCE * 2))
+        gap = self._explain_incomplete(path, system, look)
+        condition, says = describe(system, state, leader, members, waiting, gap)
+        return msgspec.structs.replace(group, state=condition, says=clean(says, _SENTENCE * 2), incomplete=bool(gap))
+
+    def _explain_incomplete(self, path: str, system: System, look: Look) -> str:
+        """Return why the application's status is incomplete, or '' if it is complete."""
+        _, tally = self._tallies.get(path, (system, _NOTHING))
+        if tally.failed:
+            return _BROKE
+        if tally.rejected or look.has_rejected_data:
+            return _REJECTED
+        if path in self._uncounted or look.lacks or self._reading.lacks(path):
+            return _UNREAD
+        return ""
 
     def _tally(self, path: str, system: System) -> Mapping[Any, int]:
         """What the many znodes of a system come to. Each is counted once, and then as it changes."""
@@ -468,41 +544,57 @@ class Finder:
             self._reading.forget_parts(path)
             self._tallies[path] = system, Tally()
             at = system.place(path)
-            if parts := {part for mark in system.counts for part in expand(self._tree, at, mark)}:
+            if parts := dict.fromkeys(part for mark in system.counts for part in expand(self._tree, at, mark)):
                 self._uncounted[path] = parts
                 self._left = max(self._left, 1)  # a declaration may ask whether there are any
                 self._catch_up(path)
         return self._tallies[path][1].sums
 
     def _catch_up(self, path: str) -> bool:
-        """Count what is left of a system, as far as there is time; True where that makes a difference."""
-        parts, differs = self._uncounted[path], False
-        while parts and self._left:
+        """Count pending znodes until the budget runs out. Return whether the group has to be evaluated again."""
+        pending = self._uncounted[path]
+        has_changed = False
+        while pending and self._left:
             self._left -= 1
-            differs |= self._count(path, parts.pop())
-        if not parts:
+            has_changed |= self._count(path, pending.popitem()[0])
+            if self._budget.is_exhausted:
+                break
+        if not pending:
             del self._uncounted[path]
-        return differs or not parts
+        group = self._groups.get(path)
+        return has_changed or not pending or group is None or not group.incomplete
 
     def _count(self, path: str, part: str) -> bool:
-        """Count one of them; True where that makes a difference."""
-        (system, tally), look = self._tallies[path], self._reading.look()
-        at, counted = Place(look, part), dict[Any, int]()
-        failed = part in tally.failed
+        """Count the znode ``part`` of the application at ``path``. Return whether that affects its status."""
+        system, tally = self._tallies[path]
+        look = self._reading.look(self._decode_budget_bytes)
+        znode = Place(look, part)
+        gaps_before = (part in tally.failed, part in tally.rejected, self._reading.lacks(path))
         tally.failed.discard(part)
-        for place, one, mark in self._index.counts(part):
-            if place == path and one is system and at:
+        tally.rejected.discard(part)
+        counts: dict[Any, int] = {}
+        for place, counting_system, mark in self._index.counts(part):
+            if place == path and counting_system is system and znode:
                 try:
-                    found = dict(system.counts[mark](at))
-                    sum(found.values())  # numbers, or it failed
-                    counted = found
+                    result = dict(system.counts[mark](znode))
+                    sum(result.values())  # Raises unless all values are numbers.
+                    counts = result
                 except Exception:
                     self._fails(system)
                     tally.failed.add(part)
-        lacked = self._reading.lacks(path)
+        if look.has_rejected_data or not self._can_retain(tally, counts):
+            tally.rejected.add(part)
+            counts = {}
         self._reading.took(path, part, look)
-        differs = tally.put(part, counted) or failed != (part in tally.failed)
-        return differs or lacked != self._reading.lacks(path)
+        gaps_after = (part in tally.failed, part in tally.rejected, self._reading.lacks(path))
+        return tally.put(part, counts) or gaps_before != gaps_after
+
+    def _can_retain(self, tally: Tally, counts: Mapping[Any, int]) -> bool:
+        if len(counts) > MAX_TALLY_KEYS:
+            return False
+        size_bytes = estimate_charge_bytes(counts)
+        total_bytes = sum(other.charged_bytes for _, other in self._tallies.values()) if size_bytes else 0
+        return tally.has_capacity(counts, size_bytes) and total_bytes + size_bytes <= MAX_TOTAL_TALLY_BYTES
 
     def _fails(self, system: System) -> None:
         if system not in self._failed:
@@ -513,6 +605,9 @@ class Finder:
 class Lines(Finder):
     """Tells only of groups whose members stand in line: for these, all children of one znode are enough to know. Other
     systems have znodes elsewhere, which a small tree may lack."""
+
+    # Callers need the result of a single `refresh`, which has no time limit, so only small documents are decoded.
+    _decode_budget_bytes = 0
 
     def get(self, path: str) -> Group | None:
         found = super().get(path)

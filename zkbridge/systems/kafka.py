@@ -14,13 +14,16 @@ def _partition(state: Place) -> dict[str | tuple[str], int]:
     """Of '…/topics/TOPIC/partitions/NUMBER/state'. Which brokers should have it, the topic's znode tells: they are
     counted by their ids, each in a tuple."""
     partition, said = state.parent, state.json
+    if "leader" not in said or "isr" not in said:
+        state.reject()
+        return {}
     topic = partition.parent.parent.json
     replicas, adding = (topic.get(key) for key in ("partitions", "adding_replicas"))
     wanted, coming = (one.get(partition.name, []) if isinstance(one, dict) else [] for one in (replicas, adding))
     counted: dict[str | tuple[str], int] = {"all": 1} | {(str(broker),): 1 for broker in wanted}
-    if said.get("leader") == -1:
+    if said["leader"] == -1:
         counted["leaderless"] = 1
-    if len(said.get("isr", wanted)) < len(wanted) - len(coming):
+    if len(said["isr"]) < len(wanted) - len(coming):
         counted["short"] = 1
     return counted
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from zkbridge.model.text import count
-from zkbridge.systems.declaring import UUID, N, Place, State, System, in_line, unzipped
+from zkbridge.systems.declaring import UUID, N, Place, State, System, in_line
+from zkbridge.systems.decoding import decompress
 
 _LATCH, _LOCK = rf"_c_{UUID}-latch-{N}", rf"_c_{UUID}-lock-{N}"
 
@@ -130,7 +131,7 @@ def _storm(at: Place, found: list[Place]) -> State | None:
 
 def _hostname(supervisor: Place) -> str:
     """Field 2 of a SupervisorInfo, in Thrift's binary protocol: its type, its number, a length, the text."""
-    _, _, text = unzipped(supervisor.first).partition(b"\x0b\x00\x02")
+    _, _, text = decompress(supervisor.first, max_bytes=1_024).partition(b"\x0b\x00\x02")
     return text[4 : 4 + int.from_bytes(text[:4])].decode(errors="replace")
 
 

@@ -14,10 +14,20 @@ _WELL = ("", "running", "streaming", "in archive recovery")
 _MOST_LAG = 1_048_576
 """Bytes that a replica may be behind and still take over, where `maximum_lag_on_failover` does not say."""
 
+_MAX_SLOT_NAME_CHARS = 63  # PostgreSQL's NAMEDATALEN - 1
+_MAX_RETAINED_SLOTS = 1_000
+
+
+def _timeline(member: Place) -> int | None:
+    timeline = member.json.get("timeline")
+    return timeline if isinstance(timeline, int) and 0 < timeline < 2**32 else None
+
 
 def _slot(member: str) -> str:
     """What Patroni calls the replication slot of a member."""
-    return re.sub("[^a-z0-9_]", lambda letter: "_" if letter[0] in "-." else f"u{ord(letter[0]):04d}", member.lower())
+    name = member[:_MAX_SLOT_NAME_CHARS].lower()
+    slot = re.sub("[^a-z0-9_]", lambda letter: "_" if letter[0] in "-." else f"u{ord(letter[0]):04d}", name)
+    return slot[:_MAX_SLOT_NAME_CHARS]
 
 
 def _read(at: Place, found: list[Place]) -> State | None:
@@ -29,10 +39,10 @@ def _read(at: Place, found: list[Place]) -> State | None:
     primary = next((one for one in members if leader.owner == one.owner), None)
     paused = "Patroni is paused: it will not fail over." if config.get("pause") is True else ""
     notes, wrong, able = {}, [paused] * bool(paused), 0
-    ahead = primary.json.get("timeline") if primary is not None else None
+    ahead = _timeline(primary) if primary is not None else None
     for one in members:
         said, role = one.json, "primary" if one is primary else "replica"
-        state, at_byte, timeline = said.get("state", ""), said.get("xlog_location"), said.get("timeline")
+        state, at_byte, timeline = said.get("state", ""), said.get("xlog_location"), _timeline(one)
         notes[one.path] = role
         told = len(wrong)
         if state not in _WELL:
@@ -50,7 +60,7 @@ def _read(at: Place, found: list[Place]) -> State | None:
     stuck = paused or "No replica can take over." * (len(members) > 1 and not able)
     # Patroni 4 keeps the slot of a replica that is away for half an hour. '_' may stand for another letter of its name.
     retained = status.get("retain_slots")
-    slots = {str(slot) for slot in retained} if isinstance(retained, list) else set()
+    slots = {str(slot) for slot in retained[:_MAX_RETAINED_SLOTS]} if isinstance(retained, list) else set()
     belongs = [slot for slot in slots - {_slot(one.name) for one in members} if "_" not in slot]
     named = [(one, one.name) for one in members]
     return State(named, leader, notes=notes, wrong=wrong, belongs=belongs, no_failover=stuck)

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Collection, Mapping
 from typing import Any
 
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.protocol.base import Ms
 from zkbridge.systems.declaring import Look
+from zkbridge.systems.decoding import JsonDecoder
 
 Reader = tuple[str, str]
 """Path of a system, and of the znode of it that is counted; '' for the system itself."""
@@ -20,12 +21,22 @@ CHANGED, UNCHANGED = 1_000, 60_000
 MOST_DATA = 64_000_000
 """Bytes of data that are kept whole. Where there is no room, the system that has most of them gives way."""
 
+# Counts can be far larger than the compressed data they come from, and they stay in memory. Counts up to the first
+# limit take about as much as the mirrored znode and are always kept. Larger ones are charged to the other two.
+SMALL_COUNTS_BYTES = 1_500
+MAX_TALLY_BYTES = 48_000_000
+MAX_TOTAL_TALLY_BYTES = 96_000_000
+# Declarations iterate over all keys whenever they are evaluated.
+MAX_TALLY_KEYS = 50_000
+_BYTES_PER_COUNT = 150
+
 
 class Reading:
     """``held``: paths of znodes that sessions hold, by their parent; it may change."""
 
     def __init__(self, tree: TreeReader, held: Mapping[str, Collection[str]]) -> None:
         self._tree, self._held = tree, held
+        self.decoder = JsonDecoder()
         self._whole: dict[str, tuple[int, bytes]] = {}
         self._sizes: Counter[str] = Counter()
         """Bytes that are kept whole for each system."""
@@ -35,11 +46,13 @@ class Reading:
         self._readers: dict[str, set[Reader]] = {}
         self._lacks: dict[str, dict[str, set[str]]] = {}
         """Those of znodes whose data are lacking, in the same way."""
+        self._missing: Counter[tuple[str, str]] = Counter()
+        """The number of readers that wait for data, by znode and application."""
         self._asked: dict[str, tuple[Ms, int, str]] = {}
         """When data were asked for, after which transaction, and for which system."""
 
-    def look(self, counted: Callable[[], Mapping[Any, int]] = dict) -> Look:
-        return Look(self._tree, self._held, self._whole, counted)
+    def look(self, decode_budget_bytes: int) -> Look:
+        return Look(self._tree, self._held, self._whole, self.decoder, decode_budget_bytes)
 
     def took(self, system: str, part: str, look: Look) -> None:
         """Remember what was looked at for a reader, instead of what it looked at before."""
@@ -51,6 +64,7 @@ class Reading:
                 self._readers.setdefault(path, set()).add((system, part))
         if look.lacks:
             self._lacks.setdefault(system, {})[part] = look.lacks
+            self._missing.update((path, system) for path in look.lacks)
 
     def forget_parts(self, system: str) -> None:
         """Nothing of the system is counted any more."""
@@ -63,6 +77,10 @@ class Reading:
             readers.discard((system, part))
             if not readers:
                 del self._readers[path]
+        for path in self._lacks.get(system, {}).get(part, ()):
+            self._missing[path, system] -= 1
+            if not self._missing[path, system]:
+                del self._missing[path, system]
         for known in (self._seen, self._lacks):
             if part in known.get(system, ()):
                 del known[system][part]
@@ -81,6 +99,7 @@ class Reading:
         self._seen.clear()
         self._readers.clear()
         self._lacks.clear()
+        self._missing.clear()
 
     def readers(self, path: str) -> list[Reader]:
         """Who looked at ``path``; with a '/' at its end, at the list of its children."""
@@ -94,10 +113,11 @@ class Reading:
     def wanted(self, now: Ms, most: int) -> list[str]:
         """Paths of znodes whose data are to be read whole now. `arrived` must follow, or nothing."""
         found: list[str] = []
-        lacking = {path: one for one, parts in self._lacks.items() for lacks in parts.values() for path in lacks}
-        for path, system in lacking.items():
+        for path, system in self._missing:
+            if len(found) >= most:
+                break
             znode = self._tree.get(path)
-            if znode is None or znode.locked or len(found) >= most:
+            if znode is None or znode.locked:
                 continue
             asked, mzxid, _ = self._asked.get(path, (-math.inf, 0, ""))
             if now - asked >= (UNCHANGED if mzxid == znode.mzxid else CHANGED):
@@ -128,6 +148,12 @@ class Reading:
             del self._asked[path]
 
 
+def estimate_charge_bytes(counts: Mapping[Any, int]) -> int:
+    """Estimate the memory that one znode's counts retain, or return 0 if they are small."""
+    size_bytes = len(repr(counts)) + _BYTES_PER_COUNT * len(counts)
+    return size_bytes if size_bytes > SMALL_COUNTS_BYTES else 0
+
+
 class Tally:
     """Very many znodes of one system, each counted by itself, and what they come to."""
 
@@ -136,6 +162,13 @@ class Tally:
         self.parts: dict[str, Mapping[Any, int]] = {}
         self.failed: set[str] = set()
         """Those that the declaration could not count."""
+        self.rejected: set[str] = set()
+        """Znodes whose data is malformed or exceeds a limit."""
+        self.charged_bytes = 0
+
+    def has_capacity(self, counts: Mapping[Any, int], size_bytes: int) -> bool:
+        new_keys = sum(key not in self.sums for key in counts)
+        return len(self.sums) + new_keys <= MAX_TALLY_KEYS and self.charged_bytes + size_bytes <= MAX_TALLY_BYTES
 
     def put(self, part: str, counted: Mapping[Any, int]) -> bool:
         """Count one anew; an empty mapping forgets it. True where that makes a difference."""
@@ -144,6 +177,7 @@ class Tally:
             self.parts[part] = counted
         if before == counted:
             return False
+        self.charged_bytes += estimate_charge_bytes(counted) - estimate_charge_bytes(before)
         for key, number in before.items():
             self.sums[key] -= number
         for key, number in counted.items():

@@ -8,18 +8,23 @@ from urllib.parse import unquote
 from zkbridge.model.text import count
 from zkbridge.systems.declaring import N, Place, State, System
 
+# The address is at the start of a znode's name, which can be a megabyte long.
+_MAX_ADDRESS_CHARS = 400
+
 # ZooKeeperHiveHelper, and ZookeeperDiscoveryClient of Kyuubi, whose names are the same
 
 
 def _hive(at: Place, found: list[Place]) -> State:
-    return State([(one, re.split("[=;]", one.name)[1]) for one in found])
+    return State([(one, _server_uri(one)) for one in found])
+
+
+def _server_uri(server: Place) -> str:
+    return re.split("[=;]", server.name[:_MAX_ADDRESS_CHARS])[1]
 
 
 def _kyuubi(at: Place, found: list[Place]) -> State | None:
     """Its data are the address alone, where HiveServer2 writes its configuration. Engines of a user have an id."""
-    own = "kyuubi" in at.path or any(
-        one.text == re.split("[=;]", one.name)[1] or ";refId=" in one.name for one in found
-    )
+    own = "kyuubi" in at.path or any(one.text == _server_uri(one) or ";refId=" in one.name for one in found)
     return _hive(at, found) if own else None
 
 
@@ -31,7 +36,7 @@ HIVE = System("HiveServer2", _URI, "registry", _hive)
 
 
 def _address(url: Place) -> str:
-    return re.split("[/?]", unquote(url.name).partition("://")[2])[0]
+    return re.split("[/?]", unquote(url.name[:_MAX_ADDRESS_CHARS]).partition("://")[2])[0]
 
 
 def _dubbo(at: Place, found: list[Place]) -> State:

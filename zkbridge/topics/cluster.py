@@ -74,7 +74,7 @@ _MOST_DELAYED = 5_000
 
 class ClusterState:
     """``tree`` and ``log`` belong to the mirror. They must already be in the new state when `on_changes` is called.
-    ``rules`` are the rules for alerts, by name."""
+    ``rules`` are the rules for alerts, by name. ``cpu_clock`` limits the work on applications: see `Finder`."""
 
     def __init__(
         self,
@@ -84,6 +84,7 @@ class ClusterState:
         lab: LabFacts | None,
         now: Ms,
         rules: Mapping[str, Rule] = DEFAULTS,
+        cpu_clock: Callable[[], float] | None = None,
         *,
         chroot: str = "",
         has_hidden_paths: bool = False,
@@ -100,7 +101,7 @@ class ClusterState:
             return tree.owners.get(signed(session), ())
 
         self._known = {lab.election: course.ELECTION, lab.registry: course.REGISTRY} if lab else {}
-        self._finder = Finder(tree, self._known)
+        self._finder = Finder(tree, self._known, cpu_clock=cpu_clock)
         self._chronicle = Chronicle(
             Log(CLASS if lab else ""),
             now,

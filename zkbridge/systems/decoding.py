@@ -1,0 +1,89 @@
+"""Decompress and parse untrusted znode data within a byte budget.
+
+A 1 kB gzip stream can expand to 1 MB of JSON, and 1 MB of ``[],`` to 25 MB of Python objects. The cost of a document is
+therefore estimated before it is parsed: its uncompressed length, plus a fixed amount per JSON value.
+"""
+
+from __future__ import annotations
+
+import json
+import zlib
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+
+# What one call of a declaration may decode. A Kafka topic with 50,000 partitions of three replicas costs 5 MB.
+MAX_DECODED_BYTES = 6_000_000
+BYTES_PER_JSON_VALUE = 16
+# A document this small costs less to parse than its znode costs to mirror, so it needs no budget.
+SMALL_DOCUMENT_BYTES = 4_096
+
+# Helix and Storm use gzip. Solr uses zlib (ZLibCompressor), whose header starts with 0x78.
+_COMPRESSION_HEADERS = (b"\x1f\x8b", b"\x78")
+_DETECT_HEADER_WBITS = 32 + zlib.MAX_WBITS
+
+
+class Decoded(NamedTuple):
+    document: Mapping[str, Any] | None
+    """None if the data is not a JSON object or exceeds the budget."""
+    cost_bytes: int
+
+
+def decompress(data: bytes, max_bytes: int) -> bytes:
+    """Return at most ``max_bytes`` (a positive number) of a gzip or zlib stream, which may be truncated.
+
+    Uncompressed or corrupt data is returned unchanged.
+    """
+    if not data.startswith(_COMPRESSION_HEADERS):
+        return data
+    try:
+        return zlib.decompressobj(_DETECT_HEADER_WBITS).decompress(data, max_bytes)
+    except zlib.error:
+        return data
+
+
+class JsonDecoder:
+    """Decode JSON objects, and cache large ones: every partition of a Kafka topic reads the same topic znode."""
+
+    def __init__(self) -> None:
+        self._cache: dict[bytes, Decoded] = {}
+        self._cached_bytes = 0
+
+    def decode(self, data: bytes, budget_bytes: int) -> Decoded:
+        """Decode ``data`` unless that costs more than ``budget_bytes``. The result does not depend on the cache."""
+        if len(data) <= SMALL_DOCUMENT_BYTES and not data.startswith(_COMPRESSION_HEADERS):  # noqa: SIM102
+            if _estimate_cost_bytes(data) <= SMALL_DOCUMENT_BYTES:
+                return Decoded(_parse(data), 0)
+        if budget_bytes <= 0:
+            return Decoded(None, 0)
+        decoded = self._cache.get(data) or self._decode_and_cache(data)
+        return decoded if decoded.cost_bytes <= budget_bytes else Decoded(None, decoded.cost_bytes)
+
+    def clear(self) -> None:
+        self._cache.clear()
+        self._cached_bytes = 0
+
+    def _decode_and_cache(self, data: bytes) -> Decoded:
+        text = decompress(data, MAX_DECODED_BYTES + 1)
+        cost_bytes = _estimate_cost_bytes(text)
+        fits = cost_bytes <= MAX_DECODED_BYTES
+        retained_bytes = len(data) + (cost_bytes if fits else 0)
+        if self._cached_bytes + retained_bytes > 2 * MAX_DECODED_BYTES:
+            self.clear()
+        self._cached_bytes += retained_bytes
+        decoded = self._cache[data] = Decoded(_parse(text) if fits else None, cost_bytes)
+        return decoded
+
+
+def _estimate_cost_bytes(text: bytes) -> int:
+    """Return an upper bound: every JSON value but the outermost follows a bracket, a brace or a comma."""
+    if len(text) > MAX_DECODED_BYTES:
+        return len(text)
+    return len(text) + BYTES_PER_JSON_VALUE * (text.count(b"[") + text.count(b"{") + text.count(b","))
+
+
+def _parse(text: bytes) -> Mapping[str, Any] | None:
+    try:
+        document = json.loads(text or b"{}")
+    except (ValueError, RecursionError):
+        return None
+    return document if isinstance(document, dict) else None
