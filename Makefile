@@ -33,8 +33,8 @@ help:
 	@echo "make test-postgres   the web process on PostgreSQL"
 	@echo "make test-kerberos   the bridge with a KDC"
 	@echo "make test-company    all browser tests in a company's set-up, while one process after the other is killed"
-	@echo "make test-systems    real systems, watched while who leads is killed: Patroni, ClickHouse, Spark, Flink, Curator"
-	@echo "             downloads 900 MB once"
+	@echo "make test-systems    real systems, watched while who leads is killed: Patroni, ClickHouse, Spark, Flink, Curator, Solr"
+	@echo "             downloads 1.3 GB once; Solr needs micromamba, or SOLR_TIP=DIRECTORY"
 	@echo "make fuzz    made-up requests to the API: SECONDS=600 SEED=7"
 	@echo "make soak    writes and faults on a real ensemble: SECONDS=600 SEED=7 FOLLOW=1 (the leader, not watches)"
 	@echo "make bench   measure what is claimed of speed, for half an hour: RUNS=3 ONLY=viewers"
@@ -100,6 +100,8 @@ test-systems: .venv/.zooscope-test .venv/.java
 	-@.ci/need patroni
 	-@.ci/need clickhouse
 	-@.ci/need curator
+	-@[ -n "$$SOLR_TIP" ] || [ -d .venv/solr/libexec/apache-solr ] || .ci/install "Solr, with micromamba" \
+		micromamba create --yes --no-deps --prefix $(CURDIR)/.venv/solr --override-channels --channel conda-forge apache-solr=9.10.1
 	-@.ci/install "Spark" $(INSTALL) pyspark==4.3.0
 	-@.ci/install "Flink" $(INSTALL) apache-flink-libraries==2.3.0
 	.venv/bin/python -m pytest tests/integration/real

@@ -29,7 +29,7 @@ class RunningSystem(Schema):
     leader: str
     """A member's name; '' while nobody leads, or where no member leads the others."""
     members: list[str]
-    state: Annotated[Condition, Field(description="broken: nobody leads where somebody must")]
+    state: Annotated[Condition, Field(description="broken: a required leader is missing, or data is unavailable")]
     says: str
     """How it is, in one or two sentences."""
     wrong: list[str]

@@ -115,6 +115,7 @@ async def test_data_that_a_system_needs_are_read_whole(
     def state(of_the_last: str) -> bytes:
         states = ["active"] * 40 + [of_the_last]
         found = {f"core_node{n}": {"node_name": "ann:8983_solr", "state": one} for n, one in enumerate(states)}
+        found["core_node0"]["leader"] = "true"
         return json.dumps({"products": {"shards": {"shard1": {"replicas": found}}}}).encode()
 
     def begin() -> None:

@@ -85,7 +85,11 @@ def supervisor(host: str) -> bytes:
 
 
 def replicas(states: Mapping[str, str]) -> bytes:
-    found = {f"core_{node}": {"node_name": f"{node}:8983_solr", "state": state} for node, state in states.items()}
+    """Return a state.json with one shard. Every replica claims to lead it, so any active one will do."""
+    found = {
+        f"core_{node}": {"node_name": f"{node}:8983_solr", "state": state, "leader": "true"}
+        for node, state in states.items()
+    }
     return json_of(products={"shards": {"shard1": {"replicas": found}}})
 
 
@@ -146,7 +150,7 @@ CASES = [
         ("*solr-1", "solr-2", "solr-3"),
         "solr-1 is the overseer, solr-2 stands by. All 3 replicas are active.",
         {"/solr/overseer_elect/leader": (B, b"{}")},
-        "solr-2 is the overseer. 1 replica is on a node that is away.",
+        "solr-2 is the overseer. 1 replica is on a node that is not live.",
     ),
     Case(
         "HBase",
@@ -816,7 +820,8 @@ def test_a_system_is_unknown_until_all_data_are_read_that_it_needs() -> None:
     write(7)
     finder = find(tree)
     unread = "unknown", "Not all of its data have been read."
-    down = "1 replica is not active, though its node lives. 7 replicas are on nodes that are away."
+    down = "1 shard has no leader. 1 replica is not active, though its node lives."
+    down += " 7 replicas are on nodes that are not live."
     assert said() == unread
     assert finder.wanted(0.0, 0) == [] and finder.wanted(0.0, 8) == [path]
     assert finder.wanted(900.0, 8) == [], "it is on its way"
@@ -825,7 +830,7 @@ def test_a_system_is_unknown_until_all_data_are_read_that_it_needs() -> None:
     finder.arrived(path, 7, b"")
     assert said() == unread, "the data are kept back"
     finder.arrived(path, 7, data)
-    assert said() == ("attention", down)
+    assert said() == ("broken", down)
     write(8)
     finder.note([Change(1, 0.0, "data", path)])
     assert said() == unread
@@ -833,7 +838,7 @@ def test_a_system_is_unknown_until_all_data_are_read_that_it_needs() -> None:
     assert finder.wanted(1_000.0, 8) == [path]
     finder.rescan()
     finder.arrived(path, 8, data)
-    assert said() == ("attention", down)
+    assert said() == ("broken", down)
 
 
 @pytest.mark.parametrize("path", [f"/dubbo/org.{{0}}/providers/{URL}", "/ch/tables/{0}/1/replicas/r{1}/is_active"])

@@ -128,7 +128,7 @@ def test_large_solr_state_is_analyzed(encode: Callable[[bytes], bytes]) -> None:
     )
     group = get_group(find(tree), "/solr")
     assert not group.incomplete
-    assert "9,000 replicas are on nodes that are away." in group.wrong
+    assert "9,000 replicas are on nodes that are not live." in group.wrong
 
 
 @pytest.mark.parametrize("limit", ["reading.MAX_TALLY_BYTES", "finder.MAX_TOTAL_TALLY_BYTES", "reading.MAX_TALLY_KEYS"])
@@ -192,8 +192,8 @@ class SlowApplications:
         self.cpu_ms += self.STEP_MS
         return {"jobs": 1}
 
-    def _read(self, at: Place, found: list[Place]) -> State:
-        return State([(node, node.name) for node in found], says=f"{at.counted.get('jobs')} jobs.")
+    def _read(self, at: Place, nodes: list[Place]) -> State:
+        return State([(node, node.name) for node in nodes], says=f"{at.counted.get('jobs')} jobs.")
 
 
 @pytest.mark.parametrize(("applications", "znodes"), [(1, 100), (100, 1)])
@@ -211,6 +211,14 @@ def test_frequent_refreshes_share_one_budget_and_serve_cheap_applications_first(
     slow.finder.note([grown(slow.tree, "/z/c_0000000000", B)])
     slow.refresh(after_ms=0)
     assert get_group(slow.finder, "/z").leader == "/z/c_0000000000"
+
+
+def test_new_application_is_not_starved_by_an_expensive_one() -> None:
+    slow = SlowApplications(1, 1_000)
+    slow.refresh()
+    slow.finder.note([grown(slow.tree, "/y/c_0000000000", B)])
+    slow.refresh(after_ms=10_000)
+    assert slow.finder.get("/y") is not None
 
 
 def test_deferred_application_is_not_reported_as_healthy() -> None:

@@ -221,7 +221,7 @@ def test_without_rules_nothing_is_said() -> None:
 def test_at_rest_nothing_changes() -> None:
     world = World().nodes(2)
     world.wait(10_000)
-    assert set(world.value("alerts").rules) == {"no-quorum", "server-down", "lag", "stale"}
+    assert set(world.value("alerts").rules) == {"no-quorum", "server-down", "lag", "stale", "application"}
     before = world.cluster_state.stamp(parse("alerts"))
     world.wait(20_000)
     assert world.cluster_state.stamp(parse("alerts")) == before

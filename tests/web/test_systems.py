@@ -29,7 +29,15 @@ ORDERS = Group(
 VACANT = Group(
     "/election", "election", "Curator LeaderLatch", [], name="election", state="broken", says="Nobody leads."
 )
-HIVE = Group("/hive", "registry", "HiveServer2", [Member("/hive/h1", "0x3")], name="hive", state="ok", says="1 member.")
+HIVE = Group(
+    "/hive",
+    "registry",
+    "HiveServer2",
+    [Member("/hive/h1", "0x3", label="h1")],
+    name="hive",
+    state="ok",
+    says="1 member.",
+)
 STRANGE = Group("/sync", "", "", [Member("/sync/a", "0x4")], name="sync", says="1 session holds ephemerals here.")
 
 

@@ -364,7 +364,7 @@ class Chronicle:
     def _missing(self, group: Group, left: Sequence[Member], now: Ms) -> None:
         """Those who ``left``, unless somebody has their names now, or they take part by another znode."""
         here = {lasting(member.label) for member in group.members} if left else set()
-        sessions = {member.session for member in group.members} if left else set()
+        sessions = {member.session for member in group.members if member.label} if left else set()
         for member in left:
             if member.label and lasting(member.label) not in here and member.session not in sessions:
                 went = self.log.get(("deleted", member.path))

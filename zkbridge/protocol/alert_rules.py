@@ -32,6 +32,7 @@ _KEYS: dict[str, tuple[str, ...]] = {
     "no-spare": (),
     "server-down": (),
     "stale": (),
+    "application": (),
     "lag": ("above", "clear"),
     "latency": ("above", "clear"),
     "sessions": ("above", "clear"),
@@ -75,6 +76,8 @@ DEFAULTS: dict[str, Rule] = {
     "server-down": Rule("server-down", hold=5, clear_for=5),
     "lag": Rule("lag", hold=30, clear_for=30, above=1_000, clear=100),
     "stale": Rule("stale", hold=15, clear_for=5),
+    # Shards are also without a leader for a few seconds during an election, and while a collection is created.
+    "application": Rule("application", "critical", hold=15, clear_for=5),
 }
 """The rules if the configuration has none."""
 

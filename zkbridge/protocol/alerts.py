@@ -7,7 +7,9 @@ from typing import Any, Literal
 from zkbridge.protocol.base import Message, Ms, Request
 
 Severity = Literal["info", "warning", "critical"]
-RuleKind = Literal["no-quorum", "no-spare", "server-down", "lag", "latency", "members", "sessions", "stale"]
+RuleKind = Literal[
+    "no-quorum", "no-spare", "server-down", "lag", "latency", "members", "sessions", "stale", "application"
+]
 
 Sender = Literal["", "this", "another", "nobody", "unknown"]
 

@@ -10,7 +10,7 @@ Kind = Literal["", "election", "lock", "membership", "registry"]
 """'': sessions hold ephemerals there, and no known system has that layout."""
 
 Condition = Literal["ok", "attention", "broken", "unknown"]
-"""``broken``: nobody leads where somebody must. ``unknown``: not enough is known to call it ok."""
+"""``broken``: a required leader is missing, or data is unavailable. ``unknown``: not enough is known to call it ok."""
 
 
 _LONG = 24
@@ -31,10 +31,12 @@ class Member(Message, frozen=True):
 
     @property
     def called(self) -> str:
-        """Its label, or the name of its znode where its system does not name it; where that is long and random, its
-        session."""
+        """Its label, or else the name of its znode if that is short and sequential, or else its session.
+
+        A fixed name such as 'leader' describes a role and does not identify a member.
+        """
         own = self.path.rpartition("/")[2]
-        if self.label or not self.session or len(own) <= _LONG:
+        if self.label or not self.session or (len(own) <= _LONG and own[-9:].isdigit()):
             return self.label or own
         return f"session {self.session}"
 
@@ -76,6 +78,8 @@ class Group(Message, frozen=True):
     """How it is, in one or two plain sentences."""
     wrong: list[str] = []
     """What needs attention, a sentence each."""
+    critical: list[str] = []
+    """The problems in ``wrong`` that make data unavailable, such as shards without a leader."""
     next: Path = ""
     """Who leads when the leader is lost, where that is known."""
     no_failover: str = ""

@@ -61,7 +61,7 @@ class CpuBudget:
         self._expensive_ranks.pop(path, None)
 
     def rank(self, path: str) -> float:
-        """Return a sort key that puts cheap applications first and rotates among the expensive ones."""
+        """Return 0 for a cheap application, or else a sort key that rotates among the expensive ones."""
         return self._expensive_ranks.get(path, 0.0)
 
     def admits(self, path: str) -> bool:

@@ -26,5 +26,6 @@ MASTER_AND_WORKERS = System(
     "election",
     _workers,
     role="master",
+    leader_name=lambda master: master.text,
     owns=frozenset(("tasks", "assign", "status")),
 )

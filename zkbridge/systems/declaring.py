@@ -221,6 +221,8 @@ class State(NamedTuple):
     """Names of members that the system's znodes name even while they are away. They are then shown as missing."""
     no_failover: str = ""
     """A sentence that says why nobody could take over if the leader were lost; '' if somebody could."""
+    critical: Sequence[str] = ()
+    """A sentence for each problem that makes data unavailable. The application is broken, and an alert fires."""
 
 
 def by_text(at: Place, found: list[Place]) -> State:
@@ -256,6 +258,9 @@ class System(msgspec.Struct, frozen=True, eq=False):
     writers with lower numbers."""
     role: str = ""
     """What the system calls its leader, such as 'master'; '' if it has no word for it."""
+    leader_name: Callable[[Place], str] = lambda leader: ""
+    """Returns the leader's member name from the leader znode's data, or ''. Used while the leader's session has no
+    member znode, as happens during startup and shutdown."""
     sure: bool = True
     """False if another recipe has the same znodes, so that Zooscope cannot tell them apart."""
     lasting: bool = False
@@ -280,6 +285,10 @@ class System(msgspec.Struct, frozen=True, eq=False):
         """Whether it has znodes further down than its children."""
         return "/" in self.marks
 
+    def has_fixed_name(self, znode: Place) -> bool:
+        """Return whether ``znode`` is named after a role, such as 'leader', rather than after its owner."""
+        return znode.name in _fixed_names(self)
+
     def group(self, place: str) -> str:
         """The path of its group, where ``place`` is its own."""
         return "/" + self.root_child if self.root_child and place == "/" else place
@@ -291,6 +300,11 @@ class System(msgspec.Struct, frozen=True, eq=False):
     def has(self, below: str) -> bool:
         """Whether a path below its own znode is the system's, and no place for another one."""
         return any(own.match(below) for own in _own(self))
+
+
+@lru_cache(256)
+def _fixed_names(system: System) -> frozenset[str]:
+    return frozenset(filter(_PLAIN.fullmatch, map(name_of, system.marks.split())))
 
 
 @lru_cache(256)

@@ -274,9 +274,11 @@ class Finder:
             The top znodes of the applications that appeared or disappeared.
         """
         changed_roots = set()
+        known = {path for path in paths if path in self._groups or path in self._index.root_children}
+        expensive = {path for path in known if self._budget.rank(path)}
         # Applications precede the paths under them, so that those are not briefly reported as groups of their own.
-        known = paths & {*self._groups.keys() & paths, *self._index.root_children}
-        for batch in (sorted(sorted(known), key=self._budget.rank), sorted(paths - known)):
+        # Expensive ones come last because they use up the slice.
+        for batch in (sorted(known - expensive), sorted(paths - known), sorted(expensive, key=self._budget.rank)):
             for path in batch:
                 if not self._budget.admits(path):
                     if path not in known:
@@ -470,25 +472,27 @@ class Finder:
             state = system.read(Place(look, system.place(path)), places)
             if state is None:
                 return None
-            if isinstance(state.wrong, str):
-                raise TypeError("'wrong' must be a list of sentences")
+            if isinstance(state.wrong, str) or isinstance(state.critical, str):
+                raise TypeError("'wrong' and 'critical' must be lists of sentences")
             return self._told(path, system, state, len(found), look)
         except Exception:  # also where it gave something of a wrong type
             self._fails(system)
-            members = [_member(place, "", system) for place in places[:MOST_MEMBERS]]
+            members = [
+                _member(place, "", system) for place in places[:MOST_MEMBERS] if not system.has_fixed_name(place)
+            ]
             name = clean(_own_name(path) or system.title)
             return Group(path, system.kind, system.title, members, name=name, says=_BROKE, failed=True, incomplete=True)
 
     def _told(self, path: str, system: System, state: State, total: int, look: Look) -> Group:
         """What a declaration read, as a group. ``total``: znodes that fit a mark, of which not all may be listed."""
         members = [
-            _member(place, name or self._hosts.get(place.owner, ""), system, state.notes)
-            for place, name in state.members
+            _member(place, name or self._host_name(place, system), system, state.notes) for place, name in state.members
         ]
         counting = path in self._uncounted
         if counting:
-            state = state._replace(says="", wrong=(), belongs=())
-        away = sorted({*state.belongs} - {one.label for one in members})
+            state = state._replace(says="", wrong=(), critical=(), belongs=())
+        state = state._replace(wrong=[*state.critical, *state.wrong])
+        absent = {*state.belongs} - {member.label for member in members}
         if system.deep:  # a session may have several znodes in it
             first: dict[str, Member] = {}
             for one in members:
@@ -497,6 +501,7 @@ class Finder:
         leader = _leader(system, state, members)
         if leader is not None and leader not in members:
             members.insert(0, leader)
+            absent.discard(leader.label)
         why = "Recognised by the names of its znodes."
         if system.line:
             why += f" The lowest number {'holds the lock' if system.kind == 'lock' else 'leads'}."
@@ -521,11 +526,16 @@ class Finder:
             next=waiting[0].path if len(waiting) == 1 else "",
             no_failover=clean(state.no_failover, _SENTENCE),
             lasting=system.lasting,
-            away=[Away(clean(name)) for name in away[:MOST_MEMBERS]],
+            away=[Away(clean(name)) for name in sorted(absent)[:MOST_MEMBERS]],
+            critical=[clean(problem, _SENTENCE) for problem in state.critical[:_WRONG]],
         )
         gap = self._explain_incomplete(path, system, look)
         condition, says = describe(system, state, leader, members, waiting, gap)
         return msgspec.structs.replace(group, state=condition, says=clean(says, _SENTENCE * 2), incomplete=bool(gap))
+
+    def _host_name(self, znode: Place, system: System) -> str:
+        # A leader that is briefly named after its host would later be reported as a missing member.
+        return "" if system.has_fixed_name(znode) else self._hosts.get(znode.owner, "")
 
     def _explain_incomplete(self, path: str, system: System, look: Look) -> str:
         """Return why the application's status is incomplete, or '' if it is complete."""
@@ -637,8 +647,11 @@ def _leader(system: System, state: State, members: list[Member]) -> Member | Non
         return first if first is not None and first.session and not first.shares else None
     if not state.leader.owner:
         return None
-    leads = _member(state.leader, state.leader.text, system, state.notes)
-    return next((one for one in members if one.session == leads.session), leads)
+    session = hexadecimal(state.leader.owner)
+    if member := next((member for member in members if member.session == session), None):
+        return member
+    name = system.leader_name(state.leader)
+    return _member(state.leader, name, system, state.notes) if name else Member(state.leader.path, session)
 
 
 def _since(leads: Place | None) -> Ms | None:
@@ -681,7 +694,7 @@ def describe(
         says = "" if state.says else count(len(members), "member") + "."
     empty = not members and system.kind != "lock"
     condition: Condition = "ok"
-    if (must and leader is None) or (empty and (system.stays or system.kind == "registry")):
+    if state.critical or (must and leader is None) or (empty and (system.stays or system.kind == "registry")):
         condition = "broken"
     elif state.wrong:
         condition = "attention"
@@ -712,6 +725,7 @@ def _member(place: Place, name: str, system: System, notes: Mapping[str, str] = 
     session = hexadecimal(place.owner) if place.owner else ""
     shares = bool(system.shared) and system.shared in place.name
     number = sequence_of(place.name) if system.numbered else None
+    default_name = "" if system.numbered or system.has_fixed_name(place) else place.name
     # JSON can have halves of characters in it, which could not be sent.
-    label = (name or ("" if system.numbered else place.name))[:200].encode(errors="replace").decode()
+    label = (name or default_name)[:200].encode(errors="replace").decode()
     return Member(place.path, session, number, label, shares, clean(notes.get(place.path, "")))

@@ -14,7 +14,7 @@ def _hdfs(at: Place, found: list[Place]) -> State:
     # Who takes over writes itself there, once it has made sure that the last one is no longer active.
     fences = bool(lock and before and said != before)
     return State(
-        [(lock, [lock.name, *said][-1])] if lock else [],
+        [(lock, ["", *said][-1])] if lock else [],
         lock,
         notes={lock.path: said[1]} if len(said) > 2 else {},
         wrong=[f"{before[-1]}, which was active before, has not been fenced yet."] if fences else [],
@@ -45,7 +45,7 @@ def _hbase(at: Place, found: list[Place]) -> State | None:
     master, backups, servers = at["master"], at["backup-masters"], at["rs"]
     if not (backups and servers):
         return None
-    members = [(master, [*master.strings, master.name][0])] if master else []
+    members = [(master, [*master.strings, ""][0])] if master else []
     members += [(one, _server(one.name)) for place in (backups, servers) for one in place]
     regions = list(servers)
     meta = at["meta-region-server"].strings

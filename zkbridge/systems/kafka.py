@@ -49,16 +49,21 @@ def _stuck(at: Place, brokers: set[str]) -> list[str]:
     return found
 
 
+def _controller_name(controller: Place) -> str:
+    broker_id = controller.json.get("brokerid")
+    return f"broker {broker_id}" if isinstance(broker_id, int) else ""
+
+
 def _read(at: Place, found: list[Place]) -> State | None:
     controller, brokers = at["controller"], list(at["brokers/ids"])
     if not at["brokers/ids"] or not (controller or at["controller_epoch"] or at["brokers/topics"]):
         return None
     counted = at.counted
     total, short, leaderless = (counted.get(key, 0) for key in ("all", "short", "leaderless"))
-    wrong = [f"{count(leaderless, 'partition has', 'partitions have')} no leader."] * bool(leaderless)
-    wrong += [f"{count(short, 'partition is', 'partitions are')} under-replicated."] * bool(short)
+    critical = [f"{count(leaderless, 'partition has', 'partitions have')} no leader."] * bool(leaderless)
+    wrong = [f"{count(short, 'partition is', 'partitions are')} under-replicated."] * bool(short)
     wrong += _stuck(at, {one.name for one in brokers})
-    well = f"All {total:,} partitions have all of their replicas." if total > 2 and not wrong else ""
+    well = f"All {total:,} partitions have all of their replicas." if total > 2 and not (wrong or critical) else ""
     notes = {one.path: _address(one) for one in brokers}
     if leads := next((one for one in brokers if one.owner == controller.owner), None):
         notes[leads.path] += f", epoch {at['controller_epoch'].text}" * bool(at["controller_epoch"])
@@ -68,6 +73,7 @@ def _read(at: Place, found: list[Place]) -> State | None:
         notes=notes,
         says=well,
         wrong=wrong,
+        critical=critical,
         belongs=[f"broker {key[0]}" for key in counted if isinstance(key, tuple)],
     )
 
@@ -80,6 +86,7 @@ KAFKA = System(
     stays="brokers/ids",
     counts={"brokers/topics/.+/partitions/.+/state": _partition},
     role="controller",
+    leader_name=_controller_name,
     lasting=True,
     owns=frozenset(_OWN.split()),
 )

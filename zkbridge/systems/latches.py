@@ -44,6 +44,7 @@ DRUID = System(
     _druid,
     stays="internal-discovery",
     role="leading coordinator",
+    leader_name=lambda latch: _host(latch.text),
     owns=frozenset(("announcements", "indexer", "loadQueue", "segments", "servedSegments")),
 )
 

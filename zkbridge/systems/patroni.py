@@ -66,4 +66,13 @@ def _read(at: Place, found: list[Place]) -> State | None:
     return State(named, leader, notes=notes, wrong=wrong, belongs=belongs, no_failover=stuck)
 
 
-PATRONI = System("Patroni", "members/.+ leader", "election", _read, stays="initialize", role="primary", lasting=True)
+PATRONI = System(
+    "Patroni",
+    "members/.+ leader",
+    "election",
+    _read,
+    stays="initialize",
+    role="primary",
+    leader_name=lambda leader: leader.text,
+    lasting=True,
+)

@@ -10,6 +10,12 @@ def _brokers(at: Place, found: list[Place]) -> State | None:
     return State([(one, one.name) for one in at["brokers"]], at["leader"]) if at.name == "loadbalance" else None
 
 
+def _leader_name(leader: Place) -> str:
+    """Older versions of LeaderBroker have no ``brokerId``, and name brokers after their service URL."""
+    broker = leader.json
+    return str(broker.get("brokerId") or broker.get("serviceUrl") or "").rpartition("://")[2]
+
+
 PULSAR = System(
     "Pulsar",
     "brokers/.+ leader",
@@ -17,6 +23,7 @@ PULSAR = System(
     _brokers,
     stays="brokers",
     role="leader",
+    leader_name=_leader_name,
     lasting=True,
     owns=frozenset(("broker-time-average", "bundle-data", "resource-quota")),
 )

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Container, Mapping
+from collections.abc import Callable, Collection, Container, Iterable, Mapping
 
 from zkbridge.model.observations import SessionFacts
 from zkbridge.protocol import topics
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.base import Message, Ms, Problem
 from zkbridge.protocol.ensemble import Ensemble
+from zkbridge.protocol.groups import Group
 from zkbridge.protocol.sessions import SessionChurn
 from zkbridge.protocol.status import CURRENT
 from zkbridge.protocol.topics import Topic
@@ -29,11 +30,13 @@ class AlertMonitor:
         self,
         rules: Mapping[str, Rule],
         members: Callable[[str], int | None],
+        list_groups: Callable[[], Iterable[Group]],
         untold: Container[str] = (),
         passing: Container[str] = (),
         restarting: Collection[str] = (),
     ) -> None:
         self.plots, self.alerts = Plots(), Alerts(rules)
+        self._list_groups = list_groups
         self._members = members
         self._untold = untold
         """Servers that tell no more of latency than the average since they began."""
@@ -64,7 +67,15 @@ class AlertMonitor:
             samples["sessions", ""] = float(churn.ended)
         differ = self._stamped(self.plots.add(samples, now))
         figures = Figures(
-            facts, ensemble, no_quorum, self._members, churn, self._untold, self._passing, self._restarting
+            facts,
+            ensemble,
+            no_quorum,
+            self._members,
+            self._list_groups(),
+            churn,
+            self._untold,
+            self._passing,
+            self._restarting,
         )
         return [*differ, "alerts"] if self.alerts.step(figures, now) else differ
 

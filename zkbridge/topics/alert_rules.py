@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Container
+from collections.abc import Callable, Collection, Container, Iterable
 from typing import NamedTuple
 
 import msgspec
@@ -12,6 +12,7 @@ from zkbridge.model.text import clean, count, duration
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import Ensemble, Server
+from zkbridge.protocol.groups import Group
 from zkbridge.protocol.sessions import SessionChurn
 from zkbridge.topics.alarm import IDLE, UNKNOWN, Finding
 
@@ -27,6 +28,7 @@ class Figures(msgspec.Struct, frozen=True):
     ensemble: Ensemble | None
     no_quorum: bool
     members: Callable[[str], int | None]
+    groups: Iterable[Group]
     churn: SessionChurn | None
     untold: Container[str] = ()
     """Servers that tell no more of latency than the average since they began."""
@@ -115,6 +117,19 @@ def _members(rule: Rule, figures: Figures) -> Findings | None:
     return {rule.path: Finding(found < wanted, found >= rule.over, float(found), words)}
 
 
+def _application(rule: Rule, figures: Figures) -> Findings | None:
+    if not figures.session.served:
+        return None
+    findings = {}
+    for group in figures.groups:
+        if group.critical:
+            words = f"{group.layout} at {clean(group.path)}: {' '.join(group.critical)}"
+            findings[group.path] = Finding(True, False, words=words)
+        elif group.incomplete:
+            findings[group.path] = UNKNOWN
+    return findings
+
+
 def _sessions(rule: Rule, figures: Figures) -> Findings | None:
     churn = figures.churn
     if churn is None:
@@ -199,6 +214,11 @@ KINDS: dict[str, Kind] = {
         _sessions,
         lambda rule: f"more than {_number(rule.above)} sessions end within a minute",
         lambda subject, value: f"No more than {count(int(value), 'session')} ended within a minute",
+    ),
+    "application": Kind(
+        _application,
+        lambda rule: "an application has a critical problem, such as shards without a leader",
+        lambda subject, value: f"The application at {subject} no longer has a critical problem",
     ),
     "stale": Kind(
         _stale,

@@ -124,6 +124,7 @@ class ClusterState:
         self.alert_monitor = AlertMonitor(
             rules,
             self._count_members,
+            self._finder.all,
             self._ensemble_state.paces.untold,
             self._ensemble_state.passing,
             self.restart_plan.restarting,

@@ -41,7 +41,7 @@ const LONG = 24;
 /** As the sentence calls it (`Member.called` in zkbridge/protocol/groups.py). */
 export function memberName({ path, label, session }: Member): string {
   const own = nameOf(path);
-  if (label || !session || own.length <= LONG) return label || own;
+  if (label || !session || (own.length <= LONG && /\d{9}$/.test(own))) return label || own;
   return `session ${session}`;
 }
 

@@ -30,6 +30,7 @@ const KINDS: Record<Kind, { label: string; words: string; needs?: readonly Setti
   latency: { label: "Server slow", words: "A server answers slowly.", needs: ["above"] },
   members: { label: "Too few members", words: "A group has fewer members than it needs.", needs: ["path", "fewer"] },
   sessions: { label: "Sessions end", words: "Many sessions end within a minute.", needs: ["above"] },
+  application: { label: "Application critical", words: "Solr shards or Kafka partitions have no leader." },
   stale: { label: "Zooscope is cut off", words: "Zooscope has no connection to the ensemble." },
 };
 

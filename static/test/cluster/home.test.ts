@@ -99,6 +99,7 @@ it("calls a member without a name by its session, as the sentence does", () => {
   expect(memberName({ path, session: "0x200000a3c4d0007" })).toBe("session 0x200000a3c4d0007");
   expect(memberName({ path, session: "0x200000a3c4d0007", label: "w1" })).toBe("w1");
   expect(memberName({ path: "/l/n_0000000003", session: "0x1" })).toBe("n_0000000003");
+  expect(memberName({ path: "/solr/overseer_elect/leader", session: "0x1" })).toBe("session 0x1");
 });
 
 it("shows a day of who led, or as much as is known", () => {

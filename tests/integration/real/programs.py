@@ -71,6 +71,11 @@ class Programs:
         wait_for(f"{name} has ended", lambda: not _kill(self.home(name)))
         self._started[name].wait()
 
+    def stop(self, name: str) -> None:
+        """Send SIGTERM, and wait until the program has exited."""
+        self._started[name].terminate()
+        wait_for(f"{name} has exited", lambda: self._started[name].poll() is not None)
+
     def holder(self, session: str, ensemble: RunningEnsemble) -> str:
         """The program that has a session, or had it when it was first asked for; '' for none."""
         # Servers list the port that each session comes from.

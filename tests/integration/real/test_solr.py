@@ -1,0 +1,191 @@
+"""SolrCloud: two nodes that stop, start and crash, compared with CLUSTERSTATUS and OVERSEERSTATUS."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import os
+import re
+import time
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, NamedTuple
+from urllib.parse import urlencode
+from urllib.request import urlopen
+
+import pytest
+
+from tests.integration.ensemble import SCALE, RunningEnsemble, wait_for
+from tests.integration.real.programs import Programs, program
+from tests.integration.stack import ROOT, Page, Stack
+from zkbridge.launcher.readiness import free_ports
+
+CHROOT = "/solr"
+SESSION_TIMEOUT_MS = 15_000
+STATES = {"GREEN": "ok", "YELLOW": "attention", "ORANGE": "attention", "RED": "broken"}
+
+
+class Status(NamedTuple):
+    state: str
+    overseer: str
+    live_nodes: frozenset[str]
+    leaderless_shards: int
+    inactive_replicas: int
+
+
+class Solr:
+    def __init__(self, programs: Programs, hosts: str) -> None:
+        self.programs = programs
+        self.running: set[str] = set()
+        self._hosts = hosts
+        self._has_crashed = False
+        self._install_dir = Path(os.environ.get("SOLR_TIP") or ROOT / ".venv/solr/libexec/apache-solr")
+        if not (self._install_dir / "server/start.jar").exists():
+            pytest.fail("Solr is not installed. Install micromamba, or set SOLR_TIP to its directory.", pytrace=False)
+
+    def start(self, node: str) -> None:
+        """Start Jetty directly: bin/solr leaves the working directory, by which `Programs` finds its processes."""
+        home = self.programs.home(node.replace(":", "-"))
+        server_dir = self._install_dir / "server"
+        properties = {
+            "jetty.home": server_dir,
+            "jetty.base": server_dir,
+            "jetty.port": node.partition(":")[2],
+            "solr.jetty.host": "127.0.0.1",
+            "host": "127.0.0.1",
+            "java.io.tmpdir": home,
+            "solr.solr.home": home,
+            "solr.log.dir": home,
+            "solr.install.dir": self._install_dir,
+            "solr.default.confdir": server_dir / "solr/configsets/_default/conf",
+            "zkHost": self._hosts + CHROOT,
+            "zkClientTimeout": SESSION_TIMEOUT_MS,
+            "createZkChroot": "true",
+        }
+        java = [program("java", "default-jre-headless"), "-Xmx384m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
+        options = [f"-D{name}={value}" for name, value in properties.items()]
+        self.programs.start(home.name, *java, *options, "-jar", str(server_dir / "start.jar"), "--module=http")
+        wait_for(f"{node} responds", lambda: _is_ready(node), 90)
+        self.running.add(node)
+
+    def stop(self, node: str) -> None:
+        self.running.remove(node)
+        self.programs.stop(node.replace(":", "-"))
+
+    def kill(self, node: str) -> None:
+        self._has_crashed = True
+        self.running.remove(node)
+        self.programs.kill(node.replace(":", "-"))
+
+    def create_collection(self, name: str, **parameters: object) -> None:
+        _request(min(self.running), "CREATE", name=name, numShards=2, **parameters)
+
+    def fetch_status(self) -> Status | None:
+        """Return Solr's own view, or None until it has noticed which nodes are running."""
+        try:
+            cluster = _request(min(self.running), "CLUSTERSTATUS")["cluster"]
+            live_nodes = frozenset(node.removesuffix("_solr") for node in cluster["live_nodes"])
+            if live_nodes != self.running:
+                return None
+            overseer = _request(min(self.running), "OVERSEERSTATUS")["leader"].removesuffix("_solr")
+        except OSError:
+            return None
+        shards = [shard for collection in cluster["collections"].values() for shard in collection["shards"].values()]
+        health = [_derive_health(shard) if self._has_crashed else shard["health"] for shard in shards]
+        inactive = sum(replica["state"] != "active" for shard in shards for replica in shard["replicas"].values())
+        return Status(STATES[max(health, key=list(STATES).index)], overseer, live_nodes, health.count("RED"), inactive)
+
+
+def _derive_health(shard: dict[str, Any]) -> str:
+    """Compute a shard's health from the replica states in CLUSTERSTATUS.
+
+    Solr 9.10 computes ``health`` before it marks the replicas of dead nodes as down. After a crash, it therefore
+    reports GREEN for a shard whose only replica it lists as down.
+    """
+    replicas = shard["replicas"].values()
+    active = [replica for replica in replicas if replica["state"] == "active"]
+    if not any(replica.get("leader") == "true" for replica in active):
+        return "RED"
+    return "GREEN" if len(active) == len(replicas) else "YELLOW"
+
+
+def _request(node: str, action: str, **parameters: object) -> Any:
+    query = urlencode({"action": action, **parameters})
+    with urlopen(f"http://{node}/solr/admin/collections?{query}", timeout=90 * SCALE) as response:
+        return json.load(response)
+
+
+def _is_ready(node: str) -> bool:
+    try:
+        return f"{node}_solr" in _request(node, "CLUSTERSTATUS")["cluster"]["live_nodes"]
+    except OSError:
+        return False
+
+
+def _get_shown_status(page: Page, path: str) -> Status | None:
+    group = page.values.get("groups", {}).get("groups", {}).get(path)
+    if group is None:
+        return None
+    labels = {member["session"]: member.get("label", "") for member in group["members"]}
+    shards, replicas = (
+        sum(map(int, re.findall(rf"(\d+) {noun}", " ".join(group.get("wrong", []))))) for noun in ("shard", "replica")
+    )
+    overseer = labels.get(group.get("leading"), "")
+    return Status(group.get("state", "unknown"), overseer, frozenset(labels.values()), shards, replicas)
+
+
+def _list_alerts(page: Page, rule: str) -> list[str]:
+    """Return the severities of the rule's firing alerts."""
+    return [alert["severity"] for alert in page.values["alerts"].get("firing", {}).values() if alert["rule"] == rule]
+
+
+async def _wait_for_agreement(solr: Solr, pages: dict[str, Page], state: str, leaderless_shards: int = 0) -> Status:
+    deadline = time.monotonic() + 90 * SCALE
+    while True:
+        actual = await asyncio.to_thread(solr.fetch_status)
+        shown = {_get_shown_status(page, path) for path, page in pages.items()}
+        if actual and shown == {actual} and (actual.state, actual.leaderless_shards) == (state, leaderless_shards):
+            return actual
+        assert time.monotonic() < deadline, f"Expected {state}. Solr reports {actual}, Zooscope {shown}."
+        await asyncio.sleep(0.5)
+
+
+@pytest.fixture
+def solr(ensemble: RunningEnsemble) -> Iterator[Solr]:
+    with Programs() as programs:
+        yield Solr(programs, ensemble.hosts)
+
+
+@pytest.mark.timeout(900)
+async def test_status_matches_clusterstatus(ensemble: RunningEnsemble, stack: Stack, solr: Solr) -> None:
+    nodes = {f"127.0.0.1:{port}" for port in free_ports(2)}
+    for node in nodes:
+        await asyncio.to_thread(solr.start, node)
+    await asyncio.to_thread(solr.create_collection, "plain", replicationFactor=2)
+    await asyncio.to_thread(solr.create_collection, "prs", replicationFactor=2, perReplicaState="true")
+    with Stack(ensemble.hosts + CHROOT) as chrooted_stack:
+        async with Page(stack, "groups", "alerts") as page, Page(chrooted_stack, "groups") as chrooted_page:
+            pages = {CHROOT: page, "/live_nodes": chrooted_page}
+            first_overseer = (await _wait_for_agreement(solr, pages, "ok")).overseer
+            assert list(chrooted_page.values["groups"]["groups"]) == ["/live_nodes"]
+
+            await asyncio.to_thread(solr.stop, first_overseer)
+            assert (await _wait_for_agreement(solr, pages, "attention")).inactive_replicas == 4
+            assert [member["name"] for member in page.values["groups"]["groups"][CHROOT]["away"]] == [first_overseer]
+
+            await asyncio.to_thread(solr.start, first_overseer)
+            overseer = (await _wait_for_agreement(solr, pages, "ok")).overseer
+
+            for name, per_replica_state in (("single", "false"), ("single-prs", "true")):
+                placement = {"createNodeSet": f"{overseer}_solr", "perReplicaState": per_replica_state}
+                await asyncio.to_thread(solr.create_collection, name, replicationFactor=1, **placement)
+            await _wait_for_agreement(solr, pages, "ok")
+            await asyncio.to_thread(solr.stop, overseer)
+            await _wait_for_agreement(solr, pages, "broken", leaderless_shards=4)
+
+            await asyncio.to_thread(solr.start, overseer)
+            await _wait_for_agreement(solr, pages, "ok")
+            await page.until("the alert is resolved", lambda: not _list_alerts(page, "application"))
+            await asyncio.to_thread(solr.kill, overseer)
+            await _wait_for_agreement(solr, pages, "broken", leaderless_shards=4)
+            await page.until("the alert fires", lambda: _list_alerts(page, "application") == ["critical"], 30)
