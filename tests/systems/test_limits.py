@@ -96,6 +96,13 @@ def test_members_share_one_decoding_budget(parsed_sizes: list[int]) -> None:
     assert sum(size > 100 for size in parsed_sizes) <= 2
 
 
+def test_too_many_members_make_the_status_incomplete(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("zkbridge.systems.declaring.MAX_LISTED_ZNODES", 1)
+    tree = build(("/d/shop/consumers/c%3A%2F%2Fa", A, b""), ("/d/shop/providers/p%3A%2F%2Fb", B, b""))
+    group = get_group(find(tree), "/d")
+    assert (group.state, group.wrong) == ("unknown", []), "the provider was cut off, not missing"
+
+
 def test_time_travel_does_not_decode_large_documents(parsed_sizes: list[int]) -> None:
     finder = Lines(build_kafka({f"{TOPIC}/partitions/0/state": make_bomb(100_000)}))
     finder.rescan()

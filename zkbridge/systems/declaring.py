@@ -28,6 +28,8 @@ _PLAIN = re.compile(r"[\w-]+")
 """A name in a mark that is no pattern."""
 
 _ABSENT = Znode()
+# A declaration cannot be interrupted, and takes about 50 µs per znode.
+MAX_LISTED_ZNODES = 20_000
 # Protobuf is parsed in Python, byte by byte. The messages that name a server are about 100 bytes long.
 _MAX_PROTOBUF_BYTES = 1_024
 
@@ -49,12 +51,19 @@ class Look:
         self.decode_budget_bytes = decode_budget_bytes
         self.has_rejected_data = False
         """Whether data was malformed or exceeded the budget."""
+        self.is_truncated = False
+        """Whether a list of znodes was cut off, so that nothing can be concluded from a znode's absence."""
         self.seen: set[str] = set()
         """Paths of znodes. If a path ends with '/', the children of the znode were listed."""
         self.lacks: set[str] = set()
         """Znodes whose data were needed, but only the first bytes are known."""
         self.used: set[str] = set()
         """Znodes whose data were used. What they tell is shown only while Zooscope may read them."""
+
+    def truncate(self, paths: list[str]) -> list[str]:
+        if len(paths) > MAX_LISTED_ZNODES:
+            self.is_truncated = self.has_rejected_data = True
+        return paths[:MAX_LISTED_ZNODES]
 
 
 class Place:
@@ -72,7 +81,8 @@ class Place:
 
     def __iter__(self) -> Iterator[Place]:
         self._look.seen.add(self.path + "/")
-        places = (Place(self._look, path) for path in sorted(self._look.held.get(self.path, ())))
+        paths = self._look.truncate(sorted(self._look.held.get(self.path, ())))
+        places = (Place(self._look, path) for path in paths)
         return (place for place in places if place.owner)
 
     def __bool__(self) -> bool:
@@ -97,7 +107,7 @@ class Place:
     def names(self) -> list[str]:
         """The names of all its children, sorted."""
         self._look.seen.add(self.path + "/")
-        return sorted(self._look.tree.names(self.path))
+        return self._look.truncate(sorted(self._look.tree.names(self.path)))
 
     @property
     def owner(self) -> int:

@@ -466,7 +466,7 @@ class Finder:
             look.seen.add(path + "/")
         found.sort(key=_place if system.numbered else None)
         # Each child that fits is a member, and needs no look beyond those that are listed.
-        places = [Place(look, one) for one in (found if system.deep else found[:MOST_MEMBERS])]
+        places = [Place(look, one) for one in (look.truncate(found) if system.deep else found[:MOST_MEMBERS])]
         look.counted = lambda: self._tally(path, system)
         try:
             state = system.read(Place(look, system.place(path)), places)
@@ -489,7 +489,7 @@ class Finder:
             _member(place, name or self._host_name(place, system), system, state.notes) for place, name in state.members
         ]
         counting = path in self._uncounted
-        if counting:
+        if counting or look.is_truncated:
             state = state._replace(says="", wrong=(), critical=(), belongs=())
         state = state._replace(wrong=[*state.critical, *state.wrong])
         absent = {*state.belongs} - {member.label for member in members}
