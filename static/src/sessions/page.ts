@@ -5,6 +5,7 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import { live } from "lit-html/directives/live.js";
 import { ref } from "lit-html/directives/ref.js";
 import { repeat } from "lit-html/directives/repeat.js";
+import { note } from "../lib/form";
 import { ago, count, countdown, duration, rounded, sequence, visible, znodePath } from "../lib/format";
 import { glyph, icon } from "../lib/icons";
 import { onlyNow } from "../lib/moment";
@@ -208,7 +209,8 @@ function owns(view: View, { owns = [], session }: Parting): TemplateResult {
 
 function ending(view: FullView, session: Session, { refusal }: Parting): TemplateResult | typeof nothing {
   if (!view.may.has("session.expire")) return nothing;
-  if (refusal) return html`<p class="ss-note">${refusal.text} ${refusal.hint ?? ""}</p>`;
+  if (refusal?.code === "too-large") return note("problem", `${refusal.text} ${refusal.hint ?? ""}`);
+  if (refusal) return html`<p class="ss-note">${refusal.text}</p>`;
   const cut = view.liveness.held;
   return html`<button type="button" class="ss-expire" ?disabled=${cut} @click=${() => view.znodes.open(new ExpireDialog(view.znodes, session.id))}>${icon("i-x")}Expire…</button>
     <p class="ss-note">${cut ? "Not possible while the page is offline." : "Ends the session at once, even if its client is connected."}</p>`;
