@@ -6,6 +6,7 @@ therefore estimated before it is parsed: its uncompressed length, plus a fixed a
 
 from __future__ import annotations
 
+import gc
 import json
 import zlib
 from collections.abc import Mapping
@@ -82,8 +83,14 @@ def _estimate_cost_bytes(text: bytes) -> int:
 
 
 def _parse(text: bytes) -> Mapping[str, Any] | None:
+    # JSON has no cycles, and the full collections that many small lists trigger take three times as long as the parser.
+    was_collecting = gc.isenabled()
+    gc.disable()
     try:
         document = json.loads(text or b"{}")
     except (ValueError, RecursionError):
         return None
+    finally:
+        if was_collecting:
+            gc.enable()
     return document if isinstance(document, dict) else None
