@@ -700,7 +700,7 @@ def describe(
         condition = "attention"
     elif unread or empty:
         condition = "unknown"
-    return condition, " ".join(filter(None, [says, "" if unread else state.says, *state.wrong, unread]))
+    return condition, " ".join(filter(None, [says, unread or state.says, *state.wrong]))
 
 
 def _own_name(path: str) -> str:
