@@ -9,16 +9,16 @@ from __future__ import annotations
 
 import base64
 import gzip
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from importlib import metadata
 from pathlib import Path
 from typing import Any
 
 import msgspec
-import re2
 
 from dashboard.assets import NotBuilt
-from zkbridge.protocol.past_tree import RecordedTree
+from dashboard.recording_export import TopicExporter
+from zkbridge.protocol.past_tree import ExportScope
 from zkbridge.protocol.patch import Json, apply, difference
 from zkbridge.protocol.recording import Overview
 
@@ -28,9 +28,6 @@ VERSION = metadata.version("zooscope")
 PLACE = "@recording@"
 
 END = "end"
-
-MEMORY = 256_000_000
-"""Bytes to look for paths in texts."""
 
 
 class Head(msgspec.Struct, frozen=True, rename={"since": "from", "until": "to"}):
@@ -67,75 +64,57 @@ def head_line(head: Head) -> str:
     return line(gzip.compress(msgspec.json.encode(head), mtime=0))
 
 
-def shown(overview: Overview, tree: RecordedTree) -> Overview:
-    """Without marks that name what ``tree`` leaves out."""
-    kept = _without(tree)
-    marks = [mark for mark in overview.marks if kept(msgspec.to_builtins(mark)) is not None]
-    return msgspec.structs.replace(overview, marks=marks)
+def export_overview(overview: Overview, scope: ExportScope) -> Overview:
+    """Return the overview with only the marks that the file may contain."""
+    marks = [msgspec.structs.replace(mark, sources=None) for mark in overview.marks if scope.allows(mark.sources)]
+    return Overview(overview.first, overview.last, overview.parts, overview.gaps, marks)
 
 
-def cut(body: bytes, since: float, until: float, tree: RecordedTree) -> str:
-    """The line of a packed stretch, from ``since`` to ``until``, without what names something that ``tree`` leaves out.
-    Empty if nothing of it is in this time."""
-    told = msgspec.json.decode(gzip.decompress(body))
-    begin, end = max(told["begin"], since), min(told["end"], until)
+def export_segment(body: bytes, since: float, until: float, scope: ExportScope) -> str:
+    """Return the file's line for a gzipped segment, or an empty string if it is outside the time range."""
+    segment = msgspec.json.decode(gzip.decompress(body))
+    begin = max(segment["begin"], since)
+    end = min(segment["end"], until)
     if begin > end:
         return ""
-    if (begin, end) == (told["begin"], told["end"]) and not tree.closed:
-        return f"{begin:.0f},{end:.0f},{line(body)}"
-    frames = list(_frames(told["frames"], begin, end, _without(tree)))
-    body = gzip.compress(msgspec.json.encode({**told, "begin": begin, "end": end, "frames": frames}), mtime=0)
-    return f"{begin:.0f},{end:.0f},{line(body)}"
+    exported = {
+        "begin": begin,
+        "end": end,
+        "complete": segment["complete"],
+        "gap": segment.get("gap", False),
+        "frames": list(_export_frames(segment["frames"], begin, end, TopicExporter(scope))),
+    }
+    return f"{begin:.0f},{end:.0f},{line(gzip.compress(msgspec.json.encode(exported), mtime=0))}"
 
 
-def _frames(frames: list[Json], begin: float, end: float, shown: Callable[[Any], Any]) -> Iterator[Json]:
-    """The frames of this time. The first ones have the whole values of all topics."""
-    values, told = dict[str, Json](), dict[str, Json]()
-    later = [frame for frame in frames if begin < frame["at"] <= end]
+def _export_frames(frames: list[Json], begin: float, end: float, exporter: TopicExporter) -> Iterator[Json]:
+    """Yield a snapshot of each exported topic at ``begin``, and then patches."""
+    exported_values: dict[str, Json] = {}
+    for at, topic, recorded_value in _replay(frames, begin, end):
+        value = exporter.export(topic, recorded_value)
+        if value is None:
+            continue
+        if topic not in exported_values:
+            yield {"at": at, "topic": topic, "data": value}
+        elif patch := difference(exported_values[topic], value):
+            yield {"at": at, "topic": topic, "patch": patch}
+        exported_values[topic] = value
+
+
+def _replay(frames: list[Json], begin: float, end: float) -> Iterator[tuple[float, str, Json]]:
+    """Yield the time, the topic and its complete value, for all topics at ``begin`` and for each change after it."""
+    values: dict[str, Json] = {}
+
+    def update(frame: Json) -> Json:
+        topic = frame["topic"]
+        values[topic] = frame["data"] if "data" in frame else apply(values[topic], frame["patch"])
+        return values[topic]
+
     for frame in frames:
         if frame["at"] <= begin:
-            values[frame["topic"]] = _after(values, frame)
+            update(frame)
     for topic, value in values.items():
-        told[topic] = shown(value) or {}
-        yield {"at": begin, "topic": topic, "data": told[topic]}
-    for frame in later:
-        topic = frame["topic"]
-        values[topic] = _after(values, frame)
-        value = shown(values[topic]) or {}
-        if topic not in told:
-            yield {"at": frame["at"], "topic": topic, "data": value}
-        elif patch := difference(told[topic], value):
-            yield {"at": frame["at"], "topic": topic, "patch": patch}
-        told[topic] = value
-
-
-def _after(values: dict[str, Json], frame: Json) -> Json:
-    data: Json | None = frame.get("data")
-    return data if data is not None else apply(values[frame["topic"]], frame["patch"])
-
-
-def _without(tree: RecordedTree) -> Callable[[Any], Any]:
-    """A function that removes from a value what names one of the closed paths, or one below, or has one of the secret
-    names: the whole object, because the rest would tell of it too. It answers None if nothing is left."""
-    if not tree.closed:
-        return lambda value: value
-    options = re2.Options()
-    options.max_mem = MEMORY
-    paths, names = ("|".join(map(re2.escape, words)) for words in (tree.closed, tree.names))
-    either = rf"(?:^|[^\w./-])(?:{paths})(?:[^\w-]|$)" + (rf"|(?:^|\W)(?:{names})(?:\W|$)" if names else "")
-    named = re2.compile(either, options).search
-
-    def shown(value: Any) -> Any:
-        if isinstance(value, str):
-            return None if named(value) else value
-        if isinstance(value, list):
-            return [left for one in value if (left := shown(one)) is not None]
-        if not isinstance(value, dict):
-            return value
-        if any(isinstance(one, str) and shown(one) is None for one in value.values()):
-            return None
-        return {
-            name: left for name, one in value.items() if shown(name) is not None and (left := shown(one)) is not None
-        }
-
-    return shown
+        yield begin, topic, value
+    for frame in frames:
+        if begin < frame["at"] <= end:
+            yield frame["at"], frame["topic"], update(frame)

@@ -321,6 +321,7 @@ class Bridge:
                 name_sources=lambda: self._cluster_state.used,
                 lines=self._cluster_state.lines,
                 called=self._cluster_state.called,
+                get_name_sources=self._cluster_state.get_name_sources,
                 accept=self._mirror.accept,
                 members=self._members,
                 ensemble=self._ensemble,

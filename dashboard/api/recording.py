@@ -218,7 +218,7 @@ async def file(request: HttpRequest, wanted: Query[FileSpan]) -> StreamingHttpRe
         since,
         until,
         wanted.at if wanted.at is not None and since <= wanted.at <= until else None,
-        recording_file.shown(overview, tree),
+        recording_file.export_overview(overview, tree.scope),
         [told(change) for change in tree.log],
     )
 
@@ -229,7 +229,7 @@ async def file(request: HttpRequest, wanted: Query[FileSpan]) -> StreamingHttpRe
         while goes_on:
             # One that is kept may have grown since.
             found = msgspec.convert(await ask(request, "recording.read", {"at": at}), Stretch)
-            yield await asyncio.to_thread(recording_file.cut, found.body, since, until, tree)
+            yield await asyncio.to_thread(recording_file.export_segment, found.body, since, until, tree.scope)
             at, goes_on = found.end, found.complete and found.end < until
         yield recording_file.END + after
 
@@ -240,7 +240,7 @@ async def file(request: HttpRequest, wanted: Query[FileSpan]) -> StreamingHttpRe
         headers={
             "Content-Disposition": f'attachment; filename="{name}"',
             "Content-Security-Policy": "sandbox; default-src 'none'",
-            "Zooscope-Left-Out": str(len(tree.closed)),
+            "Zooscope-Left-Out": str(len(tree.scope.excluded_roots)),
         },
     )
 
@@ -257,7 +257,7 @@ async def _audited(parts: AsyncIterator[str], row: AuditRow, tree: RecordedTree)
     size = 0
 
     def words() -> str:
-        return f"A file of the recording with {size:,} bytes. {len(tree.closed):,} znodes were left out."
+        return f"A file of the recording with {size:,} bytes. {len(tree.scope.excluded_roots):,} znodes were left out."
 
     async with actions.sending(row, words):
         async for part in parts:

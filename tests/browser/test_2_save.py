@@ -46,6 +46,8 @@ def test_a_lesson_is_taken_home(operator: Page, chromium: Browser, tmp_path: Pat
         home.sees("the old one leads", lambda: home.leader() == leader)
         home.find(".time-controls").get_by_role("button", name="Play").click()
         home.sees("the new one leads", lambda: home.leader() == heir, 30)
+        home.sees("the summary", lambda: f"{leader} was killed" in home.headline())
+        expect(home.find(".moment").first).to_be_attached()
         assert not home.trouble, home.trouble
     finally:
         home.tab.context.close()

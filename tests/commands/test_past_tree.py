@@ -16,7 +16,8 @@ from zkbridge.commands.client import Answer
 from zkbridge.commands.past_tree import CHANGES, PastTreeCommand
 from zkbridge.history.messages import END, PastSpan, ReadSpan, Row
 from zkbridge.model.hidden import NOTHING
-from zkbridge.model.znode import Znode, pack
+from zkbridge.model.znode import Znode, join, pack
+from zkbridge.protocol.base import Sources
 from zkbridge.protocol.editing import OPEN, Ace
 from zkbridge.protocol.past_tree import RecordedTree
 from zkbridge.protocol.patch import apply
@@ -36,11 +37,20 @@ class Shared(Past):
         self.store.add([Row(0, END, 5, "gap")], 1)
         self.acls: dict[str, list[Ace]] = {}
         self.gone: set[str] = set()
+        self.acl_versions: dict[str, int] = {}
         store = self.store
+
+        def stat(path: str) -> bytes:
+            rows = store.read_span(ReadSpan(6, 10**9, 100, 100, 0, 0)).rows
+            created = [row.zxid for row in rows if row.kind == "created" and join(row.parent or "/", row.name) == path]
+            return pack(Znode(czxid=max(created, default=0), aversion=self.acl_versions.get(path, 0)))
 
         class Recorder:
             async def read_span(_, wanted: ReadSpan) -> PastSpan:  # noqa: N805
                 return store.read_span(wanted)
+
+            def is_own_session(_, session: int) -> bool:  # noqa: N805
+                return False
 
         class Asker:
             session = SimpleNamespace(hosts=SimpleNamespace(absolute=lambda path: path))
@@ -49,11 +59,11 @@ class Shared(Past):
                 return [
                     ZooKeeperError(NO_NODE)
                     if one.path in self.gone
-                    else Answer((self.acls.get(one.path, list(OPEN)), pack(Znode())), 0)
+                    else Answer((self.acls.get(one.path, list(OPEN)), stat(one.path)), 0)
                     for one in wanted
                 ]
 
-        command = PastTreeCommand(Recorder(), Asker(), NOTHING, Lines, lambda session: "")  # type: ignore[arg-type]
+        command = PastTreeCommand(Recorder(), Asker(), NOTHING, Lines, lambda _: "", lambda _: Sources())  # type: ignore[arg-type]
         self.tree = command.calls["recording.tree"]
 
     async def share(self, since: int, until: int) -> RecordedTree:
@@ -84,7 +94,7 @@ def happened(seed: int) -> list[Row]:
         elif path in there and not (path == "/a" and "/a/b" in there):
             if chance.random() < 0.4:
                 del there[path]
-                rows.append(row(ms, "deleted", path))
+                rows.append(row(ms, "deleted", path, session=7))
             else:
                 there[path] += 1
                 rows.append(row(ms, "data", path, b"y" * chance.randrange(9), version=there[path]))
@@ -96,7 +106,7 @@ async def test_a_file_has_the_values_of_each_moment(tmp_path: Path, seed: int) -
     shared, rows = Shared(tmp_path), happened(seed)
     shared.store.add(rows, 60_000)
     found = await shared.share(20_500, 55_000)
-    assert not found.closed
+    assert not found.scope.excluded_roots
     frames = msgspec.json.decode(gzip.decompress(found.body))["frames"]
     for moment in (20_500, 31_000, 54_500):
         values = at(frames, moment)
@@ -131,6 +141,35 @@ async def test_what_not_everybody_may_read_is_left_out(tmp_path: Path) -> None:
         [*rows, *(row(50 + at, "deleted", path) for at, path in enumerate(("/open/unknown", "/then")))], 60
     )
     found = await shared.share(25, 60)
-    assert found.closed == ["/beside/closed", "/beside/unknown", "/earlier", "/group", "/now", "/then"]
+    assert sorted(found.scope.excluded_roots) == [
+        "/beside/closed",
+        "/beside/unknown",
+        "/earlier",
+        "/group",
+        "/now",
+        "/then",
+    ]
     told = {change.path: change.unseen for change in found.log if change.kind == "created"}
     assert told == {"/": "", "/open": "", "/beside": "", "/open/unknown": "not-in-file"}
+
+
+async def test_data_is_excluded_if_an_acl_change_may_have_been_missed(tmp_path: Path) -> None:
+    shared = Shared(tmp_path)
+    private = msgspec.json.encode([Ace("ip", "10.0.0.1", "r")]).decode()
+    shared.gone = {"/observed", "/unobserved", "/protected-later"}
+    shared.acl_versions = {"/reopened": 2, "/opened": 1}
+    rows = [row(10, "created", "/", acl=ANYONE)]
+    for ms, path in enumerate(("/observed", "/unobserved", "/protected-later", "/reopened"), 11):
+        rows.append(row(ms, "created", path, b"value", acl=ANYONE))
+    rows += [
+        row(20, "created", "/opened", b"value"),
+        row(30, "acl", "/opened", version=1, sure=False),
+        row(31, "deleted", "/observed", session=7),
+        row(32, "deleted", "/unobserved"),
+        row(70, "acl", "/protected-later", version=1, acl=private, session=7),
+        row(71, "deleted", "/protected-later", session=7),
+    ]
+    shared.store.add(rows, 80)
+    tree = await shared.share(25, 60)
+    assert tree.scope.readable_paths == {"/", "/observed"}
+    assert [change.path for change in tree.log if change.data] == ["/observed"]

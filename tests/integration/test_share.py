@@ -9,16 +9,18 @@ import subprocess
 import sys
 import time
 from pathlib import Path
+from urllib.parse import quote
 from urllib.request import urlopen
 
 import pytest
+from kazoo.client import KazooClient
 from kazoo.security import ACL, Id, Permissions
 
 from tests.integration.commands import MANAGE
 from tests.integration.ensemble import SCALE, RunningEnsemble, wait_for
 from tests.integration.person import Person
 from tests.integration.stack import Stack
-from tests.integration.test_history import recorded
+from tests.integration.test_history import recorded, shown_after
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(240 * SCALE)]
 
@@ -89,3 +91,57 @@ def test_a_file_has_only_what_everybody_may_read(ensemble: RunningEnsemble, tmp_
     finally:
         replay.kill()
         replay.wait()
+
+
+@pytest.mark.parametrize("learner", ["", pytest.param("plain", marks=pytest.mark.thorough)], ids=["watches", "learner"])
+def test_file_excludes_everything_derived_from_protected_znodes(ensemble: RunningEnsemble, learner: str) -> None:
+    stack = Stack(ensemble.hosts)
+    stack.environment["ZOOSCOPE_HISTORY"] = str(stack.folder / "history")
+    if learner:
+        stack.environment["ZOOSCOPE_LEARNER"] = learner
+    root = f"/export-{learner}"
+    # The protected group sorts last, so it is not the main group, and its path is part of a topic name.
+    public_group, protected_group = f"{root}/a-registry", f"{root}/z-{HUSH}-registry"
+    deleted_group, deleted_later = f"{root}/b-registry", f"{root}/later"
+    try:
+        with ensemble.client() as first, ensemble.client() as second, ensemble.client() as third:
+
+            def register(client: KazooClient, group: str, name: str, acl: list[ACL]) -> str:
+                return str(client.create(f"{group}/n_", name.encode(), ephemeral=True, sequence=True, acl=acl))
+
+            def wait_until_recorded(*texts: str) -> None:
+                url = f"/api/recording?at={time.time() * 1000 + 60_000}"
+                wait_for(
+                    f"{texts} are recorded", lambda: all(t.encode() in operator.raw(url) for t in texts), 60 * SCALE
+                )
+
+            first.create(root)
+            first.create(public_group)
+            first.create(deleted_group)
+            first.create(protected_group, acl=HERE)
+            first.create(deleted_later, KEY)
+            register(first, public_group, "public-member", ANYONE)
+            stack.start()
+            operator = Person(stack.links["operator"])
+            wait_for("the baseline is recorded", lambda: recorded(operator, deleted_later), 60 * SCALE)
+            wait_until_recorded("public-member")
+            begin = time.time() * 1000
+            register(second, protected_group, f"{HUSH}-protected", ANYONE)
+            member = register(third, deleted_group, f"{HUSH}-deleted", ANYONE)
+            wait_until_recorded(
+                f"{HUSH}-protected", f"{HUSH}-deleted", "stage?group=" + quote(protected_group, safe="")
+            )
+            third.set_acls(member, HERE)
+            third.delete(member)
+            end = time.time() * 1000 + 1_500
+            wait_for("the deletion is recorded", lambda: shown_after(operator, end), 60 * SCALE)
+            first.set_acls(deleted_later, HERE)
+            first.delete(deleted_later)
+            text = unpacked(operator.raw(f"/api/recording/file?from={begin}&to={end}").decode())
+            first.delete(root, recursive=True)
+    finally:
+        stack.stop()
+    assert all(expected in text for expected in ("public-member", '"topic":"story"', '"topic":"timeline"'))
+    for secret in (HUSH.encode(), KEY, f"{HUSH}-protected".encode(), f"{HUSH}-deleted".encode()):
+        assert secret.decode() not in text.lower()
+        assert base64.b64encode(secret).decode() not in text

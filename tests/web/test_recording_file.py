@@ -13,24 +13,37 @@ import pytest
 
 from dashboard import recording_file
 from dashboard.models import AuditRow
+from dashboard.recording_export import FIELDS, TopicExporter
 from tests.web.support import FakeHub, Person, problem
-from zkbridge.protocol.past_tree import RecordedTree
+from zkbridge.protocol.base import Sources
+from zkbridge.protocol.events import Chapter, Part, Story
+from zkbridge.protocol.groups import Group, Groups, Leadership, Member, Node, Stage
+from zkbridge.protocol.past_tree import ExportScope, RecordedTree
 from zkbridge.protocol.recording import Overview, RecordedMark, Stretch
 
-NODES = {"1": {"znode": "/app/1"}, "2": {"znode": "/keys/2"}}
+SCOPE = ExportScope(
+    paths=frozenset({"/", "/app", "/app/1", "/app/deleted"}),
+    readable_paths=frozenset({"/", "/app", "/app/1"}),
+    sessions=frozenset({"0x1"}),
+    excluded_roots=frozenset({"/secret"}),
+)
+
+
+def node(session: str, path: str, name: str) -> Node:
+    return Node(session, name, 0, "", "alive", 0, znode=path, sources=Sources([path], [path], [session]))
+
+
+def chapter(key: str, sources: Sources | None) -> Chapter:
+    return Chapter(key, 0, [Part(key)], sources=sources)
+
+
+NODES = {"0x1": node("0x1", "/app/1", "a"), "0x2": node("0x2", "/secret/2", "b")}
 FRAMES = [
-    {
-        "at": 10,
-        "topic": "stage",
-        "data": {"leader": "a", "nodes": NODES},
-    },
-    {"at": 12, "topic": "stage", "patch": {"leader": "b"}},
-    {"at": 14, "topic": "stage", "patch": {"nodes": {"2": {"state": "dead"}, "1": {"state": "dead"}}}},
-    {
-        "at": 18,
-        "topic": "story",
-        "data": {"1": {"text": "c leads /keys."}, "2": {"text": "/keystone is new"}},
-    },
+    {"at": 10, "topic": "stage", "data": Stage(NODES, leader="0x2")},
+    {"at": 10, "topic": "stage?group=%2Fsecret", "data": Stage({})},
+    {"at": 10, "topic": "future-topic", "data": {"text": "secret"}},
+    {"at": 12, "topic": "stage", "patch": {"leader": "0x1", "future_field": "secret"}},
+    {"at": 14, "topic": "stage", "patch": {"nodes": {"0x2": {"state": "dead"}, "0x1": {"state": "dead"}}}},
 ]
 PAGE = f'<script type="text/plain" id="recording">{recording_file.PLACE}</script>'
 
@@ -48,27 +61,26 @@ def recorded(hub: FakeHub, tmp_path: Path, settings: Any) -> FakeHub:
     settings.STATIC_ROOT = tmp_path
     (tmp_path / "recording.html").write_text(PAGE)
     told = {"begin": 10, "end": 20, "complete": False, "frames": FRAMES}
-    marks = [RecordedMark(11, "leader", "a leads /keys", "/keys"), RecordedMark(12, "leader", "b leads /app", "/app")]
+    marks = [RecordedMark(11, "leader", "a leads", path, Sources([path])) for path in ("/secret", "/app")]
     hub.outcomes = {
         "recording.read": msgspec.to_builtins(Stretch(10, 20, False, packed(told))),
         "recording.overview": msgspec.to_builtins(Overview(-1_000, 20, [1], [], marks, 1_000)),
-        "recording.tree": msgspec.to_builtins(RecordedTree(packed({"frames": []}), [], ["/keys"], ["key-db"])),
+        "recording.tree": msgspec.to_builtins(RecordedTree(packed({"frames": []}), [], SCOPE)),
     }
     return hub
 
 
-async def test_a_file_has_this_time_and_nothing_that_names_a_closed_znode(recorded: FakeHub, operator: Person) -> None:
+async def test_file_contains_only_allowed_topics_fields_and_records(recorded: FakeHub, operator: Person) -> None:
     answer = await operator.browser.get("/api/recording/file?from=13&to=20")
     assert isinstance(answer.streaming_content, AsyncIterator)
     text = b"".join([part async for part in answer.streaming_content]).decode()
     head, tree, stretch, end = text.partition(">")[2].removesuffix("</script>").split()
     assert answer["Zooscope-Left-Out"] == "1" and end == recording_file.END and unpacked(tree) == {"frames": []}
     assert [mark["group"] for mark in unpacked(head)["overview"]["marks"]] == ["/app"]
-    assert stretch.startswith("13,20,") and unpacked(stretch)["frames"] == [
-        {"at": 13, "topic": "stage", "data": {"leader": "b", "nodes": {"1": {"znode": "/app/1"}}}},
-        {"at": 14, "topic": "stage", "patch": {"nodes": {"1": {"state": "dead"}}}},
-        {"at": 18, "topic": "story", "data": {"2": {"text": "/keystone is new"}}},
-    ]
+    snapshot, patch = unpacked(stretch)["frames"]
+    assert stretch.startswith("13,20,") and (snapshot["at"], snapshot["topic"]) == (13, "stage")
+    assert snapshot["data"].keys() == {"nodes", "leader"} and snapshot["data"]["nodes"].keys() == {"0x1"}
+    assert patch == {"at": 14, "topic": "stage", "patch": {"nodes": {"0x1": {"state": "dead"}}}}
     row = await AuditRow.objects.alatest("pk")
     assert (row.method, row.target, row.result) == ("subtree.export", "/", "ok")
 
@@ -82,3 +94,36 @@ async def test_who_may_not_export_gets_none_and_a_long_time_is_refused(
     recorded.outcomes["recording.overview"] = msgspec.to_builtins(Overview(0, 36_000_000, [1], [], [], 300_000_000))
     refused = await operator.browser.get("/api/recording/file?from=0&to=36000000")
     assert problem(refused) == "too-large" and "About 60 minutes would fit." in refused.json()["problem"]["hint"]
+
+
+def export(topic: str, value: object) -> Any:
+    return TopicExporter(SCOPE).export(topic, msgspec.to_builtins(value))
+
+
+def test_summary_entry_is_exported_only_if_all_its_sources_are_public() -> None:
+    entries = [
+        chapter("public", Sources(["/app/deleted"], ["/app/1"], ["0x1"])),
+        chapter("undeclared", None),
+        chapter("protected path", Sources(["/secret"])),
+        chapter("unknown ACL", Sources(data=["/app/deleted"])),
+        chapter("earlier znode at the same path", Sources(data=["/app/1"], sessions=["0x9"])),
+    ]
+    story = export("story", Story({entry.id: entry for entry in entries}, [entry.id for entry in entries]))
+    assert story["order"] == list(story["chapters"]) == ["public"]
+
+
+def test_names_from_data_with_an_unknown_acl_are_removed() -> None:
+    sources = Sources(data=["/app/deleted"])
+    member = Member("/app/deleted", "0x3", label="secret", note="secret")
+    group = Group("/app", "registry", "", [member], name="secret", says="secret", wrong=["secret"], sources=sources)
+    groups = export("groups", Groups({"/app": group}, {"/app": [Leadership("secret", 0, None, "0x3", False, sources)]}))
+    stage = export("stage", Stage({"0x3": node("0x3", "/app/deleted", "secret")}))
+    assert groups["groups"]["/app"]["members"] == [{"path": "/app/deleted", "session": "0x3"}]
+    assert stage["nodes"]["0x3"]["name"] == "session 0x3"
+    assert "secret" not in repr((groups, stage))
+
+
+def test_allow_list_includes_every_required_field() -> None:
+    for record_type, allowed in FIELDS.items():
+        required = {field.encode_name for field in msgspec.structs.fields(record_type) if field.required}
+        assert required <= set(allowed.split()), record_type

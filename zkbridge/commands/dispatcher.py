@@ -39,7 +39,7 @@ from zkbridge.model.hidden import Hidden
 from zkbridge.model.observations import Member
 from zkbridge.model.process_log import Record
 from zkbridge.model.visibility import Visibility
-from zkbridge.protocol.base import Hex, Message, Ms, Problem, Refused
+from zkbridge.protocol.base import Hex, Message, Ms, Problem, Refused, Sources
 from zkbridge.protocol.calls import ACCEPT, ALLOWED, BY, METHODS, PATIENCE
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.frames import Call, Result
@@ -80,6 +80,7 @@ class Dependencies(msgspec.Struct, frozen=True):
     """Finds elections and locks in a tree."""
     called: Callable[[Hex], str]
     """What a session is called; '' if nothing names it."""
+    get_name_sources: Callable[[Hex], Sources]
     accept: Callable[[], bool]
     """Accepts an ensemble that has lost changes; False if it has not."""
     members: Callable[[], tuple[Member, ...]]
@@ -133,7 +134,14 @@ class Commands:
             **ending.calls,
             **HistoryCommand(history, rights).calls,
             **MomentCommand(history, rights, dependencies.lines, dependencies.called).calls,
-            **PastTreeCommand(dependencies.recorder, asker, hidden, dependencies.lines, dependencies.called).calls,
+            **PastTreeCommand(
+                dependencies.recorder,
+                asker,
+                hidden,
+                dependencies.lines,
+                dependencies.called,
+                dependencies.get_name_sources,
+            ).calls,
             **RecordingCommands(
                 dependencies.recording, lambda: rights.checked(dependencies.name_sources(), CHECK)
             ).calls,

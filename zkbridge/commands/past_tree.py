@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import asyncio
 import gzip
-from collections import deque
+from collections import defaultdict, deque
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass
 from itertools import groupby
 from typing import Literal
 
@@ -26,11 +27,12 @@ from zkbridge.mirror.change_log import ChangeLog, Entry
 from zkbridge.mirror.tree import Tree, TreeReader
 from zkbridge.model.hidden import Hidden
 from zkbridge.model.observations import hexadecimal
+from zkbridge.model.visibility import ancestors, is_world_readable
 from zkbridge.model.znode import Znode, join, name_of, parent_of, unpack
-from zkbridge.protocol.base import Hex, Path, Refused
+from zkbridge.protocol.base import Hex, Path, Refused, Sources
 from zkbridge.protocol.editing import Ace
 from zkbridge.protocol.groups import Group
-from zkbridge.protocol.past_tree import ReadTree, RecordedTree
+from zkbridge.protocol.past_tree import ExportScope, ReadTree, RecordedTree
 from zkbridge.protocol.patch import Json, difference
 from zkbridge.protocol.topics import parse, spell
 from zkbridge.protocol.znodes import Change, Changes
@@ -52,6 +54,8 @@ OPEN: Verdict = "open"
 CLOSED: Verdict = "closed"
 UNKNOWN: Verdict = "unknown"
 
+END_OF_TIME_MS = 10**15
+
 PART = 500
 """ACLs that are read at once."""
 
@@ -71,14 +75,16 @@ class PastTreeCommand:
         hidden: Hidden,
         lines: Callable[[TreeReader], Lines],
         called: Callable[[Hex], str],
+        name_sources: Callable[[Hex], Sources],
     ) -> None:
         self._recorder, self._asker, self._hidden = recorder, asker, hidden
         self._lines, self._called = lines, called
+        self._name_sources = name_sources
         self.calls: dict[str, Handler] = {"recording.tree": self.read}
 
     async def read(self, params: Params) -> RecordedTree:
         wanted = read_params(params, ReadTree)
-        first, last = (int(min(max(ms, 0.0), 1e15)) for ms in (wanted.since, wanted.until))
+        first, last = (int(min(max(ms, 0.0), END_OF_TIME_MS)) for ms in (wanted.since, wanted.until))
         span = await self._recorder.read_span(
             ReadSpan(first, last, MOST_ZNODES, MOST_CHANGES, znode.PREVIEW, MOST_DATA)
         )
@@ -90,90 +96,133 @@ class PastTreeCommand:
                 # Without the tree, nobody could tell what of the rest is public.
                 words = f"This time has {count:,} {what}, and a file can have {most:,}."
                 raise Refused("too-large", words, "Choose a shorter time." if what != "znodes" else "")
-        verdicts = await self._judge(span)
-        sessions = {row.session: row.who for row in (*span.tree, *span.rows) if row.session}
-        names = {session: self._called(hexadecimal(session)) or who for session, who in sessions.items()}
+        verdicts = await self._judge(span, last)
+        sessions = {row.session: hexadecimal(row.session) for row in (*span.tree, *span.rows) if row.session}
+        names = {session: (self._called(key), self._name_sources(key)) for session, key in sessions.items()}
         # So it delays nothing else that the bridge does.
         return await asyncio.to_thread(self._played, span, verdicts, names, first)
 
-    async def _judge(self, span: PastSpan) -> dict[Path, Verdict]:
-        """Which znodes everybody may read now, and could at all times of the span."""
-        ruled: dict[Path, list[Row]] = {_path(row): [] for row in (*span.tree, *span.rows) if row.kind != "gap"}
-        """The rows that set the ACL of each znode, from the one that held at the beginning."""
-        for row in (row for row in span.tree if row.kind in ("created", "acl")):
-            ruled[_path(row)] = [row]
-        for row in (row for row in span.rows if row.kind in ("created", "acl")):
-            known = ruled[_path(row)]
-            if row.kind == "acl" and not row.sure and known and not known[-1].acl:
-                known.pop()  # when Zooscope first looked at the ACL, it was so already
-            known.append(row)
-        verdicts, paths = dict[Path, Verdict](), list(ruled)
+    async def _judge(self, span: PastSpan, until: int) -> dict[Path, Verdict]:
+        """Decide for each znode whether it has been world-readable from the start of the span until now."""
+        # A znode may have been protected after the span and then deleted. If there are too many later changes to read,
+        # the result is empty, and the ACL of every znode that was deleted since then counts as unknown.
+        later = await self._recorder.read_span(ReadSpan(until, END_OF_TIME_MS, MOST_ZNODES, MOST_CHANGES, 0, 0))
+        histories = _collect_acl_histories(span.tree, (*span.rows, *later.rows))
+        paths = list({_path(row) for row in (*span.tree, *span.rows) if row.kind != "gap"})
+        verdicts: dict[Path, Verdict] = {}
         for at in range(0, len(paths), PART):
             part = paths[at : at + PART]
             answers = await self._asker.read(*(ReadAcl(self._asker.session.hosts.absolute(path)) for path in part))
             for path, answer in zip(part, answers, strict=True):
-                verdicts[path] = CLOSED if self._hidden.redacts(path) else _verdict(ruled[path], answer)
+                verdicts[path] = CLOSED if self._hidden.redacts(path) else _judge_path(histories[path], answer)
         return verdicts
 
     def _played(
-        self, span: PastSpan, verdicts: Mapping[Path, Verdict], names: Mapping[int, str], at: int
+        self, span: PastSpan, verdicts: Mapping[Path, Verdict], names: Mapping[int, tuple[str, Sources]], at: int
     ) -> RecordedTree:
         closed = _closed(span, verdicts, self._lines)
 
-        def shown(rows: Iterable[Row]) -> list[Row]:
-            return [
-                msgspec.structs.replace(row, data=None, missing="not-in-file")
-                if verdicts.get(_path(row)) == UNKNOWN
-                else row
-                for row in rows
-                if row.kind == "gap" or closed.isdisjoint((_path(row), *_above(_path(row))))
-            ]
+        def is_included(row: Row) -> bool:
+            return row.kind == "gap" or closed.isdisjoint((_path(row), *ancestors(_path(row))))
 
-        tree, rows = shown(span.tree), shown(span.rows)
-        hidden = [row for row in (*span.tree, *span.rows) if row.kind != "gap" and not shown([row])]
-        secret = _secret_names(hidden, [*tree, *rows], names, self._lines)
-        names = {session: name for session, name in names.items() if name not in secret}
-        player = _Player(self._lines, names, span.counters)
-        player.begin(tree, [one for one in span.before if shown([one.row])], at)
+        tree = list(filter(is_included, span.tree))
+        rows = list(filter(is_included, span.rows))
+        before = [
+            entry for entry in span.before if is_included(entry.row) and verdicts.get(entry.row.parent or "/") == OPEN
+        ]
+        readable = [row for row in (*tree, *rows) if row.kind != "gap" and verdicts[_path(row)] == OPEN]
+        scope = ExportScope(
+            paths=frozenset(
+                _path(row) for row in (*tree, *rows, *(entry.row for entry in before)) if row.kind != "gap"
+            ),
+            readable_paths=frozenset(map(_path, readable)),
+            sessions=frozenset(hexadecimal(row.session) for row in readable if row.znode_kind == "ephemeral"),
+            excluded_roots=frozenset(path for path in closed if closed.isdisjoint(ancestors(path))),
+        )
+        public_names = {session: name for session, (name, sources) in names.items() if scope.allows(sources)}
+
+        def export(row: Row) -> Row:
+            # A recorded name does not say where it came from. Only for Zooscope's own sessions is it a user's name.
+            name = row.who if self._recorder.is_own_session(row.session) else public_names.get(row.session, "")
+            if row.kind == "gap" or _path(row) in scope.readable_paths:
+                return msgspec.structs.replace(row, who=name)
+            return msgspec.structs.replace(row, who=name, data=None, missing="not-in-file", acl="")
+
+        tree = list(map(export, tree))
+        rows = list(map(export, rows))
+        player = _Player(self._lines, public_names, span.counters)
+        player.begin(tree, before, at)
         for ms, together in groupby(rows, lambda row: row.ms):
             player.make(list(together), ms)
         player.fade(at + 1_000_000_000_000)
         body = gzip.compress(b'{"frames":[' + b",".join(player.frames) + b"]}", mtime=0)
-        log = [
-            past_change(
-                msgspec.structs.replace(row, who="") if row.who in secret else row,
-                row.missing,
-            )
-            for row in (*tree, *rows)
-        ]
-        tops = [path for path in sorted(closed) if closed.isdisjoint(_above(path))]
-        return RecordedTree(body, log, tops, sorted(secret))
+        log = [past_change(row, row.missing) for row in (*tree, *rows)]
+        return RecordedTree(body, log, scope)
 
 
-def _verdict(ruled: Sequence[Row], now: Answer | ZooKeeperError) -> Verdict:
-    """Whether everybody may read a znode ``now``, if it exists, and could after each of the rows that set its ACL. If
-    such a row has no ACL, it is that of now, unless somebody has set another since."""
-    present = (0, -1)
-    if isinstance(now, Answer):
-        acl, stat = now.value
-        znode = unpack(stat)
-        present = znode.czxid, znode.aversion
-        if not _everybody(acl):
+@dataclass
+class _AclHistory:
+    """The recorded ACLs of one znode. Successive znodes at the same path each have their own."""
+
+    creation: Row | None
+    acls: dict[int, str]
+    """JSON by ACL version; '' if the version was seen but its content was not recorded."""
+    deletion: Row | None = None
+
+
+def _collect_acl_histories(initial_rows: Iterable[Row], changes: Iterable[Row]) -> dict[Path, list[_AclHistory]]:
+    """Group the ACLs that applied at the start of a span, and all later ones, by znode."""
+    histories: dict[Path, list[_AclHistory]] = defaultdict(list)
+    for is_initial, rows in ((True, initial_rows), (False, changes)):
+        for row in rows:
+            if row.kind not in ("created", "acl", "deleted"):
+                continue
+            znodes = histories[_path(row)]
+            if row.kind == "created":
+                znodes.append(_AclHistory(row, {0: row.acl}))
+                continue
+            if not znodes:
+                znodes.append(_AclHistory(None, {0: ""}))
+            history = znodes[-1]
+            # The learner's snapshot supplies ACLs that were already in effect when the baseline was recorded.
+            is_from_snapshot = row.acl and not row.sure and not any(history.acls.values())
+            if row.kind == "deleted":
+                history.deletion = row
+            elif is_initial or is_from_snapshot:
+                history.acls = {row.version: row.acl}
+            elif not history.acls.get(row.version):
+                history.acls[row.version] = row.acl
+    return histories
+
+
+def _judge_path(histories: Sequence[_AclHistory], reply: Answer | ZooKeeperError) -> Verdict:
+    """Decide whether every znode at one path was always world-readable. ``reply`` is the result of getACL now."""
+    if isinstance(reply, Answer):
+        if not is_world_readable(reply.value[0]):
             return CLOSED
-    elif now.code != NO_NODE:
+    elif reply.code != NO_NODE:
         return CLOSED
-    czxid, verdict = 0, OPEN if ruled else UNKNOWN
-    for row in ruled:
-        czxid, version = (row.zxid, 0) if row.kind == "created" else (czxid or present[0], row.version)
-        if row.acl and not _everybody(msgspec.json.decode(row.acl, type=list[Ace])):
-            return CLOSED
-        if not row.acl and (czxid, version) != present:
-            verdict = UNKNOWN
-    return verdict
+    recorded = {acl for history in histories for acl in history.acls.values() if acl}
+    if not all(is_world_readable(msgspec.json.decode(acl, type=list[Ace])) for acl in recorded):
+        return CLOSED
+    current = unpack(reply.value[1]) if isinstance(reply, Answer) else None
+    return OPEN if histories and all(_is_complete(history, current) for history in histories) else UNKNOWN
 
 
-def _everybody(acl: Iterable[Ace]) -> bool:
-    return any((ace.scheme, ace.id) == ("world", "anyone") and "r" in ace.perms for ace in acl)
+def _is_complete(history: _AclHistory, current: Znode | None) -> bool:
+    """Return whether every ACL that the znode has had is known. No watch reports an ACL change."""
+    creation = history.creation
+    known_versions = {version for version, acl in history.acls.items() if acl}
+    if history.deletion is not None:
+        # Only the learner knows who deleted a znode. Servers delete containers and TTL znodes without a session.
+        if not history.deletion.session and (creation is None or creation.znode_kind not in ("container", "ttl")):
+            return False
+    elif current is not None and (creation is None or creation.zxid == current.czxid):
+        known_versions.add(current.aversion)
+    else:
+        return False
+    versions = known_versions | history.acls.keys()
+    return known_versions == versions and len(versions) == max(versions) - min(versions) + 1
 
 
 def _path(row: Row) -> Path:
@@ -198,21 +247,6 @@ def _closed(span: PastSpan, verdicts: Mapping[Path, Verdict], lines: Callable[[T
     return frozenset(closed | {group.path for group, sources in groups if not closed.isdisjoint(sources)})
 
 
-def _secret_names(
-    hidden: Sequence[Row], shown: Sequence[Row], names: Mapping[int, str], lines: Callable[[TreeReader], Lines]
-) -> set[str]:
-    """Names that only ``hidden`` rows tell. Pages call sessions and systems by them, also where no path is near."""
-    owners = [row for row in hidden if row.znode_kind == "ephemeral"]
-    found = {name for row in owners for name in (row.who, names.get(row.session, ""))}
-    found |= _names(_groups(hidden, lines)) - _names(_groups(shown, lines))
-    # Others, such as '1', tell nothing by themselves.
-    return {name for name in found if len(name) > 2 and not name.isdigit()}
-
-
-def _names(groups: Iterable[tuple[Group, set[Path]]]) -> set[str]:
-    return {name for group, _ in groups for name in (group.name, *(member.label for member in group.members))}
-
-
 def _groups(rows: Iterable[Row], lines: Callable[[TreeReader], Lines]) -> list[tuple[Group, set[Path]]]:
     """The systems in a tree with all znodes of these rows, each with the znodes that it is told from."""
     states: dict[Path, dict[str, Row]] = {}
@@ -229,12 +263,6 @@ def _groups(rows: Iterable[Row], lines: Callable[[TreeReader], Lines]) -> list[t
     finder.rescan()
     finder.refresh(0)
     return [(group, finder.sources(group)) for group in finder.all()]
-
-
-def _above(path: Path) -> Iterable[Path]:
-    while path != "/":
-        path = parent_of(path)
-        yield path
 
 
 class _Player:

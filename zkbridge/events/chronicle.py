@@ -24,7 +24,7 @@ from zkbridge.model.observations import Probe, hexadecimal
 from zkbridge.model.process_log import TIME_LIMIT, Record, is_node
 from zkbridge.model.text import clean
 from zkbridge.model.znode import name_of, parent_of, sequence_of
-from zkbridge.protocol.base import Hex, Ms, Path
+from zkbridge.protocol.base import Hex, Ms, Path, Sources
 from zkbridge.protocol.ensemble import SERVING, Quorum, Role
 from zkbridge.protocol.groups import Group, Member
 from zkbridge.protocol.sessions import Cause
@@ -77,8 +77,7 @@ def about_node(record: Record) -> Record:
 class Chronicle:
     """``owned``: the ephemerals of a session as of now. What is older than ``start`` was read from old records.
     ``around``: path of the system that a znode is part of, '' for none. None for a lab: that is told of by its znodes,
-    and other ensembles by the systems that run on them. ``data_sources`` returns the znodes whose data describes a
-    group."""
+    and other ensembles by the systems that run on them."""
 
     def __init__(
         self,
@@ -87,9 +86,7 @@ class Chronicle:
         owned: Callable[[Hex], Collection[Path]],
         names: Names,
         around: Callable[[Path], Path] | None = None,
-        data_sources: Callable[[Path], Collection[Path]] = lambda group: (),
     ) -> None:
-        self.data_sources = data_sources
         self.log, self.start, self.owned = log, start, owned
         self.lab, self._around = around is None, around or (lambda path: "")
         self.processes: dict[str, Process] = {}
@@ -232,7 +229,7 @@ class Chronicle:
             for member in differ:
                 self._keep(self._groups, member.path, path)
                 self._keep(self._owners, member.path, member.session)
-            self.names.read(group, differ, self.data_sources(path))
+            self.names.read(group, differ)
 
     def _change(self, change: Change, before: Mapping[Path, Group | None], together: Counter[Hex]) -> None:
         """``before``: how the groups were that differ. ``together``: how many znodes each session lost, until that is
@@ -370,7 +367,16 @@ class Chronicle:
                 went = self.log.get(("deleted", member.path))
                 seen = went is not None and not went.found and now - went.at < _AFTER
                 at = went.at if went is not None and seen else now
-                self._add(ev.MemberAbsent, at, path=member.path, group=group.path, name=member.label, found=not seen)
+                sources = Sources.of([member.path]) | self.names.sources(member.session)
+                self._add(
+                    ev.MemberAbsent,
+                    at,
+                    path=member.path,
+                    group=group.path,
+                    name=member.label,
+                    sources=sources,
+                    found=not seen,
+                )
 
     # ---- what processes say, and what is said of them ----
 

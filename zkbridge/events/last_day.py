@@ -14,7 +14,7 @@ from zkbridge.events import types as ev
 from zkbridge.events.chronicle import Chronicle, lasting
 from zkbridge.events.types import Event
 from zkbridge.model.text import begins, count, listing
-from zkbridge.protocol.base import Ms, Path
+from zkbridge.protocol.base import Ms, Path, Sources
 from zkbridge.protocol.groups import Away, Group, Leadership
 from zkbridge.systems.finder import MOST_MEMBERS
 
@@ -84,8 +84,11 @@ class Leaderships:
 
     def _named(self, one: Leadership) -> Leadership:
         """By the name that its leader has now, or had last."""
-        name = self._chronicle.called(self._chronicle.who(one.session)) if one.session else ""
-        return msgspec.structs.replace(one, leader=name) if name != one.leader else one
+        who = self._chronicle.who(one.session)
+        name = self._chronicle.called(who) if one.session else ""
+        if name == one.leader and one.sources is not None:
+            return one
+        return msgspec.structs.replace(one, leader=name, sources=self._chronicle.names.sources(who))
 
     def _told(self, group: Path) -> Ms | None:
         """Since when its leader leads, as a znode tells."""
@@ -114,21 +117,21 @@ class Absences:
 
     def __init__(self, chronicle: Chronicle) -> None:
         self._chronicle = chronicle
-        self._of: dict[Path, dict[str, tuple[Ms, Away]]] = {}
+        self._of: dict[Path, dict[str, tuple[Ms, Away, Sources]]] = {}
         """By what lasts of their names, with when that was seen."""
         chronicle.log.readers.append(self.take)
 
     def take(self, event: Event) -> None:
         if isinstance(event, ev.MemberAbsent):
             missing = self._of.setdefault(event.group, {})
-            missing[lasting(event.name)] = event.at, Away(event.name, None if event.found else event.at)
+            missing[lasting(event.name)] = event.at, Away(event.name, None if event.found else event.at), event.sources
             if len(missing) > MOST_MEMBERS:
                 del missing[next(iter(missing))]
         elif isinstance(event, ev.GroupRemoved):
             self._of.pop(event.group, None)
 
     def retain(self, is_unaffected: Callable[[Path], bool]) -> None:
-        """Forget the absent members of other groups: their names have no recorded sources."""
+        """Forget the absent members of the other groups."""
         self._of = {group: missing for group, missing in self._of.items() if is_unaffected(group)}
 
     def told(self, group: Group, now: Ms) -> Group:
@@ -137,7 +140,7 @@ class Absences:
         if group.failed or not (missing or group.away):
             return group
         here = {lasting(member.label) for member in group.members}
-        gone = {name: one for name, (at, one) in missing.items() if at > now - REACH and name not in here}
+        gone = {name: one for name, (at, one, _) in missing.items() if at > now - REACH and name not in here}
         away = list(({lasting(one.name): one for one in group.away} | gone).values())
         if not away:
             return group
@@ -146,10 +149,17 @@ class Absences:
             if len(away) < _NAMED
             else count(len(away), "member")
         )
+        absent = [missing[name][2] for name in gone]
+        sources = (group.sources or Sources()) | Sources.of(
+            (path for entry in absent for path in entry.paths),
+            (path for entry in absent for path in entry.data),
+            (session for entry in absent for session in entry.sessions),
+        )
         words = f"{names} {'is' if len(away) == 1 else 'are'} away."
         return msgspec.structs.replace(
             group,
             away=away,
+            sources=sources,
             state="attention" if group.state in ("ok", "unknown") else group.state,
             says=f"{group.says} {words}".strip(),
             wrong=[*group.wrong, words],

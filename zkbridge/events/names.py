@@ -52,11 +52,12 @@ class Names:
         self.changes = 0
         """How often a client got another name, or lost it, for the data that it came from may not be read any more."""
 
-    def read(self, group: Group, members: Iterable[Member], data_sources: Collection[Path] = ()) -> None:
-        """Update the names of these members. ``data_sources`` are the znodes whose data describes the group."""
+    def read(self, group: Group, members: Iterable[Member]) -> None:
+        """Update the names of these members."""
         rank = (not group.lasting, _KINDS.index(group.kind), group.path)
+        data_sources = set(group.sources.data if group.sources else ())
         # A name can come from the member's own znode or from a shared one, but not from another member's.
-        group_data = tuple(set(data_sources).difference(member.path for member in group.members))
+        group_data = tuple(data_sources.difference(member.path for member in group.members))
         for member in members:
             current = self._names.get(member.session)
             if current is not None and current.rank < rank:
@@ -84,4 +85,6 @@ class Names:
     def sources(self, session: Hex) -> Sources:
         """Return the znodes that the session's name is derived from."""
         name = self._names.get(session)
-        return Sources.of([name.member_path], name.own_data + name.group_data) if name is not None else Sources()
+        if name is None:
+            return Sources()
+        return Sources.of([name.member_path], name.own_data + name.group_data, [session] if name.own_data else [])

@@ -12,7 +12,7 @@ from typing import Literal
 import msgspec
 
 from zkbridge.model.members import Shift
-from zkbridge.protocol.base import Hex, Ms, Path
+from zkbridge.protocol.base import Hex, Ms, Path, Sources
 
 
 def _tag(class_name: str) -> str:
@@ -225,6 +225,7 @@ class MemberAbsent(Event, kw_only=True):
     """A member with a stable name is missing."""
 
     name: str
+    sources: Sources
 
 
 class GroupRemoved(Event):

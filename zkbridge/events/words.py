@@ -225,9 +225,10 @@ def part_sources(parts: Iterable[Part], chronicle: Chronicle) -> Sources:
         elif part.kind == "node":
             sources |= chronicle.names.sources(part.ref)
         elif part.kind == "system":
+            sources |= Sources([part.ref])
             group = chronicle.groups.get(part.ref)
-            member_paths = {member.path for member in group.members} if group is not None else set()
-            sources |= Sources.of([part.ref], set(chronicle.data_sources(part.ref)) - member_paths)
+            if group is not None and group.sources and group.name not in (group.layout, *group.path.split("/")):
+                sources |= group.sources  # The name is not part of the path, so it comes from data.
     return sources
 
 

@@ -203,6 +203,10 @@ class Recorder:
         if len(self._people) > PEOPLE:
             del self._people[next(iter(self._people))]
 
+    def is_own_session(self, session: int) -> bool:
+        """Return whether users made changes through this session since the bridge started."""
+        return session in self._ours
+
     def on_transactions(
         self, heard: Iterable[Transaction | Missed], chroot: Path, may_read: Callable[[tuple[Ace, ...]], bool]
     ) -> None:

@@ -36,14 +36,16 @@ class Sources(Message, frozen=True):
     """Znodes whose path or existence the record reveals."""
     data: list[Path] = []
     """Znodes whose data it reveals, such as the name of a member."""
+    sessions: list[Hex] = []
+    """Sessions whose data-derived names it reveals. They distinguish successive ephemerals at the same path."""
 
     @classmethod
-    def of(cls, paths: Iterable[Path] = (), data: Iterable[Path] = ()) -> Sources:
+    def of(cls, paths: Iterable[Path] = (), data: Iterable[Path] = (), sessions: Iterable[Hex] = ()) -> Sources:
         """Sort and deduplicate the paths, and drop empty ones."""
-        return cls(sorted(set(paths) - {""}), sorted(set(data) - {""}))
+        return cls(sorted(set(paths) - {""}), sorted(set(data) - {""}), sorted(set(sessions) - {""}))
 
     def __or__(self, other: Sources) -> Sources:
-        return Sources.of((*self.paths, *other.paths), (*self.data, *other.data))
+        return Sources.of((*self.paths, *other.paths), (*self.data, *other.data), (*self.sessions, *other.sessions))
 
 
 class Problem(Message, frozen=True):

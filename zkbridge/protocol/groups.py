@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Literal
 
-from zkbridge.protocol.base import Hex, Message, Ms, Path
+from zkbridge.protocol.base import Hex, Message, Ms, Path, Sources
 
 Kind = Literal["", "election", "lock", "membership", "registry"]
 """'': sessions hold ephemerals there, and no known system has that layout."""
@@ -92,6 +92,7 @@ class Group(Message, frozen=True):
     """Its declaration failed: who leads it is not known."""
     incomplete: bool = False
     """Some of its data is unread, malformed or too large to analyze, so it may have problems that are not listed."""
+    sources: Sources | None = None
 
     @property
     def leads(self) -> str:
@@ -110,6 +111,7 @@ class Leadership(Message, frozen=True):
     session: Hex = ""
     found: bool = False
     """It was so already when Zooscope looked, at ``since``: it may have begun earlier."""
+    sources: Sources | None = None
 
 
 class Groups(Message, frozen=True):
@@ -203,6 +205,7 @@ class Node(Message, frozen=True):
     lab: bool = False
     actions: list[str] = []
     """What makes sense now: of ``stop``, ``kill``, ``pause``, ``resume``, ``start``, ``dismiss``."""
+    sources: Sources | None = None
 
 
 Way = Literal["", "killed", "stopped", "paused", "cut off", "ended"]

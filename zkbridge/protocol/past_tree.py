@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from zkbridge.protocol.base import Message, Ms, Path, Request
+from zkbridge.protocol.base import Hex, Message, Ms, Path, Request, Sources
 from zkbridge.protocol.history import PastChange
 
 
@@ -13,14 +13,38 @@ class ReadTree(Request, frozen=True):
     until: Ms
 
 
+class ExportScope(Message, frozen=True):
+    """What the audience of a recording file may learn. That audience is anyone, so only `world:anyone` ACLs count."""
+
+    paths: frozenset[Path] = frozenset()
+    """Znodes that anyone could list, and that are not known to be protected."""
+    readable_paths: frozenset[Path] = frozenset()
+    """Those that are known to have been world-readable from the start of the time range until now, or until deleted."""
+    sessions: frozenset[Hex] = frozenset()
+    """The owners of the ephemerals in ``readable_paths``."""
+    excluded_roots: frozenset[Path] = frozenset()
+    """The roots of the subtrees that are left out."""
+
+    def allows(self, sources: Sources | None) -> bool:
+        """Return whether a record may be exported. One that declares no sources may not."""
+        return (
+            sources is not None
+            and self.paths.issuperset(sources.paths)
+            and self.readable_paths.issuperset(sources.data)
+            and self.sessions.issuperset(sources.sessions)
+        )
+
+    def excludes_descendant_of(self, path: Path) -> bool:
+        prefix = path.rstrip("/") + "/"
+        return any(root.startswith(prefix) for root in self.excluded_roots)
+
+
 class RecordedTree(Message, frozen=True):
     """``body``: JSON, packed with gzip: ``frames`` of the topics ``children``, ``znode`` and ``changes``, as in a
     `zkbridge.protocol.recording.Stretch`. ``children`` has all children of a znode, and no ``order``.
 
-    ``log``: how each znode became what it was at the beginning, and what happened then. ``closed``: paths that are left
-    out, with all below them. ``names``: of sessions and systems, which only these tell."""
+    ``log``: how each znode became what it was at the beginning, and what happened then."""
 
     body: bytes
     log: list[PastChange]
-    closed: list[Path]
-    names: list[str] = []
+    scope: ExportScope

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Literal
 
-from zkbridge.protocol.base import Hex, Message, Ms, Path, Problem, Request
+from zkbridge.protocol.base import Hex, Message, Ms, Path, Problem, Request, Sources
 from zkbridge.protocol.groups import Kind
 
 Cause = Literal["", "closed", "expired", "ended", "disconnected"]
@@ -71,6 +71,7 @@ class Session(Message, frozen=True):
     """Zooscope's own session, which nobody can end."""
     since: Ms | None = None
     """When Zooscope first saw it, if that was not at the start."""
+    sources: Sources | None = None
 
 
 class Departed(Message, frozen=True):
@@ -86,6 +87,7 @@ class Departed(Message, frozen=True):
     is gone, and it is not known whether the session still exists. Empty if nothing is known."""
     by: str = ""
     """Who ended it."""
+    sources: Sources | None = None
 
 
 class SessionChurn(Message, frozen=True):

@@ -19,7 +19,7 @@ from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.observations import hexadecimal, signed
 from zkbridge.model.text import begins, clean, count, listing
 from zkbridge.model.znode import join, name_of, parent_of, sequence_of
-from zkbridge.protocol.base import Ms
+from zkbridge.protocol.base import Ms, Sources
 from zkbridge.protocol.groups import Away, Condition, Group, Groups, Member
 from zkbridge.protocol.znodes import Change
 from zkbridge.systems.budget import CpuBudget
@@ -162,10 +162,6 @@ class Finder:
     def sources(self, group: Group) -> set[str]:
         """Its members, and the znodes whose data it is told from."""
         return {member.path for member in group.members} | self._used.get(group.path, set())
-
-    def data_sources(self, group_path: str) -> Collection[str]:
-        """Return the znodes whose data the description of a group and the names of its members are derived from."""
-        return self._used.get(group_path, ())
 
     @property
     def used(self) -> set[str]:
@@ -423,7 +419,7 @@ class Finder:
             del self._tallies[path]
             self._uncounted.pop(path, None)
             self._reading.forget_parts(path)
-        return group
+        return msgspec.structs.replace(group, sources=Sources.of(data=look.used)) if group is not None else None
 
     def _candidates(self, path: str) -> list[System]:
         """Systems that may be at ``path``, the best first. Anybody may put a znode beside those of a system: one that

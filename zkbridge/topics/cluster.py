@@ -103,12 +103,7 @@ class ClusterState:
         self._known = {lab.election: course.ELECTION, lab.registry: course.REGISTRY} if lab else {}
         self._finder = Finder(tree, self._known, cpu_clock=cpu_clock)
         self._chronicle = Chronicle(
-            Log(CLASS if lab else ""),
-            now,
-            owned,
-            Names(owned),
-            None if lab else self._finder.around,
-            self._finder.data_sources,
+            Log(CLASS if lab else ""), now, owned, Names(owned), None if lab else self._finder.around
         )
         self._ensemble_state = EnsembleState(lab.tick if lab else 0, self._chronicle.processes)
         self._server_details = ServerDetails(self._ensemble_state, now)
@@ -459,6 +454,10 @@ class ClusterState:
     def called(self, session: Hex) -> str:
         """What a session is called on all pages; '' if nothing names it."""
         return self._chronicle.name(self._chronicle.who(session))
+
+    def get_name_sources(self, session: Hex) -> Sources:
+        """Return the znodes that the result of `called` is derived from."""
+        return self._chronicle.names.sources(self._chronicle.who(session))
 
     def client(self, session: int) -> tuple[str, str]:
         """The address of a session's client, and the person who asked for its end; each is '' if it is not known."""

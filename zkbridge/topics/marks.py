@@ -81,7 +81,9 @@ class Marks:
         self._leaders.clear()
         while self._alerts:
             alert = self._alerts.popleft()
-            marks.append(RecordedMark(alert.at, "alert", alert.words, ""))
+            # The text of an alert about a znode can depend on any of its descendants, so it declares no sources.
+            sources = None if alert.subject.startswith("/") else Sources()
+            marks.append(RecordedMark(alert.at, "alert", alert.words, "", sources))
         waiting = [event for event in self._events if 0 <= now - event.at < SETTLED]
         for event in self._events:
             if event not in waiting and self._matters(event):

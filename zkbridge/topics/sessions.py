@@ -582,13 +582,15 @@ class SessionTopics:
             places=row.places[:PLACES],
             own=own,
             since=known.since,
+            sources=self._chronicle.names.sources(row.node or ident),
         )
 
     def _gone(self) -> dict[str, Departed]:
         found = {}
         for session, gone in self._session_registry.gone.items():
             ident, name = hexadecimal(session), self._chronicle.holder(session)
-            found[ident] = Departed(ident, gone.at, name, gone.known.client, gone.cause, gone.by)
+            sources = self._chronicle.names.sources(self._chronicle.who(ident))
+            found[ident] = Departed(ident, gone.at, name, gone.known.client, gone.cause, gone.by, sources)
         return found
 
     def _fits(self, row: Row, wanted: str) -> bool:

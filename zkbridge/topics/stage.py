@@ -149,6 +149,7 @@ class StageView:
             pid=process.pid if process.runs else None,
             lab=process.node,
             actions=_actions(process, state),
+            sources=self.sources(ident, slot),
         )
 
     def _joined(self, slot: Slot) -> Ms | None:

@@ -1,0 +1,311 @@
+"""The allow-list for recording files, which anyone who receives them can read.
+
+A value is exported only if its topic is in `TOPICS` and its field is in `FIELDS`. Anything else is omitted, including
+fields that are added to the protocol later. A record that is derived from znodes is exported only if the `ExportScope`
+allows its declared sources. No decision depends on rendered text.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import cache
+from typing import Any
+
+from msgspec import inspect
+
+from zkbridge.protocol import alerts, ensemble, events, groups, lab, phones, scenarios, sessions, status, workload
+from zkbridge.protocol.base import Message, Path, Sources
+from zkbridge.protocol.past_tree import ExportScope
+from zkbridge.protocol.patch import Json
+from zkbridge.protocol.topics import BadTopic, parse
+
+TOPICS: dict[str, type[Message]] = {
+    "status": status.Status,
+    "ensemble": ensemble.Ensemble,
+    "servers": ensemble.Servers,
+    "alerts": alerts.Alerts,
+    "sessions": sessions.Sessions,
+    "groups": groups.Groups,
+    "stage": groups.Stage,
+    "story": events.Story,
+    "timeline": events.Timeline,
+    "lab": lab.Lab,
+    "workload": workload.Workload,
+    "scenario": scenarios.Scenarios,
+    "class": phones.Class,
+}
+
+# Before adding a field that can hold a path, or text derived from a znode, handle it in `TopicExporter`.
+FIELDS: dict[type[Message], str] = {
+    status.Status: "state since cluster epoch lab zxid server session timeout znodes rate rates read transactions cost",
+    status.Cost: "watches requests received checked mismatches last_mismatch",
+    ensemble.Ensemble: "servers quorum leader epoch tick missing processes answered",
+    ensemble.Server: (
+        "id address role since voter decisive group weight version zxid behind latency connections outstanding znodes"
+        " process pid reason guessed recent requests link link_since actions"
+    ),
+    ensemble.Quorum: "size needs up can_lose held words of unsure",
+    ensemble.Servers: "details quorum reigns began vacant restart",
+    ensemble.Detail: (
+        "latency_min latency_max source watches ephemerals data_size serving open_files max_files followers observers"
+        " snapshot_zxid snapshot_at lacks"
+    ),
+    ensemble.Lack: "of why setting",
+    ensemble.Arithmetic: "headline sentences groups needs worst",
+    ensemble.QuorumGroup: "name weight needs has weights",
+    ensemble.Reign: "epoch leader since exact found until why gap_low gap_high election outage",
+    ensemble.RollingRestart: "by began servers words next safe ended forced",
+    ensemble.RestartedServer: "state away back",
+    alerts.Alerts: "rules firing past changed sender",
+    alerts.AlertRule: "kind severity words state",
+    alerts.Alert: "rule severity since fired words subject value unknown over",
+    alerts.PastAlert: "rule severity since fired ended words subject",
+    sessions.Sessions: (
+        "sessions order offset matching total unconnected ephemerals gone held connections countdowns missing watched"
+        " churn"
+    ),
+    sessions.Session: (
+        "id name node client server connected timeout asked heard expires expiry requests watches owned owns stands "
+        "places own since"
+    ),
+    sessions.Place: "group kind path leads znodes",
+    sessions.Departed: "id at name client cause by",
+    sessions.SessionChurn: "ended complete estimated",
+    groups.Groups: "groups led more",
+    groups.Group: (
+        "path kind layout members leader leading since sure why line role name state says wrong next no_failover "
+        "lasting away failed critical incomplete"
+    ),
+    groups.Member: "path session number label shares note",
+    groups.Away: "name since",
+    groups.Leadership: "leader since until session found",
+    groups.Stage: (
+        "nodes group layout leader role next slots failover expiry_low expiry_high unheld listed leaderless followed"
+    ),
+    groups.Node: (
+        "id name slot numeral state since joined session timeout asked server heard group znode number place leads "
+        "leads_since watches seen elected acknowledges connection owns expires expiry cause ended detected fired link"
+        " pid lab actions"
+    ),
+    groups.Fired: "on path at",
+    groups.Failover: "at before after detect elect way",
+    events.Story: "chapters order",
+    events.Chapter: "id at parts marks open end",
+    events.Part: "text kind ref",
+    events.Mark: "n at on ref moment path label also",
+    events.Timeline: "lanes moments spans start cut",
+    events.Lane: "id name",
+    events.Moment: "id lane at kind label zxid delta cause path short_label",
+    events.Span: "id lane start kind end",
+    lab.Lab: "faults links processes nodes most network machine ended costs",
+    lab.Fault: "id kind who since undo to both until by words",
+    lab.Link: "origin to state words",
+    lab.Process: "memory cpu",
+    lab.Machine: "total free cores",
+    lab.EndedNode: "at how",
+    workload.Workload: (
+        "state stopped tasks pace work made waiting assigned done again oldest rate rates workers checked violations "
+        "violated"
+    ),
+    workload.Worker: "node queue done rate gone",
+    workload.Violation: "task what at",
+    scenarios.Scenarios: "known order play past",
+    scenarios.Scenario: "name title shows needs hindered commands",
+    scenarios.Play: "run name title state by began steps facts tables questions ended words until group writes brief",
+    scenarios.Step: "words at state ms found spans",
+    scenarios.ResultSpan: "text kind ref event",
+    scenarios.Fact: "words expected found holds at step",
+    scenarios.Table: "title head rows step shown",
+    scenarios.Asked: "text options at step right why",
+    scenarios.Write: "by token verdict",
+    scenarios.Ended: "run name title state by began ended words",
+    phones.Class: "door timeout phones leader last wave question unanswered",
+    phones.Phone: "state since number why watches fired after",
+    phones.Departure: "who number at why led silent woken line",
+    phones.Wave: "gone woken since until why",
+    phones.Question: "id text options answers people open right why by",
+}
+
+# Rules of these kinds, and their alerts, describe only servers and Zooscope's own connection.
+SERVER_RULE_KINDS = frozenset({"no-quorum", "no-spare", "server-down", "lag", "latency", "sessions", "stale"})
+
+MAX_CACHED_RECORDS = 50_000
+
+
+class TopicExporter:
+    """Reduce recorded topic values to what a file may contain."""
+
+    def __init__(self, scope: ExportScope) -> None:
+        self._scope = scope
+        # Each rule receives a record that it may modify, whose nested records are exported already. It returns whether
+        # to keep the record.
+        self._rules: dict[type, Callable[[Json], bool]] = {
+            events.Story: self._export_story,
+            events.Chapter: self._has_allowed_sources,
+            events.Timeline: self._export_timeline,
+            events.Moment: self._has_allowed_sources,
+            events.Lane: self._export_lane,
+            groups.Groups: self._export_groups,
+            groups.Group: self._export_group,
+            groups.Member: self._has_allowed_path,
+            groups.Leadership: self._export_leadership,
+            groups.Stage: self._export_stage,
+            groups.Node: self._export_node,
+            groups.Fired: self._has_allowed_path,
+            sessions.Session: self._export_session,
+            sessions.Departed: self._export_session,
+            sessions.Place: self._has_allowed_path,
+            alerts.Alerts: self._export_alerts,
+            scenarios.Play: self._export_play,
+        }
+        # Consecutive values of a topic share their unchanged records. Each entry keeps its input alive.
+        self._cache: dict[int, tuple[Json, Json | None]] = {}
+
+    def export(self, topic_key: str, value: Json) -> Json | None:
+        """Return the part of a topic's value that the file may contain, or None if the topic is excluded."""
+        try:
+            topic = parse(topic_key)
+        except BadTopic:
+            return None
+        if topic.name not in TOPICS or not topic.parameters.keys() <= {"group", "offset", "limit"}:
+            return None
+        if not self._is_allowed_path(topic.parameters.get("group", "")):
+            return None
+        if len(self._cache) > MAX_CACHED_RECORDS:
+            self._cache.clear()
+        return self._export_record(TOPICS[topic.name], value)
+
+    def _export_value(self, value_type: inspect.Type, value: Any) -> Any:
+        match value_type:
+            case inspect.StructType():
+                return self._export_record(value_type.cls, value)
+            case inspect.UnionType():  # The protocol's only unions are optional values.
+                return self._export_value(value_type.types[0], value)
+            case inspect.ListType():
+                items = (self._export_value(value_type.item_type, item) for item in value)
+                return [item for item in items if item is not None]
+            case inspect.DictType():
+                entries = ((key, self._export_value(value_type.value_type, item)) for key, item in value.items())
+                return {key: item for key, item in entries if item is not None}
+        return value
+
+    def _export_record(self, record_type: type, record: Json) -> Json | None:
+        if record_type not in FIELDS:
+            return None
+        if cached := self._cache.get(id(record)):
+            return cached[1]
+        result: Json = {}
+        for name, field_type in _get_allowed_fields(record_type).items():
+            if name in record and (value := self._export_value(field_type, record[name])) is not None:
+                result[name] = value
+        result["sources"] = Sources(**record["sources"]) if "sources" in record else None
+        is_allowed = self._rules[record_type](result) if record_type in self._rules else True
+        result.pop("sources", None)
+        self._cache[id(record)] = record, result if is_allowed else None
+        return result if is_allowed else None
+
+    def _is_allowed_path(self, path: Path) -> bool:
+        return not path or path in self._scope.paths
+
+    def _has_allowed_path(self, record: Json) -> bool:
+        return record["path"] in self._scope.paths
+
+    def _has_allowed_sources(self, record: Json) -> bool:
+        return self._scope.allows(record["sources"])
+
+    def _has_allowed_source_paths(self, record: Json) -> bool:
+        return record["sources"] is not None and self._scope.paths.issuperset(record["sources"].paths)
+
+    def _export_story(self, story: Json) -> bool:
+        story["order"] = [key for key in story["order"] if key in story["chapters"]]
+        return True
+
+    def _export_timeline(self, timeline: Json) -> bool:
+        lane_ids = {lane["id"] for lane in timeline["lanes"]}
+        for field in ("moments", "spans"):
+            timeline[field] = {key: entry for key, entry in timeline[field].items() if entry["lane"] in lane_ids}
+        return True
+
+    def _export_lane(self, lane: Json) -> bool:
+        if not self._has_allowed_sources(lane):
+            lane["name"] = f"session {lane['id']}"
+        return self._has_allowed_source_paths(lane)
+
+    def _export_groups(self, topic: Json) -> bool:
+        topic["led"] = {path: terms for path, terms in topic.get("led", {}).items() if path in topic["groups"]}
+        return True
+
+    def _export_group(self, group: Json) -> bool:
+        # A description can also name or count descendants whose data it does not use.
+        if not self._has_allowed_sources(group) or self._scope.excludes_descendant_of(group["path"]):
+            _remove(group, "state", "says", "wrong", "critical", "no_failover", "away", "next")
+            group["name"] = group["path"].rpartition("/")[2] or "/"
+            group["members"] = [_remove(dict(member), "label", "note") for member in group["members"]]
+        if not self._is_allowed_path(group.get("leader", "")):
+            return False
+        return self._has_allowed_path(group)
+
+    def _export_leadership(self, term: Json) -> bool:
+        if term["leader"] and not self._has_allowed_sources(term):
+            term["leader"] = f"session {term.get('session', '')}"
+        return True
+
+    def _export_stage(self, stage: Json) -> bool:
+        if not self._is_allowed_path(stage.get("group", "")):
+            stage.clear()
+            stage["nodes"] = {}
+        nodes = stage["nodes"]
+        stage["nodes"] = {
+            key: {**node, "watches": [watched for watched in node.get("watches", ()) if watched in nodes]}
+            for key, node in nodes.items()
+        }
+        _remove(stage, *(field for field in ("leader", "next") if stage.get(field) not in nodes))
+        _remove(stage, *(field for field in ("unheld", "followed") if not self._is_allowed_path(stage.get(field, ""))))
+        return True
+
+    def _export_node(self, node: Json) -> bool:
+        if not self._has_allowed_sources(node):
+            node["name"] = f"session {node['id']}"
+        node["owns"] = [path for path in node.get("owns", ()) if path in self._scope.paths]
+        return self._has_allowed_source_paths(node)
+
+    def _export_session(self, session: Json) -> bool:
+        if not self._has_allowed_sources(session):
+            _remove(session, "name")
+        if "owns" in session:
+            session["owns"] = [path for path in session["owns"] if path in self._scope.paths]
+        return True
+
+    def _export_alerts(self, topic: Json) -> bool:
+        rules = topic.get("rules", {})
+
+        def is_allowed(alert: Json) -> bool:
+            kind = rules.get(alert["rule"], {}).get("kind")
+            subject = alert.get("subject", "")
+            if subject.startswith("/"):
+                return kind == "members" and subject in self._scope.paths
+            return kind in SERVER_RULE_KINDS
+
+        for field in ("firing", "past"):
+            topic[field] = {key: alert for key, alert in topic.get(field, {}).items() if is_allowed(alert)}
+        topic["rules"] = {name: rule for name, rule in rules.items() if rule["kind"] in SERVER_RULE_KINDS}
+        return True
+
+    def _export_play(self, play: Json) -> bool:
+        if not self._is_allowed_path(play.get("group", "")):
+            _remove(play, "group")
+        return True
+
+
+@cache
+def _get_allowed_fields(record_type: type) -> dict[str, inspect.Type]:
+    struct = inspect.type_info(record_type)
+    assert isinstance(struct, inspect.StructType)
+    allowed = FIELDS[record_type].split()
+    return {field.encode_name: field.type for field in struct.fields if field.encode_name in allowed}
+
+
+def _remove(record: Json, *fields: str) -> Json:
+    for field in fields:
+        record.pop(field, None)
+    return record
