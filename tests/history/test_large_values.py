@@ -106,6 +106,19 @@ def test_retention_expires_values_in_the_order_they_were_replaced(tmp_path: Path
     store.close()
 
 
+def test_free_blocks_of_the_row_file_count_toward_the_budget(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    budget_bytes = 12_000_000
+    store = open_store(tmp_path, budget_bytes)
+    generator = random.Random(1)
+    store.add([row(zxid, "data", "/small", generator.randbytes(250)) for zxid in range(1, 15_000)], NOW)
+    # The file then has the size that it would retain after these rows expired.
+    monkeypatch.setattr(store_module, "_USED", "SELECT 0")
+    store.add([row(zxid, "data", "/large", make_value(zxid)) for zxid in range(20_000, 20_010)], NOW)
+    store.keep_up()
+    assert sum(file.stat().st_size for file in tmp_path.iterdir()) < budget_bytes
+    store.close()
+
+
 def test_expired_and_redacted_values_are_erased_from_disk(tmp_path: Path) -> None:
     expired, redacted, current = (make_value(seed, 1_000) for seed in range(3))
     store = open_store(tmp_path)

@@ -285,21 +285,22 @@ def make_stack(ensemble: RunningEnsemble, learner: str) -> Stack:
 
 
 @pytest.mark.thorough
-def test_every_version_of_a_large_znode_is_recorded_and_readable(tmp_path: Path) -> None:
+@pytest.mark.parametrize("learner", ["", "plain"])
+def test_every_version_of_a_large_znode_is_recorded_and_readable(tmp_path: Path, learner: str) -> None:
     # Each server keeps its last 500 transactions in memory.
     with (
         RunningEnsemble(tmp_path, 2, heap=1_024) as ensemble,
-        make_stack(ensemble, "plain") as stack,
+        make_stack(ensemble, learner) as stack,
         ensemble.client() as client,
     ):
         viewer = Person(stack.links["viewer"])
         client.create("/probe")
 
-        def has_session() -> bool:
+        def is_recording() -> bool:
             client.set("/probe", b"")
-            return recorded(viewer, "/probe") and history(viewer, "/probe")[-1]["session"] != ""
+            return recorded(viewer, "/probe") and (not learner or history(viewer, "/probe")[-1]["session"] != "")
 
-        wait_for("the learner is connected", has_session, 60 * SCALE)
+        wait_for("changes are recorded", is_recording, 60 * SCALE)
         client.create("/large")
         for version in range(1, 351):
             client.set("/large", random.Random(version).randbytes(900_000))
@@ -307,7 +308,9 @@ def test_every_version_of_a_large_znode_is_recorded_and_readable(tmp_path: Path)
         latest = "/api/history?path=/large&latest=true&limit=1000"
         wait_for("the last write is recorded", lambda: viewer.get(latest)[-1]["version"] == 350, 20 * SCALE)
         changes = history(viewer, "/large")[1:]
-    assert [change["version"] for change in changes] == list(range(1, 351))
+    # Watches can coalesce writes. The learner reports each one.
+    assert sum(change["writes"] for change in changes) == 350
+    assert len(changes) == 350 or not learner
     for change in changes:
         is_intact = base64.b64decode(change["data"]) == random.Random(change["version"]).randbytes(900_000)
         assert is_intact, change["version"]

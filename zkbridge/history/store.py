@@ -940,9 +940,11 @@ class Store:
         """
         row_bytes = _number(database, _USED) / FULL
         value_bytes = self._values.size_bytes / VALUES_FILL_RATIO
-        if row_bytes + value_bytes <= self._size:
+        # DuckDB reuses free blocks but rarely returns them, so removing rows cannot make room in an oversized file.
+        file_bytes = (self._folder.path / FILE).stat().st_size
+        if max(row_bytes, file_bytes) + value_bytes <= self._size:
             return False
-        if value_bytes > row_bytes:
+        if value_bytes > row_bytes or row_bytes + value_bytes <= self._size:
             self._sort_recent(database)
             expired_count = _number(database, _EXPIRE_VALUES)
             self._sweep_values(database)
