@@ -22,7 +22,7 @@ PREVIEW_BYTES = 1_024
 class FakeServer:
     def __init__(self, sizes: dict[str, int]) -> None:
         self.znodes = {
-            path: Znode(zxid, zxid, data_length=size, data=bytes([zxid]) * size)
+            path: Znode(zxid, zxid, ctime=NOW, mtime=NOW, data_length=size, data=bytes([zxid]) * size)
             for zxid, (path, size) in enumerate(sizes.items(), 1)
         }
         self.fetched: list[str] = []
