@@ -187,12 +187,16 @@ async def test_compression_bombs_do_not_stall_the_bridge(stack: Stack, people: l
             data = gzip.compress(b'{"a":[' + b"[]," * lists + b"[%d]]}" % number)
             client.create(f"/k/brokers/topics/t/partitions/{number}/state", data, makepath=True)
 
-    async def check_responsive(election: str) -> None:
+    async def create_election(page: Page, path: str) -> None:
+        await asyncio.to_thread(client.create, f"{path}/c_", ephemeral=True, sequence=True, makepath=True)
+        await page.until("the election is listed", lambda: path in told(page))
+
+    async def check_responsive(root: str) -> None:
         async with Page(stack, "groups") as page:
-            await page.until("Kafka is listed", lambda: "/k" in told(page))
+            # The web process keeps the old value while the bridge starts, so wait for a new one before measuring.
+            await create_election(page, f"{root}/first")
             started = time.monotonic()
-            await asyncio.to_thread(client.create, f"{election}/c_", ephemeral=True, sequence=True, makepath=True)
-            await page.until("the election is listed", lambda: election in told(page))
+            await create_election(page, f"{root}/second")
             assert time.monotonic() - started < 1.5 * SCALE
             assert page.values["groups"]["groups"]["/k"]["incomplete"]
 
