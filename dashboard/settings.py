@@ -6,7 +6,7 @@ ZOOSCOPE_SECRET_KEY_FILE  file of the secret key; ``secret-key`` in ZOOSCOPE_RUN
 ZOOSCOPE_URL              address at which people open Zooscope, such as https://tools.example/zooscope/
 ZOOSCOPE_ORIGINS          further origins that pages are opened at, separated by commas
 ZOOSCOPE_PROXIES          reverse proxies whose X-Forwarded-For is believed: addresses or networks, separated by commas
-ZOOSCOPE_REMOTE_USER      header in which these proxies name the person who is logged in (docs/deploy/sign-in.md)
+ZOOSCOPE_REMOTE_USER      header in which these proxies name the person who is logged in (docs/operations/sso.md)
 ZOOSCOPE_REMOTE_GROUPS    header with the person's groups; X-Forwarded-Groups when unset
 ZOOSCOPE_REMOTE_PASSWORD_FILE  file with the password that these proxies send with both headers
 ZOOSCOPE_ROLES            roles of these groups, separated by commas: zk-admins=admin, staff=viewer
@@ -16,7 +16,7 @@ ZOOSCOPE_OIDC_SECRET_FILE file with the secret that the provider gave Zooscope
 ZOOSCOPE_OIDC_NAME        what the button for this login says; 'your company' when unset
 ZOOSCOPE_OIDC_GROUPS      claim with the person's groups; groups when unset
 ZOOSCOPE_SIGN_OUT         address at which people log out of their company's single sign-on
-ZOOSCOPE_CONFIG           file that describes the clusters (docs/clusters.md); when unset there is one cluster:
+ZOOSCOPE_CONFIG           cluster config file (docs/operations/clusters.md); when unset there is one cluster:
 ZOOSCOPE_BRIDGE           path of its bridge's Unix socket; ``bridge.sock`` in ZOOSCOPE_RUN when unset
 ZOOSCOPE_NAME             its name, as pages show it
 ZOOSCOPE_ALLOW_CHANGES    'true': those who are permitted to may change its znodes; 'false' when unset

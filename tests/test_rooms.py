@@ -1,4 +1,4 @@
-"""The rooms of docs/architecture.md: imports go down the list, and only marked rooms do I/O."""
+"""The rooms of docs/development/architecture.md: imports go down the list, and only marked rooms do I/O."""
 
 from __future__ import annotations
 
@@ -125,7 +125,7 @@ def place(module: str) -> int:
     """Of its room in the list."""
     rooms = BRIDGE if within(module, "zkbridge") else WEB
     fitting = [number for number, room in enumerate(rooms) if within(module, room)]
-    assert fitting, f"{module} is in no room: see docs/architecture.md"
+    assert fitting, f"{module} is in no room: see docs/development/architecture.md"
     return fitting[0]
 
 

@@ -49,7 +49,7 @@ SEE_HIDDEN = "see.hidden"
 
 NO_SEE_HIDDEN = (
     f"The permission {SEE_HIDDEN} no longer exists, because hidden znodes are hidden from "
-    "everybody. Use another entry for the same ensemble that hides less: see docs/clusters.md."
+    "everybody. Use another entry for the same ensemble that hides less: see docs/operations/clusters.md."
 )
 
 User = AbstractBaseUser | AnonymousUser
@@ -495,7 +495,7 @@ def _not_hidden(cluster: Cluster, name: str, path: str, below: bool) -> None:
         raise Refused(problem("not-permitted", words, _ELSEWHERE))
 
 
-_ELSEWHERE = "Another entry of the same ensemble may show more: see docs/clusters.md."
+_ELSEWHERE = "Another entry of the same ensemble may show more: see docs/operations/clusters.md."
 
 
 def _listed(where: tuple[str, ...]) -> str:

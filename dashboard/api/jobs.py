@@ -269,7 +269,7 @@ async def change_acl(request: HttpRequest, body: AclWanted) -> HttpResponse:
 @router.post(
     "/import",
     response=BEGUN,
-    summary="Import an export (docs/export-format.md)",
+    summary="Import an export (docs/reference/export-format.md)",
     openapi_extra=takes_file(NDJSON),
 )
 async def import_(

@@ -27,7 +27,7 @@ _answers: OrderedDict[tuple[str, str, int], tuple[float, asyncio.Task[bytes]]] =
 
 class MomentWanted(Schema):
     topic: Annotated[str, Field(max_length=MAX_NAME)]
-    """``children``, ``znode`` or ``changes`` with its parameters, as docs/protocol.md describes them."""
+    """``children``, ``znode`` or ``changes`` with its parameters, as docs/reference/protocol.md describes them."""
     at: Annotated[float, Field(ge=0, le=1e15)]
     """In ms since 1970."""
 

@@ -1,5 +1,5 @@
 """A znode with everything below it: /api/subtree counts it, and /api/export sends it as a file
-(docs/export-format.md)."""
+(docs/reference/export-format.md)."""
 
 import re
 from collections.abc import AsyncIterator

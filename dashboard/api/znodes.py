@@ -304,7 +304,7 @@ async def readable(request: HttpRequest, path: str) -> Whole:
     found = await existing(request, path)
     if found.redacted:
         words = "The data of this znode are redacted on this cluster."
-        hint = "Another entry of the same ensemble may show them: see docs/clusters.md."
+        hint = "Another entry of the same ensemble may show them: see docs/operations/clusters.md."
         raise Refused(errors.problem("not-permitted", words, hint))
     return found
 

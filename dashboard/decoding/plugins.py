@@ -1,4 +1,4 @@
-"""Decoders of others, found by the entry point ``zooscope.decoders``. See docs/decoders.md for what one must have.
+"""Decoder plugins, found by the entry point ``zooscope.decoders``. See docs/guide/decoders.md.
 
 Their code runs only in a worker. The web process reads their names, and loads none.
 """

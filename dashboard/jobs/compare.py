@@ -114,7 +114,7 @@ def changed(then: Item | None, now: Item | None) -> tuple[str, list[str]]:
 
 
 def side(item: Item | None) -> dict[str, Any] | None:
-    """A znode at one moment as a file has it: the fields of docs/export-format.md, without its path."""
+    """A znode at one moment as a file has it: the fields of docs/reference/export-format.md, without its path."""
     told: dict[str, Any] | None = None if item is None else msgspec.json.decode(msgspec.json.encode(line(item)))
     if told is not None:
         del told["path"]

@@ -1,4 +1,4 @@
-"""The format of exports, docs/export-format.md: a line of JSON for each znode, between a header and an end. Pure."""
+"""The export format (docs/reference/export-format.md): one JSON line per znode, between a header and a trailer."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Exports of other tools: zkui's text and ZooNavigator's JSON, docs/export-format.md. Pure.
+"""Exports of other tools: zkui's text and ZooNavigator's JSON, docs/reference/export-format.md. Pure.
 
 Both have znodes from several places, and come below the znode into which they are imported. Neither tells ephemeral
 znodes from others, or null data from empty data.

@@ -103,7 +103,7 @@ class Export:
                     yield item
         except BadExport as bad:
             words = f"This export is not complete. {bad}"
-            raise Stopped(Problem("bad-request", words, "See docs/export-format.md.")) from None
+            raise Stopped(Problem("bad-request", words, "See docs/reference/export-format.md.")) from None
         except OSError as error:
             raise Stopped(Problem("failed", f"The file cannot be read again: {error.strerror}.")) from None
 

@@ -219,7 +219,7 @@ class PageConsumer(AsyncWebsocketConsumer):  # type: ignore[misc]
         return bool(role)
 
     def refuse(self, page: OpenPage, code: str, text: str) -> None:
-        self.hub.tell(page, Problem(code, text, "See docs/protocol.md."))
+        self.hub.tell(page, Problem(code, text, "See docs/reference/protocol.md."))
 
     def end(self, page: OpenPage, code: int, why: str) -> None:
         logger.warning("closing a page of %s from %s: %s", page.user, self.address(), why)

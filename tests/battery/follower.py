@@ -85,7 +85,7 @@ class Follower:
         return value
 
     def live(self) -> bool:
-        """Whether a page would show everything as live (docs/protocol.md, Liveness)."""
+        """Whether a page would show everything as live (docs/reference/protocol.md, Liveness)."""
         heard = time.monotonic() - self._heard < 2.5
         return self.connected and heard and self.bridge == "up" and self.status().get("state") == "live"
 

@@ -17,7 +17,7 @@ from dashboard.decoding.layers import Decoded
 from tests.decoding.conftest import Installs
 from tests.decoding.samples import PLAIN
 
-DOCUMENT = (Path(__file__).resolve().parents[2] / "docs" / "decoders.md").read_text()
+DOCUMENT = (Path(__file__).resolve().parents[2] / "docs/guide/decoders.md").read_text()
 
 QUICKLY = 1.0
 """Seconds that a decoding may take where one is meant to hang."""

@@ -1,4 +1,4 @@
-"""The programs of docs/class.md: the starting points connect, the solutions are right, and each mistake is told."""
+"""The programs in docs/teaching/lesson.md: starter code connects, solutions pass, and each mistake is reported."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from zkbridge.lab.java import find
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(120 * SCALE)]
 
-PAGE = (ROOT / "docs/class.md").read_text()
+PAGE = (ROOT / "docs/teaching/lesson.md").read_text()
 LEADER, SOLUTION, LOCK, REGISTRY = re.findall(r"^```python\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL)
 JAVA_LEADER, JAVA_SOLUTION = re.findall(r"^```java\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL)
 MISTAKES = re.findall(r"^\| `(.+?)` \| `(.+?)` \| (.+?) \|", PAGE, re.MULTILINE)

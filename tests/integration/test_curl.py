@@ -1,4 +1,4 @@
-"""The one-liners of README.md and docs/curl.md: run by bash, in their order, they print what stands below them."""
+"""Run the shell examples of README.md and docs/reference/curl.md in order and compare their output."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def section(document: str, heading: str) -> str:
 
 
 README = blocks(section((ROOT / "README.md").read_text(), "From a shell"))
-DOCUMENT = blocks((ROOT / "docs" / "curl.md").read_text())
+DOCUMENT = blocks((ROOT / "docs/reference/curl.md").read_text())
 
 
 class Shell:

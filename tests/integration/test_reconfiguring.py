@@ -151,7 +151,7 @@ async def test_without_the_right_the_words_say_how_to_get_it(bridge: Bridge, thr
     told = (await bridge.preview(roles={"1": "observer"})).refused
     for problem in (told, await bridge.refused("ensemble.reconfig", roles={"1": "observer"})):
         assert problem is not None and problem.code == "acl-denied" and "does not let Zooscope write" in problem.text
-        assert "setAcl /zookeeper/config" in problem.hint and "docs/reconfiguration.md" in problem.hint
+        assert "setAcl /zookeeper/config" in problem.hint and "docs/guide/reconfiguration.md" in problem.hint
     await asyncio.to_thread(grant, three, "zooscope", "s3cret")
     found = await bridge.preview(roles={"1": "observer"})
     assert found.quorum_after.size == 2
@@ -169,7 +169,7 @@ async def test_without_the_right_the_words_say_how_to_get_it(bridge: Bridge, thr
 
 
 def grant(ensemble: RunningEnsemble, user: str, password: str) -> None:
-    """What docs/reconfiguration.md has an administrator do."""
+    """What docs/guide/reconfiguration.md has an administrator do."""
     client = KazooClient(ensemble.hosts, auth_data=[("digest", f"super:{ensemble.super_user.password}")])
     client.start(20 * SCALE)
     acl = [make_acl("world", "anyone", read=True), make_digest_acl(user, password, read=True, write=True)]

@@ -184,7 +184,7 @@ async def test_first_requests_that_come_at_once_make_one_user(site: Site) -> Non
 
 @pytest.mark.thorough
 async def test_nobody_says_through_nginx_who_they_are(site: Site, tmp_path: Path) -> None:
-    """With the file as it is in docs/deploy, and with the lines for 'auth_request' from sign-in.md. Nor do people learn
+    """With the file as it is in docs/deploy, and with the lines for 'auth_request' from sso.md. Nor do people learn
     the password of the proxy, which oauth2-proxy adds to each answer for somebody who is logged in."""
 
     async def knows(request: web.Request) -> web.Response:
@@ -198,7 +198,7 @@ async def test_nobody_says_through_nginx_who_they_are(site: Site, tmp_path: Path
     runner = web.AppRunner(app)
     await runner.setup()
     await web.TCPSite(runner, "127.0.0.1", 0).start()
-    headers, places = re.findall("```nginx\n(.*?)```", (ROOT / "docs/deploy/sign-in.md").read_text(), re.DOTALL)
+    headers, places = re.findall("```nginx\n(.*?)```", (ROOT / "docs/operations/sso.md").read_text(), re.DOTALL)
     removed = re.findall(r' +proxy_set_header \S+ "";\n', (ROOT / "docs/deploy/nginx.conf").read_text())
     changes = {
         "".join(removed): headers,

@@ -154,7 +154,7 @@ def test_sigterm_ends_a_bridge_within_a_second_and_its_session_with_it(stack: St
 
 
 def test_the_client_in_the_document(stack: Stack) -> None:
-    document = (ROOT / "docs" / "protocol.md").read_text()
+    document = (ROOT / "docs/reference/protocol.md").read_text()
     client = stack.folder / "client.py"
     client.write_text(re.search(r"```python\n(.*?)```", document, re.DOTALL).group(1))  # type: ignore[union-attr]
     process = subprocess.Popen([sys.executable, str(client), stack.links["viewer"], "status"], stdout=subprocess.PIPE)

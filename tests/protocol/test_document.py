@@ -1,4 +1,4 @@
-"""docs/protocol.md and docs/api.md say what the code does: every message, field, topic, parameter, action and code."""
+"""Compare the protocol and API references with the code: every message, field, topic, parameter, action and code."""
 
 from __future__ import annotations
 
@@ -27,14 +27,14 @@ def sections(name: str) -> dict[str, str]:
     return {match.group(1): match.group(2) for match in found}
 
 
-SECTIONS = sections("protocol.md")
-API = sections("api.md")
+SECTIONS = sections("reference/protocol.md")
+API = sections("reference/api.md")
 DEFINITIONS: dict[str, Any] = schema()["definitions"]
 
 
 @pytest.mark.parametrize("name", DEFINITIONS)
 def test_every_message_has_its_section_with_every_field_and_no_other(name: str) -> None:
-    assert name in SECTIONS, f"docs/protocol.md has no section {name!r}"
+    assert name in SECTIONS, f"docs/reference/protocol.md has no section {name!r}"
     told = set(re.findall(r"^\| `(\w+)` \|", SECTIONS[name], re.MULTILINE))
     assert told == DEFINITIONS[name]["properties"].keys() - {"op", "type"}
 

@@ -678,7 +678,7 @@ def test_data_that_are_made_to_hurt_do_not(data: bytes) -> None:
 
 def test_a_system_is_declared_by_another_package(monkeypatch: pytest.MonkeyPatch) -> None:
     """The one in the documentation, as it stands there."""
-    text = (Path(__file__).parents[2] / "docs/systems.md").read_text()
+    text = (Path(__file__).parents[2] / "docs/guide/applications.md").read_text()
     code = text.split("```python\n")[1].split("```")[0]
     assert len(code.splitlines()) <= 30
     monkeypatch.setitem(sys.modules, "acme_zooscope", module := ModuleType("acme_zooscope"))

@@ -75,9 +75,9 @@ async def test_old_tokens_work_where_nothing_is_hidden(operator: Person, monkeyp
 
 async def test_whoever_names_the_old_permission_is_told_what_to_do(operator: Person) -> None:
     refused = await operator.post("/api/tokens", {"name": "a", "scopes": ["see.hidden"]})
-    assert refused.status_code == 400 and "docs/clusters.md" in refused.json()["problem"]["text"]
+    assert refused.status_code == 400 and "docs/operations/clusters.md" in refused.json()["problem"]["text"]
     user = await get_user_model().objects.aget(username="operator")
-    with pytest.raises(people.CannotChange, match="docs/clusters.md"):
+    with pytest.raises(people.CannotChange, match="docs/operations/clusters.md"):
         await sync_to_async(people.grant)(user, "see.hidden", "/", "", "ann")
 
 

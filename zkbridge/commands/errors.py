@@ -129,7 +129,7 @@ def _denied(change: Change, path: str, identities: Identities) -> Refused:
 def denied(missing: str, path: str, identities: Identities) -> Refused:
     """Says that the ACL of ``path`` does not give the bridge the permission ``missing``."""
     text = f"The ACL of {short(path)} does not give Zooscope the permission '{missing}'. {identity(identities)}"
-    hint = "Use a client that has this permission, or give Zooscope an identity that has it: see docs/clusters.md."
+    hint = "Use a client with this permission, or give Zooscope an identity with it: see docs/operations/clusters.md."
     return Refused("acl-denied", text, hint)
 
 

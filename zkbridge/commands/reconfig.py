@@ -644,5 +644,5 @@ def _no_right(identities: Identities) -> Refused:
         "acl-denied",
         text,
         "The ensemble's super user can allow this once: setAcl /zookeeper/config "
-        "world:anyone:r,digest:USER:HASH:rw. The steps are in docs/reconfiguration.md.",
+        "world:anyone:r,digest:USER:HASH:rw. The steps are in docs/guide/reconfiguration.md.",
     )

@@ -73,7 +73,7 @@ class Expiring:
             raise Refused(
                 "not-permitted",
                 "Some znodes are hidden on this cluster, and the session may own some of them. Nothing was done.",
-                "End the session where nothing is hidden: see docs/clusters.md.",
+                "End the session where nothing is hidden: see docs/operations/clusters.md.",
             )
         self._asker.need_live()
         await self._caught_up("nothing was done")  # what it has just made counts too

@@ -98,7 +98,7 @@ PART = 50
 NEAR = 10
 """Transactions among which one change is expected."""
 
-# A page ends with the value that reaches this size. Clients rely on that to detect a truncated page (docs/api.md).
+# A page ends with the value that reaches this size. Clients use that to detect truncation (docs/reference/api.md).
 PAGE_DATA_BYTES = 4_000_000
 
 _COLUMNS = {

@@ -294,7 +294,7 @@ def _without_znodes(body: bytes) -> bytes:
 
 
 def _packed(database: sqlite3.Connection, begin: int, end: int, *, gap: bool, complete: bool) -> bytes:
-    """As docs/api.md describes it."""
+    """As docs/reference/api.md describes it."""
     pieces = [frames for (frames,) in database.execute("SELECT frames FROM pieces ORDER BY number")]
     told = {"begin": begin, "end": end, "complete": complete, **({"gap": True} if gap else {})}
     head = msgspec.json.encode(told)[:-1] + b',"frames":['

@@ -1,7 +1,7 @@
 """The parts of a workload: places in the tree, the order, the ledger, and who gets which task. Pure.
 
 A task is one znode that moves: /tasks/task-N (waiting), /assign/<worker>/task-N (assigned), /status/task-N (done). Each
-move is one transaction, so a task is always in exactly one place. docs/workload.md explains this.
+move is one transaction, so a task is always in exactly one place. docs/teaching/workload.md explains this.
 """
 
 from __future__ import annotations

@@ -23,7 +23,7 @@ class ReadStretch(Request, frozen=True):
 
 
 class Stretch(Message, frozen=True):
-    """One stretch of the recording. ``body`` is its JSON, packed with gzip; docs/api.md describes it. It tells what was
+    """One stretch of the recording. ``body`` is its JSON, packed with gzip (see the API reference). It tells what was
     so from ``begin`` until just before ``end``. It does not change any more if it is ``complete``."""
 
     begin: Ms

@@ -1,6 +1,6 @@
 """JSON Schema of every frame and topic value: ``python -m zkbridge.protocol.schema`` prints it.
 
-The front end's types are made from it, and `docs/protocol.md` is held against it by a test.
+The front end's types are made from it, and `docs/reference/protocol.md` is held against it by a test.
 """
 
 from __future__ import annotations

@@ -15,7 +15,7 @@ ShownKind = Literal[Kind, "unknown"]
 MissingValue = Literal[
     "", "pending", "overwritten", "over-budget", "expired", "dropped", "was-redacted", "was-unreadable", "not-in-file"
 ]
-"""Why the history has no value for a write; '' if it has one. docs/api.md describes each reason."""
+"""Why the history has no value for a write; '' if it has one. docs/reference/api.md describes each reason."""
 
 Unseen = Literal[MissingValue, "acl-denied", "redacted", "not-live"]
 """Why a past value is not shown: it is missing, or the user is not allowed to see it now."""

@@ -286,7 +286,9 @@ class _Line:
         try:
             frame = _decoder.decode(message)
         except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
-            self._say(Trouble(Problem("bad-frame", f"The frame is not valid: {error}.", "See docs/protocol.md.")))
+            self._say(
+                Trouble(Problem("bad-frame", f"The frame is not valid: {error}.", "See docs/reference/protocol.md."))
+            )
             return
         if isinstance(frame, HubSubscribe):
             try:

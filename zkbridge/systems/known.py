@@ -32,7 +32,7 @@ logger = logging.getLogger(__name__)
 
 
 def installed() -> Iterator[System]:
-    """Those that other packages declare: see docs/systems.md. The log says why one cannot be used."""
+    """Those that other packages declare: see docs/guide/applications.md. The log says why one cannot be used."""
     for point in entry_points(group=GROUP):
         try:
             system = point.load()

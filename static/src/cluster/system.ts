@@ -106,4 +106,4 @@ export function declaration(group: Group): string {
 const unknown = (group: Group): TemplateResult => html`<h3 class="part">Describe it</h3>
   <p class="aside">Zooscope does not know this layout, so it does not say who leads. A few lines of Python tell it:</p>
   <pre class="declaration" tabindex="0" aria-label="Declaration to begin with">${declaration(group)}</pre>
-  <p class="aside"><code>docs/systems.md</code> says where to put them, and how to tell members’ names and who leads.</p>`;
+  <p class="aside"><code>docs/guide/applications.md</code> says where to put them, and how to tell members’ names and who leads.</p>`;

@@ -69,7 +69,7 @@ class RulesDialog implements Dialog {
       ${known.at === undefined
         ? html`<p class="rules-origin">These are the rules of the configuration. If you change one here, Zooscope ignores these rules there. All other settings of the configuration still apply.</p>`
         : html`<p class="rules-origin">Changed by ${visible(known.by ?? "")} at ${timeOfDay(known.at)}. <button type="button" class="zn-quiet" @click=${() => void this.read("DELETE")}>Use the rules of the configuration again</button></p>`}
-      ${known.receivers.length ? nothing : html`<p class="rules-origin">Alerts are only shown on this page: the configuration names no webhook and no other receivers. To get them by mail, chat or pager, see <code>docs/monitoring.md</code>.</p>`}
+      ${known.receivers.length ? nothing : html`<p class="rules-origin">Alerts are only shown on this page: the configuration names no webhook and no other receivers. To get them by mail, chat or pager, see <code>docs/operations/alerts.md</code>.</p>`}
       ${problemNote(this.problem)}
       <div class="answers">${closeButton(() => context.close())}</div>`;
   }

@@ -331,7 +331,7 @@ function letters(perms: string): string {
 
 /** Said to people who may change ACLs if an ACL does not let everybody read. */
 const SEEN_HERE = html`Zooscope may read this znode, so everybody who may look at this cluster here sees its data. To hide the data, add the path to <code>redacted</code>
-  in the configuration, as <code>docs/clusters.md</code> says.`;
+  in the configuration, as <code>docs/operations/clusters.md</code> says.`;
 
 /** What is known of one znode's ACL. */
 export class AclReading {

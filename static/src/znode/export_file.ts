@@ -1,4 +1,4 @@
-// Reads exports: where one comes from, where an import should put it, and what it has at a path. docs/export-format.md has the formats.
+// Reads exports: where one comes from, where an import should put it, and what it has at a path. docs/reference/export-format.md has the formats.
 import { isUnder, join, nameOf, parentOf, ROOT } from "../lib/paths";
 
 export interface Origin {
@@ -33,7 +33,7 @@ async function* textIn(file: Blob): AsyncGenerator<string> {
   }
 }
 
-/** A znode as docs/export-format.md has it. */
+/** A znode as docs/reference/export-format.md has it. */
 export interface Exported {
   text?: string;
   base64?: string;

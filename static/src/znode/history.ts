@@ -29,7 +29,7 @@ export interface Change extends PastChange {
 /** Changes that are read at first, and more each time when a person asks for older ones. */
 const PART = 50;
 
-/** The server ends a page early once its values total this many bytes (docs/api.md). */
+/** The server ends a page early once its values total this many bytes (docs/reference/api.md). */
 const PAGE_DATA_BYTES = 4_000_000;
 
 /** ms between two readings: a znode may change 20 times a second. With all below it, something may always change. */

@@ -1,4 +1,4 @@
-// Why a past value cannot be shown or restored. docs/api.md lists the same reasons.
+// Why a past value cannot be shown or restored. docs/reference/api.md lists the same reasons.
 import { REDACTED } from "../lib/format";
 import type { Znode } from "../protocol";
 

@@ -181,7 +181,7 @@ class Engine:
             raise Refused(
                 "not-permitted",
                 "Scenarios show the whole tree, but some znodes are hidden on this cluster.",
-                "Run it where nothing is hidden: see docs/clusters.md.",
+                "Run it where nothing is hidden: see docs/operations/clusters.md.",
             )
         if self.running:
             assert self._play is not None
