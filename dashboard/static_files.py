@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable
 from pathlib import Path
 from typing import Any
 
+import ninja
 from whitenoise import WhiteNoise
 
 HEADERS = [(b"x-content-type-options", b"nosniff"), (b"content-security-policy", b"default-src 'none'; sandbox")]
@@ -14,6 +15,9 @@ HEADERS = [(b"x-content-type-options", b"nosniff"), (b"content-security-policy",
 
 ASKED = {b"if-none-match", b"if-modified-since", b"range", b"accept-encoding"}
 """Headers of requests that WhiteNoise knows."""
+
+SWAGGER_DIRECTORY = Path(ninja.__file__).parent / "static" / "ninja"
+SWAGGER_FILES = ("swagger-ui-bundle.js", "swagger-ui.css")
 
 
 class StaticFiles:
@@ -24,7 +28,9 @@ class StaticFiles:
         self._application = application
         hashed = rf"^{prefix}assets/.+-[\w-]{{8,}}\.\w+$"
         noise = WhiteNoise(None, folder, prefix, allow_all_origins=False, immutable_file_test=hashed)
-        self._files = noise.files
+        # The directory also holds Redoc and several megabytes of source maps, which are not served.
+        swagger = WhiteNoise(None, SWAGGER_DIRECTORY, allow_all_origins=False)
+        self._files = noise.files | {f"{prefix}swagger/{name}": swagger.files[f"/{name}"] for name in SWAGGER_FILES}
 
     async def __call__(self, scope: dict[str, Any], receive: Any, send: Any) -> None:
         file = self._files.get(scope["path"])

@@ -6,7 +6,7 @@ from django.urls import path
 
 from dashboard.accounts import invitations, login
 from dashboard.api import api, description
-from dashboard.pages import audit, health, metrics, password, people, tokens, views
+from dashboard.pages import api_docs, audit, health, metrics, password, people, tokens, views
 
 urlpatterns = [
     path("", views.page, name="cluster"),
@@ -29,6 +29,7 @@ urlpatterns = [
     path("tokens/<int:id>/revoke", tokens.revoke, name="revoke"),
     path("password", password.page, name="password"),
     path("leave", login.leave, name="leave"),
+    path("api/docs", api_docs.page, name="api-docs"),
     path("api/openapi.json", description, name="description"),
     path("api/", api.urls),
 ]

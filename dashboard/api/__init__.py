@@ -1,7 +1,4 @@
-"""The REST API, with one file for each noun. /api/openapi.json describes it.
-
-There is no page that draws this description, because it would load scripts from another host and run inline ones.
-"""
+"""The REST API, with one module per resource. /api/openapi.json describes it, and /api/docs renders that schema."""
 
 from typing import Any
 
@@ -47,7 +44,7 @@ from dashboard.errors import Refused
 api = Described(
     title="Zooscope",
     version="1",
-    description="What people may do to the cluster that a Zooscope shows. Errors are {problem: {code, text, hint}}.",
+    description="Inspect and manage a ZooKeeper cluster. Errors have the form {problem: {code, text, hint}}.",
     docs_url=None,
     openapi_url=None,
     parser=BoundedParser(),

@@ -63,8 +63,9 @@ def test_an_installed_demo_needs_no_checkout(tmp_path: Path, monkeypatch: pytest
         demo.wait_until_ready()
         person = Person(demo.link("Operator"))
         assert person.get("/api/me")["role"] == "operator"
-        with urllib.request.urlopen(person.origin + "/static/mark.svg") as picture:
-            assert picture.status == 200
+        for path in ("/static/mark.svg", "/static/swagger/swagger-ui-bundle.js", "/static/api_docs.json"):
+            with urllib.request.urlopen(person.origin + path) as response:
+                assert response.status == 200
         assert demo.finish(signal.SIGINT) == 0
     finally:
         demo.destroy()

@@ -218,6 +218,7 @@ ALL = [
     "/login",
     "/tokens",
     "/audit",
+    "/api/docs",
     "/api/openapi.json",
     "/join",
     "/%ff",

@@ -38,6 +38,7 @@ export function account(view: FullView): TemplateResult | typeof nothing {
         ? html`<p class="account-note">Nobody can change the tree, because Zooscope was started without <code>--allow-changes</code>.</p>`
         : nothing}
       <a href=${at("/tokens")}>Tokens for scripts</a>
+      <a href=${at("/api/docs")}>API documentation</a>
       ${hasPassword() ? html`<a href=${at("/password")}>Change password</a>` : nothing}
       ${view.may.has("people.manage") ? html`<a href=${at("/people")}>People</a>` : nothing}
       ${view.may.has("audit.read") ? html`<a href=${at("/audit")}>Audit log</a>` : nothing}

@@ -27,7 +27,7 @@ describe("the account menu", () => {
 
   it("has the audit log for those who may read it alone", () => {
     expect(links(drawn({ role: "operator", may: new Set(["audit.read"]) }))).toContain("/audit");
-    expect(links(drawn({ role: "viewer", may: new Set() }))).toEqual(["/tokens", "/login"]);
+    expect(links(drawn({ role: "viewer", may: new Set() }))).toEqual(["/tokens", "/api/docs", "/login"]);
   });
 
   it("leads to a new password those who have one", () => {

@@ -1,0 +1,25 @@
+"""Interactive API documentation, rendered by the copy of Swagger UI that django-ninja ships.
+
+django-ninja's own view does not fit: it has no asynchronous sign-in check, and it embeds a cookie-based CSRF token in
+the page, whereas ours is kept in ``localStorage`` (see `dashboard.csrf`).
+"""
+
+from django.conf import settings
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import render
+from django.views.decorators.http import require_safe
+
+from dashboard import errors
+from dashboard.accounts.permissions import Rights, User
+from dashboard.assets import NotBuilt, load_assets
+from dashboard.pages.views import for_people
+
+
+@require_safe
+@for_people()
+async def page(request: HttpRequest, user: User, rights: Rights) -> HttpResponse:
+    try:
+        assets = load_assets(settings.STATIC_ROOT, "api_docs")
+    except NotBuilt as error:
+        return errors.door(request, "unbuilt.html", {"why": str(error)}, status=503)
+    return render(request, "api_docs.html", {"assets": assets})
