@@ -32,7 +32,7 @@ ARGUMENTS = [
 WIDE: ViewportSize = {"width": 1600, "height": 900}
 
 COMPANY = os.environ.get("COMPANY") == "1"
-"""Whether tests run in a company's set-up (`tests.browser.company`), as with ``make test-company``."""
+"""Whether tests run in a company's set-up (`tests.browser.company`), as with ``make test-deployment``."""
 
 if COMPANY:
     ARGUMENTS.append("--ignore-certificate-errors")  # those of nginx are the tests' own

@@ -1,4 +1,4 @@
-"""People go on working in a company's set-up while one process after the other is killed. ``make test-company`` runs
+"""People go on working in a company's set-up while one process after the other is killed. ``make test-deployment`` runs
 other browser tests through it too."""
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
 """Real systems on a real ensemble: what Zooscope says of each is compared with what the system says of itself.
 
-`make test-systems` installs them and runs these tests; `make test` leaves them out.
+`make test-applications` installs them and runs these tests; `make test` leaves them out.
 """

@@ -1,0 +1,67 @@
+# Configuration of the documentation site. Build it with `make docs`.
+site_name: Zooscope
+site_description: A live web dashboard for Apache ZooKeeper
+site_dir: build/docs
+
+theme:
+  font: false # Use system fonts, so that the site loads nothing from other hosts.
+  features:
+    - content.code.copy
+    - navigation.footer
+    - navigation.sections
+    - navigation.top
+    - search.highlight
+  palette:
+    - media: "(prefers-color-scheme: light)"
+      scheme: default
+    - media: "(prefers-color-scheme: dark)"
+      scheme: slate
+
+# Pages must also be readable in the repository, so use only syntax that GitHub renders.
+markdown_extensions:
+  - tables
+  - pymdownx.highlight
+  - pymdownx.superfences
+  - toc:
+      permalink: true
+      # Generate the same heading anchors as GitHub.
+      slugify: !!python/object/apply:pymdownx.slugs.slugify {kwds: {case: lower}}
+
+validation:
+  links:
+    not_found: warn
+    anchors: warn
+
+nav:
+  - Home: index.md
+  - Get started: get-started.md
+  - User guide:
+      - guide/applications.md
+      - guide/decoders.md
+      - guide/servers.md
+      - guide/reconfiguration.md
+      - guide/sessions.md
+      - guide/tracing.md
+  - Operations:
+      - operations/clusters.md
+      - operations/deployment.md
+      - operations/authentication.md
+      - operations/sso.md
+      - operations/visibility.md
+      - operations/alerts.md
+      - operations/high-availability.md
+      - operations/capacity.md
+      - operations/overhead.md
+  - Teaching:
+      - teaching/lesson.md
+      - teaching/scenarios.md
+      - teaching/lab.md
+      - teaching/workload.md
+  - Reference:
+      - reference/api.md
+      - reference/curl.md
+      - reference/protocol.md
+      - reference/export-format.md
+  - Development:
+      - development/architecture.md
+      - development/soak-test.md
