@@ -42,8 +42,8 @@ class Recorded:
         self.told: list[Problem | None] = []
         self.now = 5.0
         self.tree = Tree()
-        children = {"a": pack(Znode(1, 1, data_length=3, data=b"old"))}
-        self.tree.adopt(FreshTree(pack(Znode()), {"/": children}, set()), 1, 1)
+        children = {"a": pack(Znode(1, 1, ctime=1, mtime=1, data_length=3, data=b"old"))}
+        self.tree.adopt(FreshTree(pack(Znode(ctime=1, mtime=1)), {"/": children}, set()), 1, 1)
         kept, hidden = Kept(str(folder), 1 << 30), Hidden(redacted=["/secret"])
         names = {"0x7": "node-7"}
         self.leader_tells = False
@@ -73,7 +73,7 @@ class Recorded:
                 pass
 
     def change(self, path: str, zxid: int, data: bytes, owner: str = "") -> None:
-        self.tree.apply({path: Znode(zxid, zxid, data_length=len(data), data=data)})
+        self.tree.apply({path: Znode(zxid, zxid, ctime=5, mtime=5, data_length=len(data), data=data)})
         self.recorder.on_changes([Change(zxid, 5.0, "created", path, f"0x{zxid:x}", version=0, owner=owner)])
 
     async def found(self) -> list[tuple[str, bytes | None, str]]:
