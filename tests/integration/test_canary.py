@@ -83,9 +83,9 @@ class Deployment:
         self.history = history
         self.proxy_address = proxy_address
         self.user = Person(stack.links["operator"])
-        stack.manage("people", "role", "operator", "admin")
+        stack.manage("users", "role", "operator", "admin")
         scopes = [word for scope in PERMISSIONS for word in ("--scope", scope)]
-        self.token = stack.manage("people", "token", "operator", "--for", "canary", *scopes).strip()
+        self.token = stack.manage("users", "token", "operator", "--name", "canary", *scopes).strip()
         self.clients = {area: cleanup.enter_context(connected(proxy_address)) for area in AREAS}
         for client in self.clients.values():
             client.add_auth("digest", BOB)
