@@ -195,10 +195,24 @@ class Bridge:
             on_session=self._on_session,
             on_protected=self._on_protected,
         )
-        self._discovery = Discovery(lambda: self._mirror.config, lambda: self._session.hosts, self._answering, tls)
+        self._discovery = Discovery(
+            lambda: self._mirror.config,
+            lambda: hosts if lab is None else self._session.hosts,
+            self._session,
+            self._tree,
+            tls,
+            identity,
+        )
+        if lab is None:
+            self._session.admits = self._discovery.admits
         self._leader_check = LeaderCheck(lambda: self._cluster_state.doubted, self._on_pulse, tls)
         self._server_probes = ServerProbes(
-            self._members, clock, hurry=lambda: not self._mirror.live, tls=tls, own=self._session
+            self._members,
+            clock,
+            hurry=lambda: not self._mirror.live,
+            tls=tls,
+            own=self._session,
+            confirm=self._discovery.confirm if lab is None else None,
         )
         self._metrics_reader = MetricsReader(lambda: self._server_probes.answering, clock, tls=tls)
         self._filter = Filter(hidden, hosts)
@@ -375,7 +389,7 @@ class Bridge:
                 search(self._sought, self._searches.next, self._found),
                 self._checking(),
                 self._leader_check.run(),
-                self._discovery.run() if self._lab is None else self._asking_for_watches(),
+                self._discovery.run(self._on_discovery) if self._lab is None else self._asking_for_watches(),
                 self._gauging(),
                 *([self._lab.follow_class(self._on_class), self._restarts.run()] if self._lab is not None else []),
                 self._commands.ordering.run(),
@@ -665,8 +679,10 @@ class Bridge:
 
     def _quorum_port(self) -> Leader:
         """Where the leader listens to other servers. Raise `Refusal`."""
-        leader = self._server_probes.leading
-        if leader is None and "standalone" in self._server_probes.answering.values():
+        # With leaderServes=no, or behind a firewall, the leader is known only by inference.
+        inferred = (member for member in self._members() if member.id == self._ensemble().leader)
+        leader = self._server_probes.leading or next(inferred, None)
+        if "standalone" in self._server_probes.answering.values():
             raise Refusal(
                 "learner-refused",
                 "The server runs alone, so there is no leader that tells Zooscope who makes the changes.",
@@ -686,8 +702,13 @@ class Bridge:
         # In a lab, the names of servers are known to the servers only.
         return Leader(leader.host if self._lab is not None else spec.host, spec.quorum)
 
-    def _answering(self) -> list[Member]:
-        return [msgspec.structs.replace(member, admin_port=None) for member in self._server_probes.answering]
+    def _on_discovery(self) -> None:
+        """Keep every session of the bridge away from other installations, and report them."""
+        usable = self._discovery.usable_addresses
+        if usable != self._session.hosts.servers:
+            self._on_hosts(Hosts(usable))
+        with self._safely():
+            self._cluster_state.on_foreign_addresses(self._discovery.foreign_addresses)
 
     def _note(self, record: Record) -> None:
         """Show what is about to be done; of a lab, append it to the records before."""
@@ -698,7 +719,7 @@ class Bridge:
                 self._cluster_state.on_record(record, clock())
 
     def _on_hosts(self, hosts: Hosts) -> None:
-        """The lab's servers are others than before: the session finds them there from now on."""
+        """Use these addresses for all future connections."""
         self._session.hosts = msgspec.structs.replace(self._session.hosts, servers=hosts.servers)
         if self._lens is not None:
             ordering = asyncio.create_task(feed.order(self._lens.socket, feed.Order(self._session.hosts.spelled)))

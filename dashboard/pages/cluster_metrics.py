@@ -8,7 +8,7 @@ from typing import Any, get_args
 import msgspec
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 
-from zkbridge.protocol.ensemble import Role
+from zkbridge.protocol.ensemble import SERVING, Role
 from zkbridge.protocol.groups import Condition, Groups
 from zkbridge.protocol.status import CURRENT, State
 
@@ -95,7 +95,8 @@ def _ensemble(found: _Families, cluster: str, ensemble: dict[str, Any]) -> None:
     found.gauge("quorum_held", "Whether enough servers are up and one leads.", held, cluster=cluster)
     found.gauge("quorum_size", "What votes: servers, groups of them, or votes.", quorum["size"], cluster=cluster)
     found.gauge("quorum_needs", "How many of these a quorum needs.", quorum["needs"], cluster=cluster)
-    found.gauge("quorum_can_lose", "How many more servers can fail.", quorum["can_lose"], cluster=cluster)
+    can_lose = None if quorum.get("lower_bound") or quorum.get("unsure") else quorum["can_lose"]
+    found.gauge("quorum_can_lose", "How many more servers can fail.", can_lose, cluster=cluster)
     servers = ensemble["servers"]
     roles = Counter(server["role"] for server in servers.values())
     for role in get_args(Role):
@@ -108,7 +109,9 @@ def _server(found: _Families, labels: dict[str, str], server: dict[str, Any]) ->
     role = server["role"]
     known = role not in ("down", "unknown", "looking")
     up = None if role == "unknown" else float(role != "down")
-    found.gauge("server_up", "Whether the server answers.", up, **labels)
+    found.gauge("server_up", "Whether the server is running.", up, **labels)
+    in_quorum = None if role == "unknown" else float(role in SERVING)
+    found.gauge("server_serving", "Whether the server leads or is in sync with a leader.", in_quorum, **labels)
     if not known:
         return
     latency = server.get("latency")

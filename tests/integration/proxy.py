@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+from collections import deque
 from collections.abc import AsyncIterator
 
 
@@ -11,7 +12,8 @@ class Proxy:
     """Forwards TCP to one port. It can reset all connections, hold back data in either direction, and be slow."""
 
     def __init__(self, port: int) -> None:
-        self.target = port
+        self.targets = deque([port])
+        """New connections go to these ports in turn."""
         self.port = 0
         self.requests, self.replies = asyncio.Event(), asyncio.Event()
         """If one of these events is cleared, nothing passes in this direction until it is set again."""
@@ -39,11 +41,13 @@ class Proxy:
 
     async def _relay(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.suppress(OSError):
-            far_reader, far_writer = await asyncio.open_connection("127.0.0.1", self.target)
+            self.targets.rotate()
+            far_reader, far_writer = await asyncio.open_connection("127.0.0.1", self.targets[0])
             self._writers |= {writer, far_writer}
             await asyncio.gather(
                 self._pump(reader, far_writer, self.requests), self._pump(far_reader, writer, self.replies)
             )
+        writer.close()
 
     def _look(self, chunk: bytes) -> None:
         if self.mute_at and self.mute_at in chunk:
@@ -70,8 +74,9 @@ class Proxy:
 
 
 @contextlib.asynccontextmanager
-async def proxied(port: int) -> AsyncIterator[Proxy]:
+async def proxied(port: int, *more_ports: int) -> AsyncIterator[Proxy]:
     proxy = Proxy(port)
+    proxy.targets.extend(more_ports)
     server = await asyncio.start_server(proxy.take, "127.0.0.1", 0)
     proxy.port = server.sockets[0].getsockname()[1]
     try:

@@ -244,7 +244,7 @@ async def test_a_follower_that_lags_is_not_shown(make_ensemble: Factory) -> None
             link.replies.clear()
         made = await asyncio.to_thread(writer.create, "/unseen", b"")
         await m.until("it is shown", lambda: made in m.tree)
-        shown, proxy.target = m.mirror.facts.zxid, slow.client
+        shown, proxy.targets[0] = m.mirror.facts.zxid, slow.client
         proxy.reset()
         await m.until("stale", lambda: m.mirror.facts.state == "stale")
         tried = proxy.taken

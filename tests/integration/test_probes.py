@@ -124,6 +124,9 @@ async def test_a_server_that_takes_no_more_connections_is_up(make_ensemble: Fact
             (probe,) = await server_probes.round()
             assert probe.mode == "mute" and probe.zxid == own.session.zxid
             assert "accepts no more connections" in probe.reason
+            without_session = ServerProbes(lambda: (alone,), clock)
+            assert (await without_session.round())[0].at_limit
+            await without_session.close()
             asked = member
             deadline = time.monotonic() + 20 * SCALE
             while probe.mode != "leader":  # AdminServer's first answer takes a while.
@@ -132,7 +135,7 @@ async def test_a_server_that_takes_no_more_connections_is_up(make_ensemble: Fact
             assert "accepts no more connections" in probe.reason
             ensemble.kill(member.id)
             (probe,) = await server_probes.round()
-            assert (probe.mode, probe.closes, probe.late, probe.reason) == ("", False, False, "connection refused")
+            assert (probe.mode, probe.at_limit, probe.late, probe.reason) == ("", False, False, "connection refused")
         finally:
             await server_probes.close()
 

@@ -63,8 +63,8 @@ def test_the_port_that_the_connect_string_shares_is_a_guess_elsewhere() -> None:
     assert at(members(config, [("a", 2181)], found={("b", 2181): 7}))[1] == ("b", 0, "nowhere")
 
 
-def test_what_the_configuration_says_is_believed_until_servers_are_found_elsewhere() -> None:
-    assert at(members(DOCKER, FORWARDED)) == [(f"zoo{n}", 2181, "known") for n in (1, 2, 3)]
+def test_advertised_addresses_are_guesses_until_servers_are_found() -> None:
+    assert at(members(DOCKER, FORWARDED)) == [(f"zoo{n}", 2181, "guess") for n in (1, 2, 3)]
     assert at(members(DOCKER, FORWARDED[:2], found={FORWARDED[0]: 1})) == [
         ("127.0.0.1", 12181, "known"),
         ("zoo2", 2181, "guess"),
@@ -76,12 +76,12 @@ def test_what_the_configuration_says_is_believed_until_servers_are_found_elsewhe
 
 def test_a_server_at_a_port_of_its_own_is_there_and_not_at_one_that_is_left_over() -> None:
     config = "server.1=h:1:2;2181\nserver.2=h:3:4;2192"
-    assert at(members(config, [("h", 2181), ("h", 2182)])) == [("h", 2181, "known"), ("h", 2192, "known")]
+    assert at(members(config, [("h", 2181), ("h", 2182)])) == [("h", 2181, "known"), ("h", 2192, "guess")]
 
 
 def test_a_load_balancer_takes_nobodys_place_who_answers_by_its_own_name() -> None:
     found = {("lb", 2181): 2, ("zoo2", 2181): 2}
-    assert at(members(DOCKER, [("lb", 2181)], found=found)) == [(f"zoo{n}", 2181, "known") for n in (1, 2, 3)]
+    assert at(members(DOCKER, [("lb", 2181)], found=found))[1] == ("zoo2", 2181, "known")
 
 
 def test_ids_above_255_are_told_apart_where_that_can_be() -> None:

@@ -76,7 +76,7 @@ def test_members_of_a_configuration() -> None:
     assert members(CONFIG, [("fd00::1", 2191), ("b.example", 2182)]) == (
         Member("1", "fd00::1", 2191),
         Member("2", "b.example", 2182),
-        Member("10", "10.0.0.3", 2183, voter=False),
+        Member("10", "10.0.0.3", 2183, voter=False, where="guess"),
     )
 
 
@@ -94,7 +94,7 @@ def test_members_without_a_configuration_are_those_of_the_connect_string() -> No
 
 
 def test_a_client_port_alone() -> None:
-    assert members("server.1=h:1:2;2181", [("h", 9)]) == (Member("1", "h", 2181),)
+    assert members("server.1=h:1:2;2181", [("h", 9)]) == (Member("1", "h", 2181, where="guess"),)
 
 
 def test_members_of_secure_connections_use_the_ports_of_the_connect_string() -> None:

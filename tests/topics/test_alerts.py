@@ -71,14 +71,14 @@ def test_no_quorum_with_when_it_began_and_its_end() -> None:
     world.wait(3_000)
     assert world.said == ["The ensemble has no quorum: it needs 2 of 3, has 1."]
     (alert,) = world.alerts.firing.values()
-    assert alert.severity == "critical" and 0 <= alert.since - began <= 1_000 and alert.fired - alert.since == 3_000
+    assert alert.severity == "critical" and alert.since == began and 3_000 <= alert.fired - began <= 4_000
     world.probe(s1="follower", s3="follower")
     world.wait(5_000)
     assert world.said == [] and world.alerts.past["1"].words.startswith("The ensemble has no quorum")
     fired, over = world.events()
     assert (fired.state, over.state) == ("firing", "resolved")
-    assert over.words == "The ensemble has its quorum and a leader again, after 5.0 s."
-    assert world.alerts.past["1"].ended - alert.since == 5_000, "not when it had been over for a while"
+    assert over.words == "The ensemble has its quorum and a leader again, after 6.0 s."
+    assert world.alerts.past["1"].ended - alert.since == 6_000, "not when it had been over for a while"
     assert world.events() == []
 
 
@@ -221,7 +221,15 @@ def test_without_rules_nothing_is_said() -> None:
 def test_at_rest_nothing_changes() -> None:
     world = World().nodes(2)
     world.wait(10_000)
-    assert set(world.value("alerts").rules) == {"no-quorum", "server-down", "lag", "stale", "application"}
+    assert set(world.value("alerts").rules) == {
+        "no-quorum",
+        "server-down",
+        "lag",
+        "stale",
+        "application",
+        "outside-quorum",
+        "separate-installations",
+    }
     before = world.cluster_state.stamp(parse("alerts"))
     world.wait(20_000)
     assert world.cluster_state.stamp(parse("alerts")) == before

@@ -163,7 +163,7 @@ def test_no_quorum_needs_both_a_session_that_is_not_served_and_the_servers_word(
 )
 def test_before_the_first_connection_only_a_diagnosis_says_no_quorum(problem: Problem | None, state: str) -> None:
     world = World(lab=False, live=False)
-    world.modes = {"1": ""}
+    world.modes = {"1": "looking", "2": "", "3": ""}
     world.probe()
     world.cluster_state.on_session(SessionFacts("connecting", world.now, problem=problem), world.now)
     world.wait(10_000)

@@ -57,7 +57,7 @@ def test_a_majority_of_voters_decides_and_observers_do_not(voters: int, up: int,
 
 
 def probe(ident: str, mode: str, zxid: int | None = 5 << 32, voter: bool = True, at: float = 0.0) -> Probe:
-    return Probe(Member(ident, "h", 2181, voter), at, mode, zxid=zxid)  # type: ignore[arg-type]
+    return Probe(Member(ident, f"h{ident}", 2181, voter), at, mode, zxid=zxid)  # type: ignore[arg-type]
 
 
 def test_of_servers_that_never_answered_nothing_is_claimed() -> None:
@@ -72,7 +72,7 @@ def test_of_servers_that_never_answered_nothing_is_claimed() -> None:
     assert (world.timeline.moments, world.timeline.spans) == ({}, {})
     world.probe(s1="leader")
     assert world.ensemble.answered
-    assert world.ensemble.quorum.words == "needs 2 of 2, has 1"
+    assert world.ensemble.quorum.words == "needs 2 of 2, has 1 for sure: of 1 server it is not known"
     lane = [(span.kind, span.start) for span in world.timeline.spans.values() if span.lane == "ensemble"]
     assert ("alive", world.now) in lane
     world.probe(s1="")
@@ -95,6 +95,7 @@ def test_a_voter_that_follows_proves_a_leader() -> None:
 
 def test_followers_of_a_listed_server_that_does_not_answer_have_a_leader_too() -> None:
     ensemble_state = EnsembleState(0)
+    ensemble_state.take((probe("1", "looking"), probe("2", "looking"), probe("3", "looking")), 0.0)
     ensemble_state.take((probe("1", "follower"), probe("2", ""), probe("3", "follower")), 0.0)
     assert (ensemble_state.quorum().held, ensemble_state.quorum().words) == (True, "needs 2 of 3, can lose none")
     ensemble_state.take((probe("1", "looking"), probe("2", ""), probe("3", "looking")), 0.0)

@@ -43,7 +43,6 @@ def test_the_one_that_is_found_leading() -> None:
     (reign,) = watch.all
     assert (reign.leader, reign.epoch, reign.since, reign.until) == ("2", 5, 2_000, None)
     assert reign.found and reign.gap_low is None and reign.gap_high is None
-    assert watch.reigns.vacant is None
 
 
 def test_bounds_of_an_election_that_took_some_rounds() -> None:
@@ -75,10 +74,10 @@ def test_a_server_that_gets_its_number_leads_on() -> None:
 
 def test_a_leader_that_was_not_heard_for_a_round_leads_on() -> None:
     watch = Watch().leads("2", 5).nobody("no answer within 1 s")
-    assert watch.reigns.vacant == 3_000
+    assert watch.all[0].until == 3_000
     watch.leads("2", 5)
     (reign,) = watch.all
-    assert (reign.until, reign.why, watch.reigns.vacant) == (None, "", None)
+    assert (reign.until, reign.why) == (None, "")
 
 
 def test_the_record_of_a_killed_process_tells_the_moment_of_the_loss() -> None:
@@ -152,4 +151,3 @@ def test_whatever_happens_bounds_are_bounds_and_the_past_is_bounded(history: lis
         assert one.until is not None and one.since <= one.until <= following.since
         assert following.gap_low is not None and following.gap_high is not None
         assert 0 <= following.gap_low <= following.gap_high <= following.since - one.since
-    assert sum(r.until is None for r in reigns) == (watch.reigns.vacant is None and bool(reigns))

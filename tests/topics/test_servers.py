@@ -84,6 +84,7 @@ def test_an_election_is_told_with_the_moment_of_the_kill() -> None:
     world.say("server-2", "exited", signal=9)
     killed = world.now
     world.wait(600)
+    world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
     world.probe(s2="", s3="looking", s1="looking")
     assert servers(world).vacant == world.now
     world.now += 500
@@ -104,7 +105,7 @@ def grouped(at: float, **modes: str) -> tuple[Probe, ...]:
     """Three groups of one, two and two."""
     groups = {"1": "1", "2": "2", "3": "2", "4": "3", "5": "3"}
     return tuple(
-        Probe(Member(ident, "h", 1, group=group), at, modes.get(f"s{ident}", "follower"), zxid=5 << 32)  # type: ignore[arg-type]
+        Probe(Member(ident, "h", int(ident), group=group), at, modes.get(f"s{ident}", "follower"), zxid=5 << 32)  # type: ignore[arg-type]
         for ident, group in groups.items()
     )
 

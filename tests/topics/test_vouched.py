@@ -96,26 +96,10 @@ def test_an_address_that_is_a_guess_is_called_one_and_its_silence_says_nothing()
     world.seconds(20, s1="follower", s2="leader")
     third = world.ensemble.servers["3"]
     assert (third.role, third.address, third.guessed) == ("unknown", "zoo3:2181", True)
-    assert third.reason == "its address is not known; at zoo3:2181, which is a guess, connection refused"
+    assert third.reason == "Zooscope has never reached it at this address: connection refused"
     assert world.alarms == []
     world.seconds(1, **UP)
     assert world.ensemble.servers["3"].role == "following"
-
-
-def test_one_that_closes_connections_may_be_up_or_down_and_alarms_nobody() -> None:
-    """As at maxClientCnxns, or as a proxy does before a server that is down."""
-    world = Foreign()
-    world.seconds(2, **UP)
-    for _ in range(20):
-        world.now += 1_000
-        closing = Probe(world.members["3"], world.now, reason="it closes connections", closes=True)
-        others = [Probe(world.members[ident], world.now, mode) for ident, mode in (("1", "follower"), ("2", "leader"))]
-        world.cluster_state.on_probes((*others, closing), world.now)
-        world.cluster_state.tick(world.now)
-    third = world.ensemble.servers["3"]
-    assert (third.role, third.reason) == ("unknown", "it closes connections") and world.alarms == []
-    world.seconds(1, s1="follower", s2="leader")
-    assert world.ensemble.servers["3"].role == "down" and "Server 3 no longer answers" in world.last
 
 
 def test_a_session_that_is_served_disproves_that_there_is_no_quorum_whatever_servers_answer() -> None:

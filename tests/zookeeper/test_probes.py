@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import socket
+import struct
 import time
 
 import pytest
@@ -19,7 +21,7 @@ from zkbridge.zookeeper.srvr import Srvr, parse
 
 
 def test_srvr_is_read() -> None:
-    assert parse(SRVR % (b"3.8.0", b"follower")) == Srvr("follower", "3.8.0", 0x100000007, 0.5, 2, 3, 5, 0.0, 9.0)
+    assert parse(SRVR % (b"3.8.0", b"follower")) == Srvr("follower", "3.8.0", 0x100000007, 0.5, 2, 3, 5, 0.0, 9.0, 1)
     assert parse(b"This ZooKeeper instance is not currently serving requests\n").mode == "looking"
     assert parse(SRVR % (b"3.5.9", b"leader")).too_old
     assert not parse(SRVR % (b"3.10.1", b"leader")).too_old
@@ -106,7 +108,18 @@ async def test_a_server_that_serves_the_own_session_keeps_its_role_when_srvr_goe
     assert (full.mode, full.version, full.zxid) == ("leader", "3.8.0", own.zxid)
     assert full.reason.startswith("it accepts no more connections")
     assert unsure.mode == "mute", "the connection is another: it may have taken another role meanwhile"
-    assert (closing.mode, closing.closes) == ("", True) and "maxClientCnxns" in closing.reason
+    assert closing.mode == ""
+
+
+@pytest.mark.parametrize("resets", [False, True])
+async def test_connection_limit_is_suspected_only_if_an_idle_connection_is_reset(resets: bool) -> None:
+    async def close(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        writer.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", resets, 0))
+        writer.write_eof()
+
+    async with serving(close) as port:
+        result, _ = await probe(port, None)
+    assert (result.mode, result.at_limit, "maxClientCnxns" in result.reason) == ("", resets, resets)
 
 
 async def test_the_connection_that_asks_is_no_clients() -> None:

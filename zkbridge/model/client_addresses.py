@@ -16,6 +16,10 @@ from zkbridge.model.observations import Where
 Address = tuple[str, int]
 Placed = dict[str, tuple[Address, Where]]
 
+# What can be found at an address instead of a single server of the ensemble.
+SEVERAL = -1
+FOREIGN = -2
+
 
 class Endpoint(msgspec.Struct, frozen=True):
     """A server in the configuration: its host for clients, its host for other servers, and its client port, if the
@@ -41,7 +45,7 @@ class Endpoint(msgspec.Struct, frozen=True):
 
 def placed(servers: Sequence[Endpoint], connect: Sequence[Address], found: Mapping[Address, int]) -> Placed:
     """The address of each server by id, and how certain it is. ``found``: the `Endpoint.mark` that answered at each
-    address."""
+    address, or `SEVERAL` or `FOREIGN`. An address that only the configuration names is a guess until it is found."""
     at: Placed = {}
     free = dict.fromkeys(connect)
 
@@ -66,11 +70,8 @@ def placed(servers: Sequence[Endpoint], connect: Sequence[Address], found: Mappi
         alone = _alone(server, servers, connect) if server.port is None else None
         if alone is not None and alone in free and alone not in found:
             put(server, alone)
-    for server in _without(servers, at):
-        if server.port is not None and not translated:
-            put(server, (server.host, server.port))
     rest, left = _without(servers, at), [one for one in free if one not in found]
-    if len(rest) == len(left) == 1 and len(servers) == len(connect):
+    if len(rest) == len(left) == 1 and len(servers) == len(connect) and (rest[0].port is None or translated):
         put(rest[0], left[0])
     for server in _without(servers, at):
         guess = _guessed(server, servers, connect)

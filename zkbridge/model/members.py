@@ -44,6 +44,13 @@ def members(
     )
 
 
+def lists_every_server(config: str, connect: Sequence[Address]) -> bool:
+    """Return whether the connect string consists of exactly the client addresses that the configuration advertises."""
+    endpoints = [_endpoint(spec, secure=False) for spec in read(config).specs.values()]
+    matches = [[endpoint.id for endpoint in endpoints if endpoint.at(address)] for address in set(connect)]
+    return sorted(matches) == sorted([endpoint.id] for endpoint in endpoints)
+
+
 def on_admin_port(known: Sequence[Member], port: int | None) -> tuple[Member, ...]:
     """Add the port of AdminServer, which is the same on every server. If several servers run on one host, only one of
     them can have the port, and it is not known which one. So none of them gets it, and neither does a server without a

@@ -139,8 +139,8 @@ class Probe(msgspec.Struct, frozen=True):
     """What it does not report, and the setting that would help."""
     latency_min: float | None = None
     latency_max: float | None = None
-    closes: bool = False
-    """Without a mode: it closes each connection at once, so it may be up or down."""
+    at_limit: bool = False
+    """Without a mode: it resets each connection at once, as a running server does at ``maxClientCnxns``."""
     late: bool = False
     """Without a mode: it did not answer in time, or could not be reached, so it may serve others."""
 

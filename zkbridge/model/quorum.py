@@ -225,7 +225,7 @@ class QuorumEvidence(msgspec.Struct, frozen=True):
     may serve clients, though they do not answer Zooscope. ``led``: whether one of those that answer leads or has a
     leader. ``vouched``: whether the ensemble serves Zooscope's own session and accepts changes. ``doubted``: whether
     the leader that they follow does not answer. ``unled``: whether a test session could not be opened, so that there is
-    no leader.
+    no leader. ``unknown``: the number of voters about which there is no evidence.
     """
 
     up: Collection[str]
@@ -235,28 +235,29 @@ class QuorumEvidence(msgspec.Struct, frozen=True):
     vouched: bool = False
     doubted: bool = False
     unled: bool = False
-
-
-_VOUCHED = "and serves Zooscope"
-"""How the words of a quorum end if only Zooscope's own session shows that there is one."""
+    unknown: int = 0
 
 
 def verdict(rule: Rule, evidence: QuorumEvidence) -> Quorum:
     """The quorum from all evidence. If the ensemble serves our session, there is a quorum, even if too few servers
     answered or none of them has a leader."""
-    found = quorum(rule, evidence.up, evidence.led and not evidence.unled, evidence.serving)
+    known = quorum(rule, evidence.up, evidence.led and not evidence.unled, evidence.serving)
+    known = msgspec.structs.replace(known, unknown=evidence.unknown)
     if not rule.voters or evidence.unled:
-        return found
+        return known
     needs = f"needs {_of(rule)}"
-    if evidence.vouched and not found.held:
-        return msgspec.structs.replace(found, held=True, can_lose=0, words=f"{needs}, {_VOUCHED}")
-    if not found.held and rule.holds([*evidence.serving, *evidence.silent]):
-        told = f"{needs}, has {found.up or 'none'} for sure: of {count(len(evidence.silent), 'server')} it is not known"
-        return msgspec.structs.replace(found, words=told, unsure=True)
-    if found.held and evidence.doubted and not evidence.vouched:
-        told = f"{needs}, has {found.up}, but its leader does not answer"
-        return msgspec.structs.replace(found, can_lose=0, words=told)
-    return found
+    if evidence.vouched and not known.held:
+        text = f"{needs}, and serves Zooscope"
+        return msgspec.structs.replace(known, held=True, can_lose=0, words=text, lower_bound=True)
+    if not known.held and rule.holds([*evidence.serving, *evidence.silent]):
+        text = f"{needs}, has {known.up or 'none'} for sure: of {count(len(evidence.silent), 'server')} it is not known"
+        return msgspec.structs.replace(known, words=text, unsure=True, lower_bound=True)
+    if known.held and evidence.doubted and not evidence.vouched:
+        text = f"{needs}, has {known.up}, but its leader does not answer"
+        return msgspec.structs.replace(known, can_lose=0, words=text, lower_bound=True)
+    if known.held and evidence.unknown:
+        return msgspec.structs.replace(known, words=f"{needs}, has at least {known.up}", lower_bound=True)
+    return known
 
 
 def quorum(rule: Rule, up: Collection[str], led: bool, serving: Collection[str] | None = None) -> Quorum:
@@ -290,21 +291,27 @@ _NAMED = 5
 
 
 def arithmetic(
-    rule: Rule, quorum: Quorum, up: Collection[str], serving: Collection[str], observers: Sequence[str]
+    rule: Rule,
+    quorum: Quorum,
+    up: Collection[str],
+    serving: Collection[str],
+    observers: Sequence[str],
+    has_foreign: bool = False,
 ) -> Arithmetic:
     """A quorum in words: what it takes, what it can lose, and whose loss would hurt.
 
-    ``quorum`` is the verdict on ``up`` and ``serving``, as `zkbridge.topics.ensemble` has it.
+    ``quorum`` is the verdict on ``up`` and ``serving``, as `zkbridge.topics.ensemble` has it. ``has_foreign``:
+    whether the connect string also leads to other installations.
     """
     groups = rule.groups or (VotingGroup("", dict.fromkeys(rule.voters, 1), rule.voters),)
-    worst = rule.worst(serving) if quorum.held else ()
+    worst = rule.worst(serving) if quorum.held and not quorum.lower_bound else ()
     sentences = [
         *_what_it_takes(rule, quorum),
         *(_what_it_can_lose(rule, quorum, serving, worst) if quorum.held else _what_is_missing(rule, quorum, up)),
         *_who_does_not_count(rule, up, serving, observers),
     ]
     return Arithmetic(
-        _headline(rule, quorum, up),
+        "Separate installations: only one is shown" if has_foreign else _headline(rule, quorum, up),
         sentences,
         [
             QuorumGroup(
@@ -329,15 +336,15 @@ def _headline(rule: Rule, quorum: Quorum, up: Collection[str]) -> str:
         return f"{len(up)} of {len(rule.voters)} answer: quorum not known"
     if not quorum.held:
         return f"{told}: no quorum"
-    if quorum.words.startswith("follows"):
-        return f"{told}, of those that are known"
-    if quorum.words.endswith(_VOUCHED):
-        return f"{told}, as far as is known: the quorum holds"
+    if quorum.lower_bound:
+        if quorum.unknown and quorum.words.startswith("needs"):
+            return f"Quorum holds: state of {quorum.unknown} of {count(len(rule.voters), 'voter')} unknown"
+        return "Quorum holds: not every voter is confirmed"
     return f"{told}: can lose {quorum.can_lose or 'none'}"
 
 
 def _what_it_takes(rule: Rule, quorum: Quorum) -> list[str]:
-    if not rule.voters or quorum.words.startswith("follows"):
+    if not rule.voters or not quorum.words.startswith("needs"):
         return [f"It {quorum.words}."] if rule.voters else []
     if rule.unit == "groups":
         return [
@@ -351,12 +358,14 @@ def _what_it_takes(rule: Rule, quorum: Quorum) -> list[str]:
 
 
 def _what_it_can_lose(rule: Rule, quorum: Quorum, serving: Collection[str], worst: tuple[str, ...]) -> list[str]:
-    if quorum.words.endswith(_VOUCHED):
-        told = ["There is a quorum, because the ensemble serves Zooscope."]
-        if quorum.up < quorum.needs:
-            told.append("Zooscope could not ask every server; each of these says why.")
-        return told
-    if quorum.words.startswith("follows") or len(rule.voters) == 1:
+    if not quorum.words.startswith("needs"):
+        return []
+    if quorum.lower_bound:
+        proof = ["There is a quorum, because the ensemble serves Zooscope."] if quorum.up < quorum.needs else []
+        if quorum.can_lose:
+            return [f"It can lose at least {count(quorum.can_lose, 'server')}."]
+        return [*proof, "How many servers it can lose is unknown, because Zooscope cannot confirm every voter."]
+    if len(rule.voters) == 1:
         return []
     spare, decisive = quorum.can_lose, rule.decisive(serving)
     lucky = len(serving) - rule.fewest(serving)
@@ -380,10 +389,10 @@ def _what_it_can_lose(rule: Rule, quorum: Quorum, serving: Collection[str], wors
 def _what_is_missing(rule: Rule, quorum: Quorum, up: Collection[str]) -> list[str]:
     if not rule.voters:
         return []
-    if quorum.up >= quorum.needs:
+    if quorum.up >= quorum.needs and not quorum.unsure:
         return ["Enough servers are up, but none leads. Nothing can be written until they have elected a leader."]
     if quorum.words.startswith("is not known"):
-        return ["No server has answered yet."]
+        return []
     if quorum.unsure:
         return ["Too few servers answer Zooscope to tell whether there is a quorum."]
     if rule.unit != "groups":

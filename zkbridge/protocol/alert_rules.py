@@ -33,6 +33,8 @@ _KEYS: dict[str, tuple[str, ...]] = {
     "server-down": (),
     "stale": (),
     "application": (),
+    "outside-quorum": (),
+    "separate-installations": (),
     "lag": ("above", "clear"),
     "latency": ("above", "clear"),
     "sessions": ("above", "clear"),
@@ -78,6 +80,8 @@ DEFAULTS: dict[str, Rule] = {
     "stale": Rule("stale", hold=15, clear_for=5),
     # Shards are also without a leader for a few seconds during an election, and while a collection is created.
     "application": Rule("application", "critical", hold=15, clear_for=5),
+    "outside-quorum": Rule("outside-quorum", hold=30, clear_for=5),
+    "separate-installations": Rule("separate-installations", "critical", hold=3, clear_for=5),
 }
 """The rules if the configuration has none."""
 

@@ -8,7 +8,17 @@ from zkbridge.protocol.base import Message, Ms, Request
 
 Severity = Literal["info", "warning", "critical"]
 RuleKind = Literal[
-    "no-quorum", "no-spare", "server-down", "lag", "latency", "members", "sessions", "stale", "application"
+    "no-quorum",
+    "no-spare",
+    "server-down",
+    "lag",
+    "latency",
+    "members",
+    "sessions",
+    "stale",
+    "application",
+    "outside-quorum",
+    "separate-installations",
 ]
 
 Sender = Literal["", "this", "another", "nobody", "unknown"]

@@ -14,11 +14,17 @@ VOTING: frozenset[Role] = frozenset({"leading", "following", "standalone"})
 SERVING = VOTING | {"observing"}
 """Roles in which a server accepts changes from clients."""
 
+NOT_SERVING: frozenset[Role] = frozenset({"looking", "read-only"})
+"""Roles in which a server is running, but outside the quorum."""
+
+Contact = Literal["answers", "lost", "never"]
+
 ProcessState = Literal["running", "stopped", "killed", "exited", "paused"]
 
 
 class Server(Message, frozen=True):
-    """One server. ``looking``: it answers but serves nobody (no leader known to it)."""
+    """One server. ``looking``: it answers but serves nobody (no leader known to it). ``down``: it does not answer, and
+    there is evidence that it failed. ``unknown``: there is no evidence either way."""
 
     id: str
     """Its number in the configuration, or host:port if that is not known."""
@@ -26,7 +32,7 @@ class Server(Message, frozen=True):
     """host:port for clients; empty if it is not known."""
     role: Role
     since: Ms
-    """When it got this role."""
+    """When it was first seen in this role."""
     voter: bool = True
     decisive: bool = False
     """Whether the quorum is lost if this server alone fails."""
@@ -62,6 +68,10 @@ class Server(Message, frozen=True):
     """When the first of these faults began."""
     actions: list[str] = []
     """The actions that are possible now: ``stop``, ``kill``, ``pause``, ``resume``, ``start``, ``remove``, ``wipe``."""
+    since_or_earlier: bool = False
+    """Whether it may have had this role before ``since``, because Zooscope did not see the change."""
+    contact: Contact = "answers"
+    """Whether it answers Zooscope, has stopped answering, or has never answered at its current address."""
 
 
 class Quorum(Message, frozen=True):
@@ -81,6 +91,10 @@ class Quorum(Message, frozen=True):
     of: Literal["servers", "groups", "votes"] = "servers"
     unsure: bool = False
     """Whether it is not known if there is a quorum. Then ``held`` is false."""
+    unknown: int = 0
+    """The number of voters whose role is ``unknown``."""
+    lower_bound: bool = False
+    """Whether ``up`` and ``can_lose`` may be too low, because Zooscope cannot see every voter."""
 
 
 class Ensemble(Message, frozen=True):
@@ -98,6 +112,12 @@ class Ensemble(Message, frozen=True):
     """In a lab: processes of servers that are not members, because they have not joined yet or were removed. By id."""
     answered: bool = True
     """Whether any server has ever answered. Until then, nothing is known about the quorum."""
+    lost_since: Ms | None = None
+    """Since when there has been no quorum. Every page and alert uses this time."""
+    unidentified_outside: int = 0
+    """How many of the voters whose role is ``unknown`` are known to be outside the quorum, though not which ones."""
+    foreign: list[str] = []
+    """Addresses of the connect string that lead to another ensemble or standalone server than the one shown."""
 
 
 # Topic ``servers``: what servers tell beyond topic ``ensemble``, their quorum in words, and who has led them.
@@ -229,7 +249,7 @@ class Servers(Message, frozen=True):
     began: Ms
     """Since when Zooscope has watched who leads."""
     vacant: Ms | None = None
-    """Since when nobody leads."""
+    """Since when there has been no quorum, and so no leader."""
     restart: RollingRestart | None = None
     """The one that is under way, or else the last one."""
 

@@ -22,6 +22,11 @@ REWOUND: frozenset[str] = frozenset({"restored", "moved-backwards"})
 ACCEPT = f"If this was intended, accept the current state on the page or with '{COMMAND} accept'."
 """The hint of these."""
 
+SEPARATE_INSTALLATIONS_HINT = (
+    "Clients that use the same addresses see different data on different connections. Give the servers the same "
+    "server.N lines in zoo.cfg, or configure each installation as its own cluster and restart Zooscope."
+)
+
 
 class Cost(Message, frozen=True):
     """What the bridge's session asks of the ensemble, and what its self-check found."""
@@ -41,7 +46,7 @@ class Cost(Message, frozen=True):
 
 
 class Status(Message, frozen=True):
-    """``since`` is when ``state`` began; for ``stale``, ``catching-up`` and ``no-quorum`` also how old the tree is."""
+    """``since`` is when ``state`` began; for ``stale`` and ``catching-up`` also how old the tree is."""
 
     state: State
     since: Ms

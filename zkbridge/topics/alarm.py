@@ -23,6 +23,8 @@ class Finding(msgspec.Struct, frozen=True):
     """What is wrong, in a sentence."""
     gone: bool = False
     """Whether its subject is no longer there. Then nothing can be wrong with it."""
+    since: Ms | None = None
+    """When the condition began, if that is known more exactly than from this evaluation."""
 
     @property
     def known(self) -> bool:
@@ -81,7 +83,7 @@ class Alarm:
             self._restart()
             return ""
         if self.state == "quiet":
-            self.state, self.since = "pending", now
+            self.state, self.since = "pending", finding.since or now
         if not self._count(True, passed, self.hold):
             return ""
         self.state, self.fired = "firing", now

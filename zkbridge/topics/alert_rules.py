@@ -8,13 +8,14 @@ from typing import NamedTuple
 import msgspec
 
 from zkbridge.model.observations import SessionFacts
-from zkbridge.model.text import clean, count, duration
+from zkbridge.model.text import clean, count, duration, listing
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.base import Ms
-from zkbridge.protocol.ensemble import Ensemble, Server
+from zkbridge.protocol.ensemble import NOT_SERVING, SERVING, Ensemble, Server
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.sessions import SessionChurn
 from zkbridge.topics.alarm import IDLE, UNKNOWN, Finding
+from zkbridge.topics.status import describe_foreign_addresses
 
 LEADS = frozenset({"leading", "standalone"})
 
@@ -52,7 +53,7 @@ def _no_quorum(rule: Rule, figures: Figures) -> Findings | None:
     words = f"The ensemble has no quorum: it {ensemble.quorum.words}."
     if ensemble.quorum.up >= ensemble.quorum.needs:
         words = "The ensemble has no leader: enough servers are up, but none leads, so nothing can be written."
-    return {"": Finding(not held, held, words=words)}
+    return {"": Finding(not held, held, words=words, since=ensemble.lost_since)}
 
 
 def _no_spare(rule: Rule, figures: Figures) -> Findings | None:
@@ -60,8 +61,7 @@ def _no_spare(rule: Rule, figures: Figures) -> Findings | None:
     if ensemble is None or not ensemble.answered:
         return None
     quorum = ensemble.quorum
-    doubted = quorum.held and not quorum.can_lose and not quorum.words.endswith("can lose none")
-    if quorum.unsure or doubted or figures.restarting:
+    if quorum.unsure or (quorum.lower_bound and not quorum.can_lose) or figures.restarting:
         return {"": UNKNOWN}
     words = f"The ensemble can lose no more servers: it {quorum.words}."
     return {"": Finding(not quorum.can_lose, quorum.can_lose > 0, words=words)}
@@ -76,6 +76,45 @@ def _server_down(rule: Rule, figures: Figures) -> Findings | None:
         return Finding(down, not down and server.role != "looking", words=f"Server {clean(server.id)} is down{why}.")
 
     return _each(figures, one)
+
+
+def _outside_quorum(rule: Rule, figures: Figures) -> Findings | None:
+    """Find voters that are missing from the quorum in a way that ``server-down`` and ``no-quorum`` do not report."""
+    ensemble = figures.ensemble
+    if ensemble is None:
+        return None
+
+    def evaluate(server: Server) -> Finding:
+        name = f"Server {clean(server.id)}"
+        if server.role in SERVING or not server.voter:
+            return Finding(False, True)
+        if figures.no_quorum or server.id in figures.restarting:
+            return UNKNOWN
+        if server.role in NOT_SERVING:
+            return Finding(True, False, words=f"{name} is running but has not joined the quorum. Check its log.")
+        if server.role == "unknown" and server.contact == "lost" and ensemble.quorum.held:
+            reason = clean(server.reason, 160)
+            return Finding(True, False, words=f"{name} stopped answering and may be outside the quorum: {reason}.")
+        return UNKNOWN
+
+    findings = _each(figures, evaluate)
+    if findings is None:
+        return None
+    findings[""] = UNKNOWN if ensemble.quorum.unknown or figures.no_quorum else Finding(False, True)
+    if (missing := ensemble.unidentified_outside) and not figures.restarting:
+        suspects = [
+            clean(server.id) for server in ensemble.servers.values() if server.voter and server.role == "unknown"
+        ]
+        message = f"{missing} of servers {listing(suspects)} {'is' if missing == 1 else 'are'} outside the quorum."
+        findings[""] = Finding(True, False, words=f"{message} Zooscope cannot tell which. Check their logs.")
+    return findings
+
+
+def _separate_installations(rule: Rule, figures: Figures) -> Findings | None:
+    ensemble = figures.ensemble
+    if ensemble is not None and ensemble.foreign:
+        return {"": Finding(True, False, words=describe_foreign_addresses(ensemble.foreign))}
+    return {"": Finding(False, True)} if figures.session.served else None
 
 
 def _lag(rule: Rule, figures: Figures) -> Findings | None:
@@ -190,6 +229,19 @@ KINDS: dict[str, Kind] = {
         lambda rule: "a server is down",
         lambda subject, value: f"Server {subject} answers again",
         True,
+    ),
+    "outside-quorum": Kind(
+        _outside_quorum,
+        lambda rule: "a voter is outside the quorum",
+        lambda subject, value: (
+            f"Server {subject} is in the quorum again" if subject else "All voters are accounted for"
+        ),
+        of_servers=True,
+    ),
+    "separate-installations": Kind(
+        _separate_installations,
+        lambda rule: "the connect string leads to separate installations",
+        lambda subject, value: "The connect string leads to a single installation again",
     ),
     "lag": Kind(
         _lag,

@@ -32,6 +32,7 @@ from zkbridge.model.observations import (
     Usage,
     hexadecimal,
     signed,
+    spell_address,
 )
 from zkbridge.model.process_log import Record, is_node
 from zkbridge.model.seen_clients import SeenClient
@@ -283,7 +284,15 @@ class ClusterState:
         """What one server reports besides ``srvr``."""
         self._server_details.take(details)
         self.session_topics.churn.add_counters(details)
+        self._ensemble_state.take_leader_report(details)
         self._stamps.touch("servers", "ensemble")
+
+    def on_foreign_addresses(self, addresses: Sequence[tuple[str, int]]) -> None:
+        """Record which addresses of the connect string lead to other installations."""
+        foreign = [spell_address(*address) for address in addresses]
+        if foreign != self._ensemble_state.foreign:
+            self._ensemble_state.foreign = foreign
+            self._stamps.touch("ensemble", "servers", "status")
 
     def on_watches(self, lists: ListedWatches) -> None:
         """Servers listed who watches what."""
@@ -431,6 +440,10 @@ class ClusterState:
     def restore(self, alerts: Sequence[Alert], now: Ms) -> None:
         """Alerts that fired in an earlier run of the bridge."""
         self.alert_monitor.alerts.restore(alerts, now)
+        rules = self.alert_monitor.alerts.rules
+        for alert in alerts:
+            if alert.rule in rules and rules[alert.rule].kind == "no-quorum":
+                self._ensemble_state.resume_loss(alert.since)
         self._stamps.touch("alerts")
 
     def recorded(self, problem: Problem | None) -> None:
@@ -488,7 +501,8 @@ class ClusterState:
                 self._meter.value,
                 now,
             )
-            return msgspec.structs.replace(value, problem=value.problem or self._unrecorded)
+            problem = status.add_foreign_addresses(value.problem, self._ensemble_state.foreign)
+            return msgspec.structs.replace(value, problem=problem or self._unrecorded)
         plain: dict[str, Callable[[], Message]] = {
             "ensemble": lambda: self._ensemble_state.value(now, self._faults.state, self._faults.since),
             "servers": lambda: msgspec.structs.replace(

@@ -11,9 +11,10 @@ from zkbridge.model.members import Shift, shift, votes
 from zkbridge.model.observations import Details, Member, Probe, Tally, hexadecimal
 from zkbridge.model.process_log import server_of
 from zkbridge.model.quorum import QuorumEvidence, Rule, verdict
+from zkbridge.model.server_evidence import ServerEvidence
 from zkbridge.model.text import duration
 from zkbridge.protocol.base import Ms
-from zkbridge.protocol.ensemble import VOTING, Ensemble, ProcessState, Quorum, Role, Server
+from zkbridge.protocol.ensemble import NOT_SERVING, VOTING, Ensemble, ProcessState, Quorum, Role, Server
 
 HOLD = 12_000.0
 """ms for which an average is of late: two rounds of questions, and their deadline."""
@@ -84,17 +85,6 @@ STALE = 5_000
 """ms after which a server's last answer says nothing any more, and after which a server that answers none counts as
 lost if others miss it too."""
 
-_ROLES: dict[str, Role] = {
-    "": "down",
-    "leader": "leading",
-    "follower": "following",
-    "observer": "observing",
-    "standalone": "standalone",
-    "read-only": "read-only",
-    "looking": "looking",
-    "mute": "unknown",
-}
-
 _ENDED = {
     "killed": "its process was killed",
     "stopped": "its process was stopped",
@@ -145,6 +135,17 @@ class EnsembleState:
         """The highest zxid that any server showed, of each of the last epochs, and who showed it."""
         self._probes: dict[str, Probe] = {}
         self._roles: dict[str, tuple[Role, Ms]] = {}
+        self.foreign: list[str] = []
+        """Addresses of the connect string that lead to other installations."""
+        self._evidence = ServerEvidence()
+        self._unwitnessed: set[str] = set()
+        """Servers whose change to the current role was not seen."""
+        self._possible_leaders: list[str] = []
+        """Voters of which one leads with ``leaderServes=no`` or out of reach."""
+        self._ended_epoch = -1
+        """The latest epoch that is known to be over."""
+        self._loss_started: Ms | None = None
+        """Like `quorum_lost`, but kept while it is unknown whether the loss continues."""
 
     @property
     def known(self) -> bool:
@@ -159,6 +160,7 @@ class EnsembleState:
         after)."""
         before = votes(probe.member for probe in self.probes)
         self._probes = {probe.member.id: probe for probe in probes}
+        self._evidence.add_round(self._probes, now)
         self.paces.keep(self._probes)
         self.passing.clear()
         self.passing.update(probe.member.id for probe in probes if not probe.member.named)
@@ -166,6 +168,16 @@ class EnsembleState:
         self.shift = shift(before, votes(probe.member for probe in probes))
         self.answered = self.answered or any(probe.mode for probe in probes)
         return self.age(now)
+
+    def take_leader_report(self, details: Details) -> None:
+        """Use the leader's count of its followers as evidence about voters that do not answer."""
+        if details.server == self.leader and details.followers is not None:
+            roles = {server: self.role(server) for server in self.voters()}
+            self._evidence.add_leader_report(details.server, details.followers, roles, details.at)
+
+    def resume_loss(self, since: Ms) -> None:
+        """Keep the start of a loss of quorum from before a restart, unless a quorum is seen first."""
+        self._loss_started = since
 
     def _see(self, probes: tuple[Probe, ...]) -> None:
         for probe in probes:
@@ -181,8 +193,7 @@ class EnsembleState:
     def age(self, now: Ms) -> list[tuple[str, Role, Role]]:
         """Update the roles for ``now``, because old answers no longer count. Returns the roles that have changed."""
         roles = {ident: self._role(probe, now) for ident, probe in self._probes.items()}
-        if self._agrees and roles.get(self._led) in _SILENT and "following" in roles.values():
-            roles[self._led] = "leading"
+        self._infer_leader(roles, now)
         self.leader = self._leading(roles, now)
         differ: list[tuple[str, Role, Role]] = []
         for ident, role in roles.items():
@@ -190,29 +201,64 @@ class EnsembleState:
             if before is None or before[0] != role:
                 differ.append((ident, before[0] if before else "unknown", role))
                 self._roles[ident] = (role, self._probes[ident].at if role != "unknown" else now)
+                is_witnessed = before is not None and before[0] != "unknown"
+                self._unwitnessed = self._unwitnessed - {ident} if is_witnessed else self._unwitnessed | {ident}
         self._roles = {ident: known for ident, known in self._roles.items() if ident in roles}
+        self._unwitnessed &= roles.keys()
         self._led = self.leader or self._led
         if not self.doubted():
             self._agrees = None
         self.unled = self._agrees is False and (not self._late(self._led) or self._lasts(self._led, now))
         self._silent = self._may_serve(now)
-        quorum = self.quorum()
-        if self.unled and self.quorum_lost is None:
-            self.quorum_lost = self._roles[self._led][1]
-        elif not self.unled and (quorum.held or quorum.unsure):
-            if self.quorum_lost is not None and quorum.held:
-                self.regained = now
-            self.quorum_lost = None
-        elif self.quorum_lost is None:
-            self.quorum_lost = now
+        self._track_loss(self.quorum(), now)
         return differ
+
+    def _infer_leader(self, roles: dict[str, Role], now: Ms) -> None:
+        """Correct ``roles`` where the followers show that there is a leader, but no server says that it leads."""
+        voters = {server: roles[server] for server in self.voters()}
+        if "looking" in voters.values() and not VOTING.intersection(voters.values()):
+            self._ended_epoch = self._reign
+        superseded = [self._led] if self._is_superseded() else []
+        candidates = self._evidence.leader_candidates(voters, superseded, now)
+        if self._led in candidates and not superseded and self._ended_epoch != self._reign:
+            candidates = [self._led] if roles[self._led] == "looking" else []
+        self._possible_leaders = candidates
+        if len(candidates) == 1:
+            roles[candidates[0]] = "leading"
+            if candidates[0] != self._led:
+                self._ended_epoch = self._reign
+        elif candidates:
+            roles.update({server: "unknown" for server in candidates if roles[server] == "looking"})
+        elif self._agrees and not superseded and roles.get(self._led) in _SILENT and "following" in roles.values():
+            roles[self._led] = "leading"
+
+    def _follower_epoch(self) -> int:
+        return max(((probe.zxid or 0) >> 32 for probe in self.probes if probe.mode == "follower"), default=0)
+
+    def _is_superseded(self) -> bool:
+        """Return whether followers are in a later epoch than the last known leader."""
+        return self._follower_epoch() > self._reign
+
+    def _track_loss(self, quorum: Quorum, now: Ms) -> None:
+        if self.unled or not (quorum.held or quorum.unsure):
+            if self._loss_started is None:
+                self._loss_started = self._roles[self._led][1] if self.unled else now
+            self.quorum_lost = self._loss_started
+            return
+        if quorum.held:
+            if self.quorum_lost is not None:
+                self.regained = now
+            self._loss_started = None
+        self.quorum_lost = None
 
     def doubted(self) -> list[Member]:
         """Voters that follow a leader which does not answer. It may still lead them, or may have stopped."""
         led = self._probes.get(self._led)
         if led is None or self.leader not in ("", self._led) or (led.mode and self.role(self._led) not in _SILENT):
             return []
-        return [self._probes[ident].member for ident in self.voters() if self.role(ident) == "following"]
+        if self._is_superseded():
+            return []
+        return [probe.member for probe in self.probes if probe.member.voter and probe.mode == "follower"]
 
     def tried(self, agrees: bool) -> None:
         """Whether the `doubted` servers can agree on something."""
@@ -232,13 +278,19 @@ class EnsembleState:
         """Voters that may serve clients, though they do not answer Zooscope. One that only is late is among them, until
         another server has looked for a leader in vain for as long. After a loss, it has to answer first."""
         voters = self.voters()
-        sought = any(self.role(ident) in ("looking", "read-only") and self._lasts(ident, now) for ident in voters)
-        return [
-            ident
-            for ident in voters
-            if self.role(ident) == "unknown"
-            or (self._late(ident) and self.quorum_lost is None and not (sought and self._lasts(ident, now)))
-        ]
+        sought = any(
+            self.role(ident) in NOT_SERVING and (ident in self.passing or self._lasts(ident, now)) for ident in voters
+        )
+
+        def may_serve(server: str) -> bool:
+            probe = self._probes[server]
+            if self.role(server) == "unknown":
+                # An address that the user supplied refuses connections, and a voter confirms that it finds no quorum.
+                refuses = probe.member.where == "known" and not (probe.mode or probe.late or probe.at_limit)
+                return not (refuses and sought and not self.serving())
+            return self._late(server) and self.quorum_lost is None and not (sought and self._lasts(server, now))
+
+        return [server for server in voters if may_serve(server)]
 
     def role(self, ident: str) -> Role:
         return self._roles[ident][0] if ident in self._roles else "unknown"
@@ -259,7 +311,12 @@ class EnsembleState:
 
     def epoch(self) -> int | None:
         """Epoch of the server that leads."""
-        return self._epoch_of(self.leader) or None if self.leader else None
+        if not self.leader:
+            return None
+        epoch = self._epoch_of(self.leader)
+        # Until the first transaction of a new epoch, followers still show the previous one.
+        is_outdated = self.leader in self._possible_leaders and epoch <= self._ended_epoch
+        return None if is_outdated else epoch or None
 
     @property
     def rule(self) -> Rule:
@@ -282,19 +339,27 @@ class EnsembleState:
         # A server that follows or observes has a leader, even if that one does not answer or is not in the list. Until
         # the configuration is read, observers are among these "voters".
         follows = any(self.role(ident) in ("following", "observing") for ident in voters)
-        if voters and not self.answered:
-            return Quorum(
-                rule.size, rule.needs, 0, 0, False, "is not known, because no server has answered yet", rule.unit, True
-            )
-        led, doubted = self.leader in voters or follows, bool(self.doubted()) and not self._agrees
-        evidence = QuorumEvidence(up, self.serving(), self._silent, led, self.vouched, doubted, self.unled)
-        found = verdict(rule, evidence)
         named = any(probe.member.named for probe in self._probes.values())
+        roles = [self.role(ident) for ident in voters]
+        unknown = roles.count("unknown")
+        reason = "" if self.answered else "no server has answered yet"
+        if not named and (("standalone" in roles and len(roles) > 1) or roles == ["looking"]):
+            # The addresses may be aliases, separate installations, or the only way into a larger ensemble.
+            reason = "the configuration has not been read yet"
+        if voters and reason:
+            text = f"is not known, because {reason}"
+            return Quorum(rule.size, rule.needs, 0, 0, False, text, rule.unit, True, unknown, lower_bound=True)
+        led, doubted = self.leader in voters or follows, bool(self.doubted()) and not self._agrees
+        evidence = QuorumEvidence(up, self.serving(), self._silent, led, self.vouched, doubted, self.unled, unknown)
+        quorum = verdict(rule, evidence)
+        # Below, the connect string names only a part of the ensemble, so a majority of this list says nothing.
         if follows and not self.leader and (len(up) == len(voters) or not (named or self.doubted())):
-            # The connect string names a part of the ensemble, so a majority of this list says nothing.
-            words = "follows a leader that Zooscope does not know"
-            return msgspec.structs.replace(found, held=True, can_lose=0, words=words)
-        return found
+            text = "follows a leader that Zooscope does not know"
+        elif not named and roles == ["leading"]:
+            text = "has a leader, but its configuration has not been read"
+        else:
+            return quorum
+        return msgspec.structs.replace(quorum, held=True, unsure=False, can_lose=0, words=text, lower_bound=True)
 
     def value(
         self,
@@ -304,7 +369,7 @@ class EnsembleState:
     ) -> Ensemble:
         """``link_of`` gives the state of a process' links to other servers, and ``since`` gives its beginning."""
         lead, found = self._probes.get(self.leader), self.quorum()
-        decisive = frozenset(self.rule.decisive(self.serving()) if found.held else ())
+        decisive = frozenset(self.rule.decisive(self.serving()) if found.held and not found.lower_bound else ())
         return Ensemble(
             {
                 ident: self._server(
@@ -319,7 +384,16 @@ class EnsembleState:
             next((probe.missing for probe in self._probes.values() if probe.missing), ""),
             self._beside(),
             self.answered,
+            self.quorum_lost,
+            self._count_unidentified_outside(now),
+            self.foreign,
         )
+
+    def _count_unidentified_outside(self, now: Ms) -> int:
+        if (report := self._evidence.current_report(now)) is not None:
+            return report.unidentified_outside
+        # Only one of the servers that do not serve can be the leader.
+        return max(0, sum(self._probes[server].mode == "looking" for server in self._possible_leaders) - 1)
 
     def _beside(self) -> dict[str, ProcessState]:
         """Processes of servers that are no members."""
@@ -332,6 +406,12 @@ class EnsembleState:
     def _reason(self, ident: str, probe: Probe, now: Ms) -> str:
         """Why it is down or unknown, or cannot be asked, in words."""
         role, process = self.role(ident), self._processes.get(f"server-{ident}")
+        if probe.mode == "looking" and ident in self._possible_leaders:
+            if role == "leading":
+                return "the others follow it, and it serves no clients itself (leaderServes=no)"
+            return "it serves no clients: it is either outside the quorum, or the leader with leaderServes=no"
+        if role == "following" and not probe.mode:
+            return f"the leader reports it in sync, but Zooscope cannot reach it: {probe.reason}"
         if role == "leading" and not probe.mode:
             return f"the others follow it, but it does not answer Zooscope: {probe.reason}"
         if process is not None and process.state == "paused" and role in _SILENT:
@@ -343,15 +423,25 @@ class EnsembleState:
             return "it answers, but does not serve yet"
         if role == "unknown" and now - probe.at > STALE:
             return f"not asked for {duration(now // 1000 * 1000 - probe.at)}"
-        if role == "unknown" and probe.member.where == "guess":
-            return f"its address is not known; at {_address(probe.member)}, which is a guess, {probe.reason}"
+        if (
+            role == "down"
+            and self._evidence.contact(ident) == "never"
+            and self._evidence.leader_counts(ident, now) is False
+        ):
+            return f"the leader reports it outside the quorum, and Zooscope cannot reach it: {probe.reason}"
+        if role == "unknown" and self._evidence.contact(ident) == "never" and probe.member.where != "nowhere":
+            return f"Zooscope has never reached it at this address: {probe.reason}"
         return probe.reason
 
     def _role(self, probe: Probe, now: Ms) -> Role:
-        if probe.mode == "looking" and len(self._probes) == 1:
-            return "down"  # it starts: alone it has nobody to elect
-        missing = not probe.mode and (probe.closes or probe.member.where != "known")
-        return "unknown" if missing or now - probe.at > STALE else _ROLES[probe.mode]
+        if now - probe.at > STALE:
+            return "unknown"
+        role = self._evidence.role(probe.member.id, now)
+        process = self._processes.get(f"server-{probe.member.id}")
+        if probe.mode or process is None or not process.state:
+            return role
+        # A lab knows its processes and their addresses, so silence there is never a problem of reachability.
+        return role if role == "following" and process.state == "running" else "down"
 
     def _leading(self, roles: dict[str, Role], now: Ms) -> str:
         """The one that leads. Where two say so, an old leader has not noticed yet: the higher epoch wins,
@@ -382,6 +472,8 @@ class EnsembleState:
     def _epoch_of(self, ident: str) -> int:
         """Of one that leads. Where it tells none, it is the latest that was led: a later one has another leader."""
         zxid = self._probes[ident].zxid
+        if ident in self._possible_leaders:
+            return max(self._reign, self._follower_epoch())
         return zxid >> 32 if zxid is not None else self._reign
 
     def _server(
@@ -415,6 +507,8 @@ class EnsembleState:
             link=link[0],
             link_since=link[1] if link[0] else None,
             actions=_actions(process),
+            since_or_earlier=ident in self._unwitnessed,
+            contact=self._evidence.contact(ident),
         )
 
 

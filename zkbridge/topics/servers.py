@@ -61,18 +61,27 @@ class LeaderHistory:
         """The server that leads, or led last."""
         return self._reigns[-1].leader if self._reigns else ""
 
-    @property
-    def vacant(self) -> Ms | None:
-        """Since when nobody leads."""
-        return self._reigns[-1].until if self._reigns else None
-
-    def take(self, leader: Probe | None, before: Probe | None, now: Ms, why: str = "", ended: Ms | None = None) -> None:
+    def take(
+        self,
+        leader: Probe | None,
+        before: Probe | None,
+        now: Ms,
+        why: str = "",
+        ended: Ms | None = None,
+        inferred_epoch: int | None = None,
+    ) -> None:
         """The answers of one round. ``leader``: the answer of the server that leads. ``before``: the current answer of
-        the server that led last, with ``why`` it no longer leads and when its process ``ended``, if that is known."""
+        the server that led last, with ``why`` it no longer leads and when its process ``ended``, if that is known.
+        ``inferred_epoch`` applies if the leader reports no zxid."""
         last = self._reigns[-1] if self._reigns else None
         epoch = last.epoch if last is not None else 0
-        if leader is not None and leader.zxid is not None:
+        if leader is not None and leader.zxid is not None and leader.mode != "looking":
             epoch = leader.zxid >> 32
+        elif leader is not None and inferred_epoch is not None:
+            epoch = inferred_epoch
+            if last is not None and last.until is None and _same(last, leader):
+                # Followers reveal the epoch only after its first transaction.
+                last.epoch = epoch
         if leader is None:
             if last is not None and last.until is None:
                 last.until = before.at if before is not None else now
@@ -198,7 +207,12 @@ class ServerDetails:
         before = probes.get(last)
         ended = self._ensemble_state.ended(last)
         self.reigns.take(
-            probes.get(self._ensemble_state.leader), before, now, self._ensemble_state.why_not(last, now), ended
+            probes.get(self._ensemble_state.leader),
+            before,
+            now,
+            self._ensemble_state.why_not(last, now),
+            ended,
+            self._ensemble_state.epoch(),
         )
 
     def value(self, now: Ms) -> Servers:
@@ -210,10 +224,17 @@ class ServerDetails:
                 for probe in ensemble_state.probes
                 if ensemble_state.role(probe.member.id) in _TOLD
             },
-            arithmetic(ensemble_state.rule, quorum, ensemble_state.up(), ensemble_state.serving(), observers),
+            arithmetic(
+                ensemble_state.rule,
+                quorum,
+                ensemble_state.up(),
+                ensemble_state.serving(),
+                observers,
+                bool(ensemble_state.foreign),
+            ),
             self.reigns.value(),
             self.reigns.began,
-            self.reigns.vacant,
+            ensemble_state.quorum_lost,
         )
 
     def _detail(self, ident: str, least: float | None, most: float | None, now: Ms) -> Detail:

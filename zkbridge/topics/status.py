@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from zkbridge.model.observations import Costs, SessionFacts, hexadecimal
+from zkbridge.model.text import listing
 from zkbridge.protocol.base import Ms, Problem
 from zkbridge.protocol.ensemble import Quorum
-from zkbridge.protocol.status import Cost, Status
+from zkbridge.protocol.status import SEPARATE_INSTALLATIONS_HINT, Cost, Status
 from zkbridge.zookeeper.diagnosis import PRECISE_CODES
 
 _WINDOW = 60
@@ -60,7 +63,7 @@ def value(
     problem = facts.problem
     since = facts.since
     if lost and quorum is not None and quorum_lost is not None:
-        since = max(facts.since, quorum_lost)
+        since = quorum_lost
         text = f"The ensemble has no quorum: it {quorum.words}."
         hint = "It will serve again when enough servers run and have elected a leader."
         if quorum.size == 1:
@@ -89,6 +92,24 @@ def value(
         cost=cost,
         problem=problem,
     )
+
+
+def describe_foreign_addresses(addresses: Sequence[str]) -> str:
+    verb = "leads" if len(addresses) == 1 else "lead"
+    return (
+        f"The connect string names separate installations: {listing(list(addresses))} {verb} to servers that do not "
+        "share the data shown here. Zooscope does not fail over to them."
+    )
+
+
+def add_foreign_addresses(problem: Problem | None, addresses: Sequence[str]) -> Problem | None:
+    """Report separate installations. They also explain why there is no failover, so they extend any other problem."""
+    if not addresses:
+        return problem
+    message = describe_foreign_addresses(addresses)
+    if problem is None:
+        return Problem("separate-installations", message, SEPARATE_INSTALLATIONS_HINT)
+    return Problem(problem.code, f"{problem.text} {message}", problem.hint)
 
 
 SECOND = 1_000.0

@@ -14,7 +14,7 @@ import msgspec
 from zkbridge.model.observations import hexadecimal, spell_address
 from zkbridge.model.text import count
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.status import ACCEPT
+from zkbridge.protocol.status import ACCEPT, SEPARATE_INSTALLATIONS_HINT
 from zkbridge.zookeeper import tls
 from zkbridge.zookeeper.four_letter_words import KEEPER_BANNER, ZOOKEEPER_BANNER, NoAnswer
 from zkbridge.zookeeper.srvr import Srvr, ask
@@ -24,6 +24,7 @@ Code = Literal[
     "auth-refused",
     "clickhouse-keeper",
     "too-old",
+    "separate-installations",
     "moved-backwards",
     "stalled",
     "no-quorum",
@@ -50,6 +51,7 @@ HINTS: dict[Code | tls.Code, str] = {
     "clickhouse-keeper": "Zooscope supports only Apache ZooKeeper 3.6 or newer. It relies on persistent watches and "
     "on resuming sessions. Use clickhouse-keeper-client to inspect Keeper.",
     "too-old": "Zooscope needs ZooKeeper 3.6 or newer. Older servers have neither persistent watches nor MultiRead.",
+    "separate-installations": SEPARATE_INSTALLATIONS_HINT,
     "moved-backwards": "It was restored or set up again, or lost its disks. Zooscope shows the state from before. "
     f"{ACCEPT}",
     "stalled": "Check the disks that hold the transaction logs (dataLogDir, or else dataDir) and the network between "

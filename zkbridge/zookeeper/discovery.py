@@ -1,224 +1,348 @@
-"""Finds out which server is at which address and, if necessary, whether the ensemble has a leader. It opens sessions
-for this, but as few as possible."""
+"""Finds out which server answers at which address, and keeps checking that this still holds.
+
+Identifying a server takes a session, so it is done only when there is a reason to.
+"""
 
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import logging
 import time
-from collections.abc import Callable, Collection, Sequence
-from typing import Any
+from collections import deque
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from itertools import cycle
 
-from kazoo.protocol.serialization import Connect
+import msgspec
 
-from zkbridge.model.client_addresses import Address
+from zkbridge.model.client_addresses import FOREIGN, SEVERAL, Address
 from zkbridge.model.connect_string import Hosts
-from zkbridge.model.members import members
-from zkbridge.model.observations import Member, WatchEvent, spell_address
-from zkbridge.zookeeper.connection import LOST, Lost, WireConnection
-from zkbridge.zookeeper.requests import CloseSession, Sync
+from zkbridge.model.dynamic_config import read
+from zkbridge.model.members import lists_every_server, members
+from zkbridge.model.observations import Member, spell_address
+from zkbridge.zookeeper import installation
+from zkbridge.zookeeper.auth import Identity
+from zkbridge.zookeeper.connection import WireConnection
+from zkbridge.zookeeper.probe_session import NoSession, SessionTimeout, connect, sample_session
+from zkbridge.zookeeper.session import Session
+from zkbridge.zookeeper.srvr import Srvr
 from zkbridge.zookeeper.tls import TlsContext
 
-TIMEOUT = 4_000
-"""The session timeout in ms. It is short, so that a session ends soon even if its end is lost."""
+POLL_INTERVAL_SECONDS = 0.25
+IDENTIFY_TIMEOUT_SECONDS = 2.0
+MIN_RETRY_DELAY_SECONDS = 2.0
+MAX_RETRY_DELAY_SECONDS = 30.0
 
-CLOSE = 0.5
-"""Seconds that the end may take."""
+# A proxy can switch servers without any sign in srvr.
+REIDENTIFY_INTERVAL_SECONDS = 60.0
 
+# How long a round of probes waits for an identification.
+CONFIRM_TIMEOUT_SECONDS = 1.0
 
-class NoSession(Exception):
-    """Raised if no session could be opened. The text says why."""
+# A load balancer shows itself only over several connections, and a random one may repeat a server for a while.
+SAMPLES_PER_CHANGE = 3
+MAX_SAMPLES = 12
 
+LEADER_CHECK_TIMEOUT_SECONDS = 1.5
+LEADER_CHECK_INTERVAL_SECONDS = 5.0
 
-class NoAnswerInTime(NoSession):
-    """Raised if the server did not refuse, but did not answer in time."""
-
-
-async def knock(host: str, port: int, deadline: float, *, tls: TlsContext | None = None, asks: bool = False) -> int:
-    """Open a session, and return the lowest byte of the server's id, which is the highest byte of the session's id.
-    Raise `NoSession` or `NoAnswerInTime` if there is no session after ``deadline`` seconds.
-
-    The ensemble must agree on a new session. With ``asks``, its leader must also answer a sync, because some sessions
-    exist on one server only (``localSessionsEnabled``).
-    """
-    wire = WireConnection(_now, _ignore)
-    reached: asyncio.BaseTransport | None = None
-    secure: dict[str, Any] = {} if tls is None else {"ssl": tls.context, "server_hostname": host}
-    try:
-        async with asyncio.timeout(deadline):
-            reached, _ = await asyncio.get_running_loop().create_connection(lambda: wire, host, port, **secure)
-            granted = await wire.greet(Connect(0, 0, TIMEOUT, 0, bytes(16), False))
-            if asks:
-                await _answered(wire, Sync("/"))
-        if granted.timeout <= 0 or granted.session == 0:
-            raise NoSession("it opens no session")
-        with contextlib.suppress(TimeoutError, NoSession):
-            async with asyncio.timeout(CLOSE):
-                await _answered(wire, CloseSession())
-        return granted.session >> 56 & 0xFF
-    except TimeoutError:
-        raise NoAnswerInTime(f"no session within {deadline:g} s") from None
-    except Lost as lost:
-        raise NoSession(str(lost)) from None
-    except (OSError, UnicodeError) as error:
-        raise NoSession(str(error) or type(error).__name__) from None
-    finally:
-        if reached is not None:
-            wire.abort("it was all that was wanted of it")
-
-
-async def _answered(wire: WireConnection, request: Sync | CloseSession) -> None:
-    """Wait for any answer: a refusal is one too."""
-    told: asyncio.Future[int] = asyncio.get_running_loop().create_future()
-
-    def done(value: Any, error: int) -> None:
-        if not told.done():
-            told.set_result(error)
-
-    wire.send(request, done)
-    if await told == LOST:
-        raise NoSession("the connection was lost")
-
-
-def _now() -> float:
-    return time.time() * 1000
-
-
-def _ignore(event: WatchEvent) -> None:
-    """It watches nothing."""
-
-
-LOOK = 0.25
-"""Seconds between two checks whether something must be found out."""
-
-DEADLINE = 2.0
-"""Seconds that a server has to open a session, to find out its id."""
-
-SOONEST, LATEST = 2.0, 30.0
-"""Seconds until an address is asked again that did not answer. The time doubles each time."""
-
-LEADS = 1.5
-"""Seconds that a server has to open a session, to find out whether there is a leader."""
-
-CALM = 5.0
-"""Seconds until this question is asked again, after a leader was found."""
-
-SEVERAL = -1
-"""Means that several servers answer at one address, as behind a load balancer."""
+_GRANTS_SESSIONS = frozenset({"leader", "follower", "observer", "standalone"})
 
 logger = logging.getLogger(__name__)
 
 
+@dataclass
+class _AddressState:
+    # What recent sessions found: the low byte of a server's id, or FOREIGN.
+    samples: deque[int] = field(default_factory=lambda: deque(maxlen=MAX_SAMPLES))
+    # The IP addresses at which a server of the installation was found.
+    verified_ips: set[str] = field(default_factory=set)
+    last_reply: Srvr | None = None
+    # Whether something suggests that `samples` are out of date.
+    is_suspect: bool = False
+    identified_at: float = 0.0
+    retry_at: float = 0.0
+    retry_delay_seconds: float = 0.0
+    task: asyncio.Task[None] | None = None
+
+    @property
+    def server(self) -> int:
+        return self.samples[0] if len(set(self.samples)) == 1 else SEVERAL
+
+
 class Discovery:
-    """``config`` and ``hosts`` give the current configuration and connect string. ``answering`` gives the members that
-    answered the last round of probes. `run` asks servers. Without it, only the configuration is used."""
+    """Map the servers of the shown installation to addresses. Without `run`, only the configuration is used.
+
+    Args:
+        config: Returns the text of ``/zookeeper/config``, or None until it has been read.
+        hosts: Returns the whole connect string.
+        session: The bridge's session. It defines which installation is shown.
+    """
 
     def __init__(
         self,
         config: Callable[[], str | None],
         hosts: Callable[[], Hosts],
-        answering: Callable[[], Collection[Member]],
+        session: Session,
+        tree: installation.ShownTree,
         tls: TlsContext | None = None,
+        identity: Identity | None = None,
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
-        self._config, self._hosts, self._answering = config, hosts, answering
-        self._tls, self._monotonic = tls, monotonic
-        self._read: str | None = None
-        self._found: dict[Address, int] = {}
-        self._tried: dict[Address, tuple[float, float]] = {}
+        self._config = config
+        self._hosts = hosts
+        self._session = session
+        self._tree = tree
+        self._tls = tls
+        self._identity = identity
+        self._monotonic = monotonic
+        self._states: dict[Address, _AddressState] = {}
+        self._last_config: str | None = None
+        self._last_epoch = 0
+        # The address of the connect string that the session uses, and the IP address that it resolved to.
+        self._own: tuple[Address, str] | None = None
+        self._standalone_id = ""
+        # Concurrent samples would advance the zxid, and so widen the range that another installation has to miss.
+        self._sampling = asyncio.Lock()
 
     @property
     def members(self) -> tuple[Member, ...]:
-        """The servers of the ensemble, with their addresses as far as they are known."""
+        """The servers of the installation, with their addresses as far as they are known."""
         config = self._config()
-        if config != self._read:
-            # Ids and addresses may be dealt anew.
-            self._read = config
-            self._found.clear()
-            self._tried.clear()
-        return members(config, self._hosts().servers, secure=self._tls is not None, found=self._found)
+        if config is not None and self._own is not None and not read(config).specs:
+            # Every other address is an alias or another installation. The id stays when the session moves to an alias.
+            address = self._own[0]
+            self._standalone_id = self._standalone_id or spell_address(*address)
+            return (
+                Member(self._standalone_id, *address, where="nowhere" if self._reaches_foreign(address) else "known"),
+            )
+        servers = {address: state.server for address, state in self._states.items() if state.samples}
+        addresses = self._hosts().servers if config else self.usable_addresses
+        return members(config, addresses, secure=self._tls is not None, found=servers)
 
-    async def run(self) -> None:
-        """Ask again and again, until cancelled."""
-        while True:
-            try:
-                await self.step()
-            except Exception:
-                logger.exception("Zooscope cannot find out which server is which")
-            await asyncio.sleep(LOOK)
+    @property
+    def foreign_addresses(self) -> tuple[Address, ...]:
+        """The addresses of the connect string that lead, always or sometimes, to another installation."""
+        return tuple(filter(self._reaches_foreign, dict.fromkeys(self._hosts().servers)))
 
-    async def step(self) -> None:
-        """Ask at the addresses where something must be found out."""
-        now = self._monotonic()
-        due = [one for one in self.unknown() if now >= self._tried.get(one, (0.0, 0.0))[0]]
-        await asyncio.gather(*(self._ask(address) for address in due))
+    @property
+    def usable_addresses(self) -> tuple[Address, ...]:
+        """The connect string without the addresses that lead only to other installations."""
+        return tuple(address for address in self._hosts().servers if self._state(address).server != FOREIGN)
 
-    def unknown(self) -> list[Address]:
-        """Addresses to ask, because the place of some member is not certain."""
-        known, connect = self.members, self._hosts().servers
-        answering = set(self._answering())
-        for one in known:
-            if one in answering and one.named and one.where == "known" and one.id.isdigit():
-                self._found.setdefault((one.host, one.port), int(one.id) & 0xFF)
-        unsure = [one for one in known if one.named and one.id.isdigit() and not self._settled(one, connect)]
-        if not unsure:
-            return []
-        guesses = [(one.host, one.port) for one in unsure if one.where == "guess"]
-        return [one for one in dict.fromkeys([*connect, *guesses]) if one not in self._found]
-
-    def _settled(self, member: Member, connect: Sequence[Address]) -> bool:
-        address = (member.host, member.port)
-        return member.where == "known" and (address in connect or address in self._found)
-
-    async def _ask(self, address: Address) -> None:
-        read = self._read
+    async def run(self, on_step: Callable[[], None]) -> None:
+        """Identify servers until cancelled. ``on_step`` is called whenever the results may have changed."""
         try:
-            marks = {await knock(*address, DEADLINE, tls=self._tls) for _ in range(self._times())}
-        except NoSession:
-            waits = min(LATEST, max(SOONEST, 2 * self._tried.get(address, (0.0, 0.0))[1]))
-            self._tried[address] = (self._monotonic() + waits, waits)
-            return
-        if read == self._read:
-            self._found[address] = marks.pop() if len(marks) == 1 else SEVERAL
-            if self._found[address] != SEVERAL:
-                logger.info("server %d answers at %s", self._found[address], spell_address(*address))
+            while True:
+                self.step()
+                on_step()
+                await asyncio.sleep(POLL_INTERVAL_SECONDS)
+        finally:
+            for state in self._states.values():
+                if state.task is not None:
+                    state.task.cancel()
 
-    def _times(self) -> int:
-        """One address for several servers may be a load balancer's, which sends each connection to another."""
-        return 1 if len(self._hosts().servers) >= len(self.members) else 3
+    def step(self) -> list[asyncio.Task[None]]:
+        """Start the identifications that are due, and return those in progress."""
+        config = self._config()
+        if config != self._last_config or self._session.epoch != self._last_epoch:
+            # A reconfiguration can reassign ids, and a broken connection can mean that a proxy switched servers.
+            self._last_config = config
+            self._last_epoch = self._session.epoch
+            for state in self._states.values():
+                state.is_suspect = state.is_suspect or bool(state.samples)
+        candidates = (*self.members, *self._configured_members())
+        advertised = [(member.host, member.port) for member in candidates if member.where != "nowhere"]
+        tasks = map(self._identify_if_due, dict.fromkeys([*self._hosts().servers, *advertised]))
+        return [task for task in tasks if task is not None]
+
+    async def confirm(self, member: Member, reply: Srvr | None) -> Member | None:
+        """Check that a reply to ``srvr`` came from ``member``. ``reply`` is None if there was none.
+
+        Returns:
+            The member with its confirmed address, or None if the reply is not known to be from that server.
+        """
+        address = (member.host, member.port)
+        state = self._state(address)
+        previous = state.last_reply
+        state.last_reply = reply
+        if reply is None or reply.mode not in _GRANTS_SESSIONS or not member.named:
+            return member
+        if previous is None or not reply.continues(previous):
+            state.is_suspect = state.is_suspect or bool(state.samples) or self._is_rival(address, reply)
+            state.retry_at = 0.0
+            state.retry_delay_seconds = 0.0
+        if (task := self._identify_if_due(address)) is not None and not state.retry_delay_seconds:
+            await asyncio.wait([task], timeout=CONFIRM_TIMEOUT_SECONDS)
+        confirmed = {(server.id, server.host, server.port) for server in self.members if server.where == "known"}
+        return msgspec.structs.replace(member, where="known") if (member.id, *address) in confirmed else None
+
+    async def admits(self, wire: WireConnection, address: Address, ip: str, resumed: bool) -> bool:
+        """Return whether the session may continue on a new connection without changing the installation.
+
+        Raises:
+            Lost: If the connection breaks during the check.
+        """
+        # Without a floor, nothing has been shown yet, or a user has accepted a different state.
+        if resumed or not self._session.floor or await self._is_same_installation(wire, address, ip):
+            self._own = (address, ip)
+            return True
+        return False
+
+    async def _is_same_installation(self, wire: WireConnection, address: Address, ip: str) -> bool:
+        is_verified = self._own == (address, ip) or ip in self._state(address).verified_ips
+        if is_verified and not self._reaches_foreign(address):
+            return True
+        config = self._config()
+        if config is not None and not await installation.has_same_members(wire, config):
+            return False
+        if self._is_direct() and not self._reaches_foreign(address):
+            return True
+        return await installation.has_same_znodes(wire, self._hosts(), self._tree)
+
+    def _state(self, address: Address) -> _AddressState:
+        return self._states.setdefault(address, _AddressState())
+
+    def _configured_members(self) -> tuple[Member, ...]:
+        return members(self._config(), self._hosts().servers, secure=self._tls is not None)
+
+    def _reaches_foreign(self, address: Address) -> bool:
+        return FOREIGN in self._state(address).samples
+
+    def _is_direct(self) -> bool:
+        return self._tls is None and lists_every_server(self._config() or "", self._hosts().servers)
+
+    def _is_rival(self, address: Address, reply: Srvr) -> bool:
+        """Return whether a reply contradicts the assumption that all addresses lead to one ensemble."""
+        others = (state.last_reply for other, state in self._states.items() if other != address)
+        has_other_leader = any(other is not None and other.mode == "leader" for other in others)
+        return reply.mode == "standalone" or (reply.mode == "leader" and has_other_leader)
+
+    def _identify_if_due(self, address: Address) -> asyncio.Task[None] | None:
+        state = self._state(address)
+        if state.task is not None and not state.task.done():
+            return state.task
+        can_compare = self._config() is not None and self._session.connected and not self._session.read_only
+        if not can_compare or self._monotonic() < state.retry_at or not self._is_due(address, state):
+            return None
+        state.task = asyncio.create_task(self._identify(address, state))
+        return state.task
+
+    def _is_due(self, address: Address, state: _AddressState) -> bool:
+        if state.is_suspect:
+            return True
+        if not state.samples:
+            return not self._is_direct()
+        if self._monotonic() - state.identified_at < REIDENTIFY_INTERVAL_SECONDS:
+            return False
+        if state.server in (FOREIGN, SEVERAL):
+            return True
+        return not any(
+            (member.host, member.port) == address and (not member.id.isdigit() or int(member.id) & 0xFF == state.server)
+            for member in self._configured_members()
+        )
+
+    async def _identify(self, address: Address, state: _AddressState) -> None:
+        state.is_suspect = False
+        try:
+            samples = await self._collect_samples(address, state)
+        except Exception:
+            logger.exception("Failed to identify the server at %s", spell_address(*address))
+            samples = []
+        if not samples:
+            state.is_suspect = True
+            delay_seconds = max(MIN_RETRY_DELAY_SECONDS, 2 * state.retry_delay_seconds)
+            state.retry_delay_seconds = min(MAX_RETRY_DELAY_SECONDS, delay_seconds)
+            state.retry_at = self._monotonic() + state.retry_delay_seconds
+            return
+        state.identified_at = self._monotonic()
+        state.retry_delay_seconds = 0.0
+        if state.server != SEVERAL:
+            state.samples.clear()
+        state.samples.extend(samples)
+        if state.server == FOREIGN and self._own is not None and self._own[0] == address:
+            # The session reached the shown installation through this very address.
+            state.samples.append(SEVERAL)
+
+    async def _collect_samples(self, address: Address, state: _AddressState) -> list[int]:
+        """Open one session if that confirms the previous result, and several otherwise."""
+        try:
+            async with asyncio.timeout(IDENTIFY_TIMEOUT_SECONDS):
+                entries = await asyncio.get_running_loop().getaddrinfo(*address, proto=6)
+        except (OSError, UnicodeError):
+            return []
+        ips = list(dict.fromkeys(str(entry[4][0]) for entry in entries))[:MAX_SAMPLES]
+        samples: list[int] = []
+        failed_ips: set[str] = set()
+        for ip in cycle(ips):
+            if len(failed_ips) == len(ips) or len(samples) >= max(SAMPLES_PER_CHANGE, len(ips)):
+                break
+            if ip in failed_ips:
+                continue
+            try:
+                samples.append(await self._sample(address, ip))
+            except NoSession:
+                failed_ips.add(ip)
+                continue
+            if samples[-1] == FOREIGN:
+                state.verified_ips.discard(ip)
+            else:
+                state.verified_ips.add(ip)
+            if samples == [state.server]:
+                break
+        return samples
+
+    async def _sample(self, address: Address, ip: str) -> int:
+        # An advertised name may resolve to a foreign server, so credentials go only to addresses of the connect string.
+        identity = self._identity if address in self._hosts().servers else None
+        async with connect(*address, IDENTIFY_TIMEOUT_SECONDS, tls=self._tls, ip=ip) as wire, self._sampling:
+            epoch = self._session.epoch
+            zxid_before = await installation.synced_zxid(self._session)
+            sample = await sample_session(
+                wire, address[0], IDENTIFY_TIMEOUT_SECONDS, identity=identity, min_zxid=zxid_before
+            )
+            is_same = await installation.shares_zxids(self._session, zxid_before, sample)
+        if epoch != self._session.epoch:
+            raise NoSession("Zooscope's session moved during the comparison")
+        return sample.server_byte if is_same else FOREIGN
 
 
 class LeaderCheck:
-    """``doubted`` gives the members to ask if it is in doubt whether somebody leads. ``tell`` gets the result."""
+    """Test whether followers still have a leader while it does not answer Zooscope.
+
+    Args:
+        followers: Returns the servers to test, or nothing while the leader answers.
+        on_result: Receives whether there is a leader.
+    """
 
     def __init__(
-        self, doubted: Callable[[], Sequence[Member]], tell: Callable[[bool], None], tls: TlsContext | None = None
+        self,
+        followers: Callable[[], Sequence[Member]],
+        on_result: Callable[[bool], None],
+        tls: TlsContext | None = None,
     ) -> None:
-        self._doubted, self._tell, self._tls = doubted, tell, tls
+        self._followers = followers
+        self._on_result = on_result
+        self._tls = tls
 
     async def run(self) -> None:
-        """Ask whenever it is in doubt, until cancelled."""
         while True:
-            doubted = self._doubted()
-            if not doubted:
-                await asyncio.sleep(LOOK)
-                continue
-            leads = await self.step(doubted)
-            if leads is not None and self._doubted():
-                self._tell(leads)
-            await asyncio.sleep(CALM if leads else LOOK)
+            followers = self._followers()
+            has_leader = await self.step(followers) if followers else None
+            if has_leader is not None and self._followers():
+                self._on_result(has_leader)
+            await asyncio.sleep(LEADER_CHECK_INTERVAL_SECONDS if has_leader else POLL_INTERVAL_SECONDS)
 
-    async def step(self, doubted: Sequence[Member]) -> bool | None:
-        """Whether somebody leads: True if one of the ``doubted`` servers opens a session, False if one of them did not
-        answer in time, and None if all refused at once."""
-        told = await asyncio.gather(*(self._opens(member) for member in doubted))
-        return True if True in told else False if False in told else None
+    async def step(self, followers: Sequence[Member]) -> bool | None:
+        """Return True if a follower opens a session, False if one times out instead, and None if all refuse."""
+        results = await asyncio.gather(*(self._opens_session(member) for member in followers))
+        return True if True in results else False if False in results else None
 
-    async def _opens(self, member: Member) -> bool | None:
+    async def _opens_session(self, member: Member) -> bool | None:
         try:
-            await knock(member.host, member.port, LEADS, tls=self._tls, asks=True)
-        except NoAnswerInTime:
+            async with connect(member.host, member.port, LEADER_CHECK_TIMEOUT_SECONDS, tls=self._tls) as wire:
+                await sample_session(wire, member.host, LEADER_CHECK_TIMEOUT_SECONDS)
+        except SessionTimeout:
             return False
         except NoSession:
             return None

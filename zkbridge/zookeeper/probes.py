@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import ipaddress
+import socket
 import time
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import Protocol
+
+import msgspec
 
 from zkbridge.model.observations import Member, Probe, SessionSeen
 from zkbridge.protocol.base import Ms
@@ -27,6 +30,8 @@ DEADLINE = 1.0
 GRACE = 0.25
 """Seconds after which the answers so far are passed on, if some servers have not answered."""
 
+RESET_WAIT_SECONDS = 0.05
+
 LATE = 1_500.0
 """ms after a third of its timeout from which a client counts as silent."""
 
@@ -42,11 +47,13 @@ _UNTOLD = (
 _COUNTDOWNS = "{}: exact countdowns need admin.enableServer=true, and Zooscope must reach admin.serverPort."
 
 _FULL = "it accepts no more connections: maxClientCnxns in its zoo.cfg is the limit"
-_CLOSES = (
-    "it closes connections without an answer, probably because it accepts no more of them "
-    "(maxClientCnxns in its zoo.cfg)"
-)
-_NOWHERE = "its address is not known: add it to the connect string"
+_RESETS = "it resets connections, as a server at its maxClientCnxns limit or a load balancer without backends does"
+_CLOSES = "it closes connections without an answer, as a proxy does when the server behind it is down"
+_NOWHERE = "its address is not known: add an address that leads only to this server to the connect string"
+_UNCONFIRMED = "the server that answers at {} could not be identified as this one"
+
+# See `zkbridge.zookeeper.discovery.Discovery.confirm`.
+Confirm = Callable[[Member, Srvr | None], Awaitable[Member | None]]
 
 
 class Own(Protocol):
@@ -62,7 +69,7 @@ class Own(Protocol):
 
 class ServerProbes:
     """``members`` gives the servers to ask. ``hurry`` says whether to use the faster rate. ``own`` gives a session. Its
-    server counts as up while it answers there."""
+    server counts as up while it answers there. ``confirm`` checks which server a reply came from."""
 
     def __init__(
         self,
@@ -72,9 +79,11 @@ class ServerProbes:
         hurry: Callable[[], bool] = lambda: False,
         tls: TlsContext | None = None,
         own: Own | None = None,
+        confirm: Confirm | None = None,
     ) -> None:
         self._members, self._clock, self._hurry = members, clock, hurry
         self._tls, self._own = tls, own
+        self._confirm = confirm
         self._admin = AdminServers(DEADLINE)
         self._cons = Cons(DEADLINE, tls)
         self._skews: dict[str, float] = {}
@@ -136,7 +145,15 @@ class ServerProbes:
         try:
             told = await ask(member.host, member.port, DEADLINE, tls=self._tls)
         except NoAnswer as silence:
+            if self._confirm is not None:
+                await self._confirm(member, None)
             return await self._elsewhere(member, silence)
+        if self._confirm is not None:
+            confirmed = await self._confirm(member, told)
+            if confirmed is None:
+                unplaced = msgspec.structs.replace(member, where="nowhere")
+                return Probe(unplaced, self._clock(), reason=_UNCONFIRMED.format(member.address))
+            member = confirmed
         self._said[member.id] = (epoch, told)
         return await self._told(member, told, _MUTE if told.mode == "mute" else "")
 
@@ -153,20 +170,39 @@ class ServerProbes:
             said = said if epoch == own.epoch else Srvr("mute")
             return Probe(member, self._clock(), said.mode, reason, said.version, own.zxid)
         self._skews.pop(member.id, None)
-        if silence.closed and await self._closes(member):
-            return Probe(member, self._clock(), reason=_CLOSES, closes=True)
+        if silence.closed:
+            return await self._probe_closing(member)
         return Probe(member, self._clock(), reason=str(silence), late=silence.late)
 
-    async def _closes(self, member: Member) -> bool:
-        """Whether it closes the next connection too. A process that is ending closes one, and refuses the next."""
+    async def _probe_closing(self, member: Member) -> Probe:
+        """Tell a server at its connection limit from a proxy without a backend, by connecting and sending nothing.
+
+        ZooKeeper resets such a connection (NIOServerCnxnFactory.fastCloseSock), while most proxies close it normally.
+        After a request, both would reset it.
+        """
+        writer: asyncio.StreamWriter | None = None
         try:
-            await ask(member.host, member.port, DEADLINE, tls=self._tls)
-        except NoAnswer as silence:
-            return silence.closed
-        return True
+            async with asyncio.timeout(DEADLINE):
+                reader, writer = await asyncio.open_connection(member.host, member.port)
+                await reader.read(1)
+            # ZooKeeper sends FIN before RST, so the reset shows only as a pending error of the socket.
+            await asyncio.sleep(RESET_WAIT_SECONDS)
+            if writer.get_extra_info("socket").getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
+                raise ConnectionResetError
+        except ConnectionResetError:
+            return Probe(member, self._clock(), reason=_RESETS, at_limit=True)
+        except ConnectionRefusedError:
+            # A process that is exiting closes one connection and refuses the next.
+            return Probe(member, self._clock(), reason="connection refused")
+        except OSError:
+            pass
+        finally:
+            if writer is not None:
+                writer.transport.abort()
+        return Probe(member, self._clock(), reason=_CLOSES)
 
     async def _stats(self, member: Member) -> Srvr | None:
-        if member.admin_port is None:
+        if member.admin_port is None or member.where == "guess":
             return None
         try:
             async with asyncio.timeout(DEADLINE):

@@ -12,7 +12,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import random
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, Protocol
 
 from kazoo.protocol.serialization import Connect
@@ -27,6 +27,7 @@ from zkbridge.zookeeper.connection import LOST, Done, GrantedSession, Lost, Traf
 from zkbridge.zookeeper.diagnosis import Attempt, DiagnosisMemory, NoSessionGranted
 from zkbridge.zookeeper.filter import Filter
 from zkbridge.zookeeper.multi_read import MultiReadSplitter
+from zkbridge.zookeeper.probe_session import close_session
 from zkbridge.zookeeper.requests import CONFIG, AddWatch, CloseSession, ReadStat, Sent
 from zkbridge.zookeeper.srvr import anyone_writes
 from zkbridge.zookeeper.tls import TlsContext
@@ -105,6 +106,8 @@ class Session:
         self.hosts = hosts
         self._filter = Filter(hidden, hosts) if hidden else None
         self.listener: Listener | None = None
+        self.admits: Callable[[WireConnection, tuple[str, int], str, bool], Awaitable[bool]] | None = None
+        """Can reject a server before its connection is used. See `zkbridge.zookeeper.discovery.Discovery.admits`."""
         self.epoch = 0
         self.floor = 0
         self.server = ""
@@ -314,7 +317,12 @@ class Session:
             return diagnosis.refused(host, port, error)
         try:
             try:
+                previous_id = self.id
                 granted = await self._greet(wire, host)
+                if not await self._is_admitted(wire, (host, port), address, resumed=self.id == previous_id):
+                    await close_session(wire)
+                    self._hold = DENIED
+                    return Attempt(host, port, "separate-installations", "it has different data than the shown tree")
             except Expired:
                 return await self._try(host, address, port)
             except Denied as denied:
@@ -349,6 +357,17 @@ class Session:
         self.timeout, self.read_only = granted.timeout, granted.read_only
         self.id, self._password = granted.session, granted.password
         return granted
+
+    async def _is_admitted(self, wire: WireConnection, server: tuple[str, int], ip: str, *, resumed: bool) -> bool:
+        is_admitted = False
+        try:
+            async with asyncio.timeout(REACH):
+                is_admitted = self.admits is None or await self.admits(wire, server, ip, resumed)
+        finally:
+            if not is_admitted:
+                # Resuming this session later would pass as proof that the server belongs to the installation.
+                self._forget()
+        return is_admitted
 
     async def _serve(self, wire: WireConnection, granted: GrantedSession) -> None:
         loop = asyncio.get_running_loop()

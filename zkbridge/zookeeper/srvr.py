@@ -40,6 +40,14 @@ class Srvr(msgspec.Struct, frozen=True):
     least: float | None = None
     most: float | None = None
     """Shortest and longest latency, ms."""
+    received: int | None = None
+    """Packets received since it began to serve in its role."""
+
+    def continues(self, previous: Srvr) -> bool:
+        """Return whether this reply can come from the same server as ``previous``, without a restart or an election."""
+        counters = ((self.received, previous.received), (self.zxid, previous.zxid))
+        went_back = any(now is not None and before is not None and now < before for now, before in counters)
+        return (self.mode, self.version) == (previous.mode, previous.version) and not went_back
 
     @property
     def too_old(self) -> bool:
@@ -84,6 +92,7 @@ def parse(answer: bytes) -> Srvr:
         connections=_number(fields.get("Connections", "")),
         outstanding=_number(fields.get("Outstanding", "")),
         znodes=_number(fields.get("Node count", "")),
+        received=_number(fields.get("Received", "")),
     )
 
 

@@ -8,7 +8,7 @@ import type { Detail, Ensemble, Server } from "../protocol";
 import { actionList } from "../cluster/actions";
 import { byMajority, SERVER_ACTIONS, serverConsequence, voters } from "../cluster/consequences";
 import type { View } from "../lib/view";
-import { addressWords, ROLE_WORDS } from "../cluster/words";
+import { addressWords, ROLE_WORDS, roleWord } from "../cluster/words";
 
 /** Roles that say by themselves that it is up: what else there is to tell of it is no reason for them. */
 const UP: readonly Server["role"][] = ["leading", "following", "observing", "standalone"];
@@ -22,14 +22,13 @@ export function serverPane(view: View, id: string): TemplateResult {
   const detail = serversOf(view)?.details[id];
   return html`
     ${followServers(view)}
-    <h2 class="title">server ${visible(server.id)} <span>${ROLE_WORDS[server.role]}</span></h2>
+    <h2 class="title">server ${visible(server.id)} <span>${roleWord(server, ROLE_WORDS)}</span></h2>
     ${isAsked(view) ? nothing : html`<p class="why">${roleSentence(server, ensemble)}</p>`}
     ${server.reason && UP.includes(server.role) ? html`<p class="aside">${sentence(server.reason)}</p>` : nothing}
     <dl class="facts">
       <dt>Address</dt>
       <dd class="mono">${addressWords(server)}</dd>
-      <dt>In this role</dt>
-      <dd>since ${timeOfDay(server.since)}, ${ago(view.now - server.since)}</dd>
+      ${fact("In this role", roleSince(server, detail, view.now))}
       ${fact("zxid", server.zxid ? html`<span class="mono">${zxidWords(server.zxid)}</span>${lag(server)}` : undefined)}
       ${fact("Latency", latency(server, detail))}
       ${fact("Serves", together(counted(server.connections, "connection"), counted(detail?.watches, "watch", "watches")))}
@@ -46,6 +45,15 @@ export function serverPane(view: View, id: string): TemplateResult {
     ${lacksOf(detail).map((lack) => html`<p class="aside">Not told: ${visible(lack.why)}.${lack.setting ? ` It takes ${visible(lack.setting)}.` : ""}</p>`)}
     ${actions(view, server, ensemble)}
   `;
+}
+
+/** Prefer the server's own uptime. Otherwise Zooscope knows the start of a role only if it saw the change. */
+export function roleSince(server: Server, detail: Detail | undefined, now: number): string | undefined {
+  if (server.role === "unknown") return undefined;
+  const reported = UP.includes(server.role) && server.since_or_earlier ? detail?.serving : undefined;
+  if (reported === undefined && server.since_or_earlier) return `since ${timeOfDay(server.since)} or earlier`;
+  const since = reported ?? server.since;
+  return `since ${timeOfDay(since)}, ${ago(now - since)}`;
 }
 
 /** 'a, b', undefined where there is neither. */
@@ -73,7 +81,7 @@ const lag = (server: Server) =>
 const round = (ms: number) => (ms < 10 ? ms.toFixed(1) : Math.round(ms).toString());
 
 function roleSentence(server: Server, ensemble: Ensemble): string {
-  const others = Object.values(ensemble.servers).filter((one) => one.role === "following" || one.role === "observing").length;
+  const others = Object.values(ensemble.servers).filter((one) => ["following", "observing", "unknown"].includes(one.role)).length;
   switch (server.role) {
     case "leading":
       return `It orders all writes and sends them to ${others === 1 ? "the other server" : `the ${others} other servers`}. A write is committed when ${byMajority(ensemble) ? `${ensemble.quorum.needs} of ${ensemble.quorum.size} servers have` : "a quorum has"} it on disk.`;
@@ -92,7 +100,7 @@ function roleSentence(server: Server, ensemble: Ensemble): string {
     case "down":
       return because("It is down", server.reason);
     case "unknown":
-      return because("It does not answer", server.reason);
+      return because("Its state is unknown", server.reason);
   }
 }
 

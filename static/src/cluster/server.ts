@@ -98,7 +98,7 @@ export function drawSlabs(list: readonly SlabDrawing[]): SVGTemplateResult {
 function drawSlab(d: SlabDrawing): SVGTemplateResult {
   const { slab, now } = d;
   const { server } = slab;
-  const state = server.role === "leading" || server.role === "standalone" ? "leads" : server.role === "down" ? "down" : server.role === "looking" || server.role === "unknown" ? "looking" : "follows";
+  const state = server.role === "leading" || server.role === "standalone" ? "leads" : server.role === "down" ? "down" : server.role === "looking" || server.role === "unknown" ? server.role : "follows";
   const number = /^\d{1,3}$/.test(server.id) ? server.id : "";
   const tiny = slab.square === 0 && slab.height < 60;
   const text = slabText(slab, now);
@@ -136,7 +136,7 @@ export function drawBus(slabs: readonly Slab[]): unknown {
 // Draws the quorum: a square for each voter, a bar at the majority, and a text.
 
 interface Meter {
-  squares: { x: number; state: "up" | "down" }[];
+  squares: { x: number; state: "up" | "unknown" | "down" }[];
   /** Null if the words do not say what it needs. */
   bar: number | null;
   side: number;
@@ -151,14 +151,16 @@ function meterFor(ensemble: Ensemble): Meter {
   const size = Math.min(quorum.size, 40);
   // Votes may weigh anything: more than fit are drawn in proportion.
   const scaled = (count: number): number => (quorum.size > size ? Math.round((count / quorum.size) * size) : count);
-  const squares = Array.from({ length: size }, (_, i) => ({ x: i * step, state: i < scaled(quorum.up) ? ("up" as const) : ("down" as const) }));
+  // `unknown` counts servers. With groups or weights it says only that what is missing may not be down.
+  const notDown = quorum.unknown && (quorum.of ?? "servers") !== "servers" ? size : scaled(quorum.up + (quorum.unknown ?? 0));
+  const squares: Meter["squares"] = Array.from({ length: size }, (_, i) => ({ x: i * step, state: i < scaled(quorum.up) ? "up" : i < notDown ? "unknown" : "down" }));
   return { squares, bar: quorum.words.startsWith("needs") ? scaled(quorum.needs) * step - 2 : null, side, width: size * step - 4 };
 }
 
 function quorumWords(ensemble: Ensemble): { strong: string; rest: string } {
   const { quorum } = ensemble;
   const words = visible(quorum.words);
-  if (inOrder(ensemble.servers).length === 1 && quorum.size <= 1) return { strong: "one server", rest: quorum.held ? "no other can take over" : words };
+  if (inOrder(ensemble.servers).length === 1 && quorum.size <= 1 && !quorum.lower_bound) return { strong: "one server", rest: quorum.held ? "no other can take over" : words };
   return { strong: isLost(quorum) ? "no quorum:" : "quorum", rest: words };
 }
 

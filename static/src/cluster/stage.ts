@@ -390,12 +390,12 @@ function strip(view: View, lay: StageLayout, places: Stand[]): unknown {
 export function ensembleNotes(ensemble: Ensemble): string[] {
   const leader = visible(ensemble.leader ?? "");
   if (ensemble.answered === false) return ["No ZooKeeper server has answered yet."];
-  if (Object.keys(ensemble.servers).length === 1)
+  if (Object.keys(ensemble.servers).length === 1 && !ensemble.quorum.lower_bound)
     return [`has only one server. ${leader ? "If it stops, nothing" : "Nothing"} can be read or written${leader ? "" : " until it runs again"}.`, "has only one server."];
   if (ensemble.quorum.unsure) return ["may have a leader: too few servers answer Zooscope to tell.", "may have a leader."];
   if (!ensemble.quorum.held && ensemble.quorum.up >= ensemble.quorum.needs) return ["has no leader. Nothing can be written until one is elected.", "has no leader."];
   if (!ensemble.quorum.held) return ["cannot elect a leader, because too few servers are up.", "has no leader."];
-  if (!leader) return ["does not report which server leads.", ""];
+  if (!leader) return ["has a leader, but Zooscope cannot tell which server it is.", "has a leader."];
   return [
     `elected its own leader, server ${leader}, in a separate election. All writes go through it.`,
     `elected its own leader, server ${leader}, in a separate election.`,

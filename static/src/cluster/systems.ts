@@ -15,7 +15,7 @@ import { drawLog, LOG_TOPIC, LogState } from "./change_table";
 import { isLost } from "./consequences";
 import { ensembleNotes } from "./stage";
 import { type Local, sized } from "./stage_layout";
-import { numeralsOf, ROLE_WORDS } from "./words";
+import { numeralsOf, ROLE_WORDS, roleWord } from "./words";
 
 /** Whether the Cluster page shows them. A lab has its figure; so has the system that is opened for a projector. */
 export const listsSystems = (view: View): boolean => view.status !== null && !view.status.lab && !(view.present && view.group !== "");
@@ -360,7 +360,7 @@ export function quorumLine(ensemble: Ensemble): string {
   const { quorum } = ensemble;
   if (ensemble.answered === false || quorum.size <= 1) return "";
   if (isLost(quorum)) return `No quorum: ${visible(quorum.words)}.`;
-  if (quorum.unsure || (quorum.of && quorum.of !== "servers")) return `It ${visible(quorum.words)}.`;
+  if (quorum.unsure || quorum.lower_bound || (quorum.of && quorum.of !== "servers")) return `It ${visible(quorum.words)}.`;
   return `${quorum.up} of ${quorum.size} up: can lose ${quorum.can_lose || "none"}.`;
 }
 
@@ -377,7 +377,7 @@ function ensembleLine(view: View, ensemble: Ensemble): TemplateResult {
   const alone = ensemble.answered === false || ensemble.quorum.size <= 1;
   return html`<div class="ensemble-foot"><a class="ensemble-line ${view.liveness.held ? "of-then" : isLost(ensemble.quorum) ? "lost" : ""}" href=${at("/ensemble")} @click=${open}>
     <h2>The ensemble</h2>
-    <span class="squares" aria-hidden="true">${servers.slice(0, 9).map(({ id, role }) => html`<s class="is-${role}" title="server ${visible(id)}: ${ROLE_WORDS[role]}">${visible(id).slice(0, 3)}</s>`)}</span>
+    <span class="squares" aria-hidden="true">${servers.slice(0, 9).map((server) => html`<s class="is-${server.role}" title="server ${visible(server.id)}: ${roleWord(server, ROLE_WORDS)}">${visible(server.id).slice(0, 3)}</s>`)}</span>
     <p>${view.liveness.held ? `As of ${timeOfDay(view.now)}: ` : nothing}${alone ? html`<b>${ensembleNotes(ensemble)[0]!.replace(/^has /, "Has ")}</b>` : html`<b>${quorumLine(ensemble)}</b> ${leader ? `Server ${visible(leader.id)} leads${latency < 0.1 ? "" : `, ${duration(latency)} a request${leader.recent === undefined ? " (lifetime average)" : ""}`}.` : nothing}`}
       ${alerts.length ? html`<b class="bad">${plural(alerts.length, "alert")}: ${visible(alerts[0]!.words)}</b>` : nothing}</p>
   </a></div>`;

@@ -158,14 +158,23 @@ const ROLES: Record<Server["role"], string> = {
   "read-only": "read-only", down: "down", unknown: "not known",
 };
 
-export function roleWord(server: Server): string {
-  return server.role === "down" && server.process === "paused" ? "paused" : ROLES[server.role];
+/** Whether nothing is known about the server because Zooscope gets no answer from it. */
+export const isUnreachable = (server: Server): boolean => server.role === "unknown" && (server.contact ?? "answers") !== "answers";
+
+export function roleWord(server: Server, labels: Record<Server["role"], string> = ROLES): string {
+  if (isUnreachable(server)) return "unreachable";
+  return server.role === "down" && server.process === "paused" ? "paused" : labels[server.role];
+}
+
+/** How long the server has had its role. Empty if it is unknown, which is Zooscope's state and not the server's. */
+export function roleDuration(server: Server, now: number): string {
+  return server.role === "unknown" ? "" : `for ${server.since_or_earlier ? "at least " : ""}${age(now - server.since)}`;
 }
 
 /** Where a server answers, as far as that is known. */
 export function addressWords(server: Server): string {
   if (!server.address) return "address not known";
-  return `${visible(server.address)}${server.guessed ? ", a guess" : ""}`;
+  return `${visible(server.address)}${server.guessed ? ", unconfirmed" : ""}`;
 }
 
 /** Second and third line of a server's slab, each in wordings from long to short. */
@@ -175,10 +184,10 @@ export function serverLines(server: Server, now: number): [string[], string[]] {
     return [[server.link === "slow" ? "slow links" : `${server.link} from the others`, server.link === "slow" ? "slow" : server.link, ...(server.link.startsWith("partly") ? ["partly cut"] : [])], [server.link_since === undefined ? "" : `for ${age(now - server.link_since)}`]];
   if (server.role === "down" || server.role === "unknown") {
     const why = visible(server.reason || process || "no answer");
-    if (server.role === "unknown" && (!server.address || server.guessed)) return [["address not known", "address not known", "not known"], [`for ${age(now - server.since)}`]];
-    return [[why, ...(process && why !== process ? [process] : [])], [`for ${age(now - server.since)}`]];
+    if (server.role === "unknown") return [server.address ? [why, "state unknown", "unknown"] : ["address not known", "no address"], [""]];
+    return [[why, ...(process && why !== process ? [process] : [])], [roleDuration(server, now)]];
   }
-  if (server.role === "looking") return [[visible(server.reason || "knows no leader"), "no leader"], [`for ${age(now - server.since)}`]];
+  if (server.role === "looking") return [[visible(server.reason || "knows no leader"), "no leader"], [roleDuration(server, now)]];
   const lifetimeAverage = server.latency === undefined ? "" : `avg ${duration(server.latency)}`;
   const latency = server.recent === undefined ? lifetimeAverage : duration(server.recent);
   const count = server.connections;
@@ -186,7 +195,7 @@ export function serverLines(server: Server, now: number): [string[], string[]] {
   const first = latency && load.length ? [...load.map((one) => `${latency} · ${one}`), latency] : latency ? [latency] : load;
   const tail = server.role === "leading" ? "commits" : server.behind === undefined ? "" : `${server.behind} behind`;
   const zxid = server.zxid ? `zxid ${zxidWords(server.zxid)}` : "";
-  return [first.length ? first : ["answers"], zxid && tail ? [`${zxid} · ${tail}`, tail] : [zxid || tail]];
+  return [first.length ? first : server.contact ? ["in sync, unreachable", "unreachable"] : ["answers"], zxid && tail ? [`${zxid} · ${tail}`, tail] : [zxid || tail]];
 }
 
 export function serverAria(server: Server, now: number): string {

@@ -74,13 +74,14 @@ function drawGroup(group: QuorumGroup, ensemble: Ensemble, asked: boolean): Temp
   const list = squares(group, ensemble.servers);
   const { places, bar, width } = layout(list, group.needs);
   const held = group.has >= group.needs;
+  const hasUnknown = list.some((square) => square.is === "unknown");
   return html`<div class="meter-group ${group.name ? "" : "is-whole"}">
     <div class="meter-row" style=${styles({ width: `${width}px` })}>
       ${list.map((one, i) => html`<span class="vote is-${one.is} ${one.weight ? "" : "is-idle"}" style=${styles({ left: `${places[i]!.left}px`, width: `${places[i]!.width}px` })}>${visible(shortNumber(one.id))}</span>`)}
       ${bar === null || list.length < 2 || asked ? nothing : html`<span class="enough" style=${styles({ left: `${bar}px` })}>${group.name ? nothing : html`<span>${group.needs} needed</span>`}</span>`}
     </div>
     ${group.name && !asked
-      ? html`<p class="meter-name ${held ? "" : "is-short"}"><b>group ${visible(group.name)}</b> ${group.has} of ${group.weight}${group.weight ? (held ? ", enough" : `, needs ${group.needs}`) : ", not counted"}</p>`
+      ? html`<p class="meter-name ${held || hasUnknown ? "" : "is-short"}"><b>group ${visible(group.name)}</b> ${hasUnknown ? "at least " : ""}${group.has} of ${group.weight}${group.weight ? (held ? ", enough" : `, needs ${group.needs}`) : ", not counted"}</p>`
       : nothing}
   </div>`;
 }
@@ -189,7 +190,7 @@ function waiting(view: View): string {
 function content(view: View, ensemble: Ensemble, servers: Servers): TemplateResult {
   const { quorum } = servers;
   const known = ensemble.answered !== false;
-  const lost = isLost(ensemble.quorum);
+  const lost = isLost(ensemble.quorum) || Boolean(ensemble.foreign?.length);
   const asked = isAsked(view);
   const [first, rest] = split(known ? quorum.headline : "No server has answered yet");
   return html`
@@ -216,7 +217,7 @@ function standings(view: View, ensemble: Ensemble, servers: Servers): TemplateRe
   return html`<dl class="quorum-facts">
     ${leader && reign
       ? html`<div><dt>${ensemble.servers[leader]?.role === "standalone" ? "Serves" : "Leader"}</dt><dd><b>server ${visible(leader)}</b> <small>${since(view, reign)}</small></dd></div>`
-      : html`<div><dt>Leader</dt><dd><b>${isLost(ensemble.quorum) ? "nobody" : "not known who"}</b>${servers.vacant === undefined ? nothing : html` <small>since ${timeOfDay(servers.vacant)}, ${ago(view.now - servers.vacant)}</small>`}</dd></div>`}
+      : html`<div><dt>Leader</dt><dd><b>${isLost(ensemble.quorum) ? "nobody" : "unknown"}</b>${servers.vacant === undefined ? nothing : html` <small>since ${timeOfDay(servers.vacant)}, ${ago(view.now - servers.vacant)}</small>`}</dd></div>`}
     ${ensemble.epoch === undefined ? nothing : html`<div><dt>Epoch</dt> <dd><b>${ensemble.epoch}</b></dd></div>`}
     ${leader && reign && !reign.found ? html`<div><dt>Last election</dt><dd><b>${took(reign)}</b></dd></div>` : nothing}
   </dl>`;

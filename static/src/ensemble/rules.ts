@@ -25,7 +25,9 @@ interface Known {
 const KINDS: Record<Kind, { label: string; words: string; needs?: readonly Setting[] }> = {
   "no-quorum": { label: "No quorum", words: "Nothing can be written." },
   "no-spare": { label: "Can lose none", words: "There is a quorum, but it ends if one more server fails." },
-  "server-down": { label: "Server down", words: "A server does not answer." },
+  "server-down": { label: "Server down", words: "A server has failed." },
+  "outside-quorum": { label: "Outside the quorum", words: "A voter has not joined the quorum, although it is not known to be down." },
+  "separate-installations": { label: "Separate installations", words: "The connect string leads to servers that do not share their data." },
   lag: { label: "Server behind", words: "A server is many transactions behind the leader.", needs: ["above"] },
   latency: { label: "Server slow", words: "A server answers slowly.", needs: ["above"] },
   members: { label: "Too few members", words: "A group has fewer members than it needs.", needs: ["path", "fewer"] },

@@ -2,7 +2,7 @@ import "./servers.css";
 import { html, nothing, type TemplateResult } from "lit-html";
 import { repeat } from "lit-html/directives/repeat.js";
 import { inOrder } from "../cluster/server";
-import { addressWords, ROLE_WORDS } from "../cluster/words";
+import { addressWords, ROLE_WORDS, roleDuration, roleWord } from "../cluster/words";
 import { age, count, plural, rounded, size, timeOfDay, visible, zxidWords } from "../lib/format";
 import type { View } from "../lib/view";
 import type { Detail, Ensemble, Server } from "../protocol";
@@ -79,11 +79,9 @@ export const COLUMNS: readonly Column[] = [
 
 /** Its role in one or two words, and what a person should know besides. */
 function roleWords(server: Server, detail: Detail | undefined, now: number): { word: string; more: string } {
-  const down = server.role === "down" && server.process === "paused";
-  const word = down ? "paused" : ROLE_WORDS[server.role];
+  const word = roleWord(server, ROLE_WORDS);
   if (server.role === "down" || server.role === "unknown" || server.role === "looking" || server.role === "read-only") {
-    const why = server.reason ? `${visible(server.reason)}, ` : "";
-    return { word, more: `${why}for ${age(now - server.since)}` };
+    return { word, more: [visible(server.reason ?? ""), roleDuration(server, now)].filter(Boolean).join(", ") };
   }
   if (server.reason) return { word, more: visible(server.reason) };
   if (server.role === "leading" && detail?.followers !== undefined) {
@@ -103,7 +101,7 @@ export function serversSection(view: View): TemplateResult {
   return html`<section class="ens-part" aria-labelledby="ens-servers">
     <header class="ens-head">
       <h2 id="ens-servers">${list.length ? plural(list.length, "server") : "Servers"}</h2>
-      ${version ? html`<p>${list.length > 1 ? "all " : ""}ZooKeeper ${visible(version)}</p>` : nothing}
+      ${version ? html`<p>${list.length > 1 && list.every((server) => server.version) ? "all " : ""}ZooKeeper ${visible(version)}</p>` : nothing}
     </header>
     ${ensemble && list.length ? table(view, ensemble, list, details, version) : html`<p class="ens-aside">No servers are known yet.</p>`}
     ${lacksNote(list, details)}

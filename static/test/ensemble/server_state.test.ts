@@ -1,0 +1,25 @@
+import { expect, it } from "vitest";
+import { roleSince } from "../../src/app/server_pane";
+import { quorumLine } from "../../src/cluster/systems";
+import { roleDuration, roleWord } from "../../src/cluster/words";
+import type { Server } from "../../src/protocol";
+
+const NOW = 1_700_000_000_000;
+const server = (fields: Partial<Server>): Server => ({ id: "1", address: "zk1:2181", role: "following", since: NOW - 10_000, ...fields });
+
+it("labels a server without evidence as unreachable, without a duration", () => {
+  const unreachable = server({ role: "unknown", contact: "never" });
+  expect([roleWord(unreachable), roleDuration(unreachable, NOW)]).toEqual(["unreachable", ""]);
+  expect(roleWord(server({ role: "down", contact: "lost" }))).toBe("down");
+});
+
+it("does not present the first observation as the start of a role", () => {
+  const first = server({ since_or_earlier: true });
+  expect(roleSince(first, undefined, NOW)).toMatch(/ or earlier$/);
+  expect(roleSince(first, { serving: NOW - 60_000 }, NOW)).toBe(roleSince(server({ since: NOW - 60_000 }), undefined, NOW));
+});
+
+it("does not count unreachable voters as down in the summary", () => {
+  const quorum = { size: 3, needs: 2, up: 1, can_lose: 0, held: true, unknown: 2, lower_bound: true, words: "needs 2 of 3, and serves Zooscope" };
+  expect(quorumLine({ servers: {}, quorum })).toBe("It needs 2 of 3, and serves Zooscope.");
+});

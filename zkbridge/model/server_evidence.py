@@ -1,0 +1,166 @@
+"""Decides the role of each server from all evidence.
+
+Pages, alerts, metrics and events all read these roles. A server is in one of four states:
+
+- In the quorum (leading, following, observing, standalone): it says so, or that follows from what the others say.
+- Outside the quorum (looking, read-only): it answers, but does not serve.
+- Down: it does not answer, and there is evidence that it failed.
+- Unknown: there is no evidence either way. An address at which Zooscope never reached a server proves nothing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+
+import msgspec
+
+from zkbridge.model.observations import Probe
+from zkbridge.protocol.base import Ms
+from zkbridge.protocol.ensemble import NOT_SERVING, Contact, Role
+
+# Two rounds of mntr, and their timeout.
+MAX_REPORT_AGE_MS = 12_000.0
+
+# How long a leader may keep counting a follower that closed its connections, and one that hangs. The latter is
+# syncLimit * tickTime, which is 10 s in ZooKeeper's sample configuration.
+CRASH_DETECTION_MS = 1_000.0
+HANG_DETECTION_MS = 15_000.0
+
+# During an election, a looking server and outdated followers resemble leaderServes=no for a moment.
+ELECTION_SETTLE_MS = 5_000.0
+
+_REPORTED_ROLES: dict[str, Role] = {
+    "leader": "leading",
+    "follower": "following",
+    "observer": "observing",
+    "standalone": "standalone",
+    "read-only": "read-only",
+    "looking": "looking",
+    "mute": "unknown",
+}
+
+
+class LeaderReport(msgspec.Struct, frozen=True):
+    """What the leader's ``synced_followers`` implies about the voters that do not answer Zooscope."""
+
+    leader: str
+    at: Ms
+    is_complete: bool
+    inside: frozenset[str] = frozenset()
+    outside: frozenset[str] = frozenset()
+    # Voters that are missing beyond those that are known to be down.
+    unidentified_outside: int = 0
+
+
+class ServerEvidence:
+    """Remember what a single round of probes cannot show."""
+
+    def __init__(self) -> None:
+        self._reached: set[str] = set()
+        self._silent_since: dict[str, Ms] = {}
+        self._report: LeaderReport | None = None
+        self._probes: Mapping[str, Probe] = {}
+        # Whether the latest known leader answered srvr, which makes leaderServes=no unlikely.
+        self._leaders_serve = False
+        self._modes_changed_at: Ms = 0
+        # Servers that answered srvr as the leader and have not restarted since, so they lack leaderServes=no.
+        self._serving_leaders: set[str] = set()
+
+    def add_round(self, probes: Mapping[str, Probe], now: Ms) -> None:
+        if [probe.mode for probe in probes.values()] != [probe.mode for probe in self._probes.values()]:
+            self._modes_changed_at = now
+        self._probes = probes
+        # Keyed by address: ids change when the configuration is first read, and a new address has no history.
+        self._reached &= {probe.member.address for probe in probes.values()}
+        self._reached |= {probe.member.address for probe in probes.values() if probe.mode}
+        self._silent_since = {
+            server: self._silent_since.get(server, probe.at) for server, probe in probes.items() if not probe.mode
+        }
+        self._serving_leaders = {
+            server
+            for server, probe in probes.items()
+            if probe.mode == "leader" or (probe.mode and server in self._serving_leaders)
+        }
+        self._leaders_serve |= any(probe.mode == "leader" for probe in probes.values())
+
+    def add_leader_report(self, leader: str, synced_followers: int, roles: Mapping[str, Role], at: Ms) -> None:
+        """Compare the leader's count of its followers with the current ``roles`` of the voters."""
+        silent = frozenset(server for server in roles if server in self._silent_since and server != leader)
+        missing = len(roles) - 1 - synced_followers - sum(role in NOT_SERVING for role in roles.values())
+        previous = self.current_report(at)
+        if missing <= 0:
+            self._report = LeaderReport(leader, at, is_complete=True, inside=silent)
+        elif previous is None or previous.is_complete:
+            # Followers join one by one after an election, so a single low count proves nothing.
+            self._report = LeaderReport(leader, at, is_complete=False)
+        elif missing >= len(silent):
+            self._report = LeaderReport(leader, at, is_complete=False, outside=silent)
+        else:
+            down = sum(self._probes[server].member.address in self._reached for server in silent)
+            self._report = LeaderReport(leader, at, is_complete=False, unidentified_outside=max(0, missing - down))
+
+    def current_report(self, now: Ms) -> LeaderReport | None:
+        report = self._report
+        if report is None or now - report.at > MAX_REPORT_AGE_MS:
+            return None
+        leader = self._probes.get(report.leader)
+        return report if leader is not None and leader.mode == "leader" else None
+
+    def contact(self, server: str) -> Contact:
+        probe = self._probes[server]
+        if probe.mode:
+            return "answers"
+        return "lost" if probe.member.where == "known" and probe.member.address in self._reached else "never"
+
+    def role(self, server: str, now: Ms) -> Role:
+        """Return the role of a server, without considering `leader_candidates`."""
+        probe = self._probes[server]
+        if probe.mode == "looking" and len(self._probes) == 1 and probe.member.named:
+            # A single server has nobody to elect, so it is still starting.
+            return "down"
+        if probe.mode:
+            return _REPORTED_ROLES[probe.mode]
+        if (is_inside := self.leader_counts(server, now)) is not None:
+            return "following" if is_inside else "down"
+        # If Zooscope has only one way into an ensemble, the way may have failed rather than the server.
+        is_only_way_in = len(self._probes) > 1 and len(self._reached) == 1
+        return "down" if self.contact(server) == "lost" and not probe.at_limit and not is_only_way_in else "unknown"
+
+    def leader_counts(self, server: str, now: Ms) -> bool | None:
+        """Return whether the leader counts a silent server among its followers, or None if that is unknown."""
+        report = self.current_report(now)
+        if report is None or server not in self._silent_since:
+            return None
+        silence_ms = report.at - self._silent_since[server]
+        if server in report.outside:
+            return False if silence_ms >= 0 else None
+        detection_ms = HANG_DETECTION_MS if self._probes[server].late else CRASH_DETECTION_MS
+        if self.contact(server) == "never":
+            detection_ms = 0
+        return True if server in report.inside and silence_ms >= detection_ms else None
+
+    def leader_candidates(self, roles: Mapping[str, Role], excluded: Collection[str], now: Ms) -> list[str]:
+        """Return the voters that can be the leader of the followers, if a server that does not serve is among them.
+
+        With ``leaderServes=no``, a healthy leader gives the same reply to every four-letter word as a server that is
+        looking for a leader (Leader.lead does not call setZooKeeperServer).
+
+        Args:
+            roles: The roles of the voters.
+            excluded: Voters that are known not to lead.
+        """
+        if "following" not in roles.values() or "leading" in roles.values():
+            return []
+        others = [server for server, role in roles.items() if role != "following"]
+        if self._leaders_serve and (len(others) > 1 or now - self._modes_changed_at < ELECTION_SETTLE_MS):
+            return []
+        candidates = [
+            server
+            for server in others
+            if (self._probes[server].mode == "looking" and server not in self._serving_leaders)
+            or (server not in excluded and (roles[server] == "unknown" or self._probes[server].late))
+        ]
+        if not any(self._probes[server].mode == "looking" for server in candidates):
+            return []
+        self._leaders_serve = False
+        return candidates

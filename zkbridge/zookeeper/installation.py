@@ -1,0 +1,101 @@
+"""Decides whether a server belongs to the installation whose tree is shown.
+
+An *installation* is one ensemble or one standalone server. ZooKeeper has no cluster id, and nothing stops a connect
+string or a load balancer from combining unrelated installations, so this has to be inferred. Nothing is written.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import heapq
+from collections.abc import Collection
+from itertools import islice
+from typing import Protocol
+
+from zkbridge.model.connect_string import Hosts
+from zkbridge.model.dynamic_config import read
+from zkbridge.model.znode import Znode, join, unpack
+from zkbridge.zookeeper.connection import WireConnection
+from zkbridge.zookeeper.probe_session import COMMIT_DELAY_SECONDS, NoSession, SessionSample, request
+from zkbridge.zookeeper.requests import ReadConfig, ReadStat, Sync
+from zkbridge.zookeeper.session import Session, ZooKeeperError
+
+SYNC_TIMEOUT_SECONDS = 2.0
+MAX_ANCHORS = 8
+MAX_ANCHOR_CANDIDATES = 1_000
+
+
+class ShownTree(Protocol):
+    def get(self, path: str) -> Znode | None: ...
+    def names(self, path: str) -> Collection[str]: ...
+
+
+async def synced_zxid(session: Session) -> int:
+    """Return the latest zxid of the installation that serves ``session``.
+
+    Raises:
+        NoSession: If the session cannot sync with a leader.
+    """
+    if not session.connected or session.read_only:
+        raise NoSession("Zooscope has no session to compare with")
+    try:
+        await session.ask(Sync(session.hosts.absolute("/")), SYNC_TIMEOUT_SECONDS)
+    except (ZooKeeperError, TimeoutError):
+        raise NoSession("Zooscope's session did not sync") from None
+    return session.zxid
+
+
+async def shares_zxids(session: Session, zxid_before: int, sample: SessionSample) -> bool:
+    """Return whether a sample that was just taken on another connection is from the installation of ``session``.
+
+    An installation orders all transactions, so the sampled zxids lie between those that ``session`` sees before and
+    after. Closing the sampled session is a transaction, so another installation fails even if its zxid was the same.
+
+    Raises:
+        NoSession: If the session cannot sync with a leader.
+    """
+    # A new leader reports the counter 0, which its followers never show. A server that rejected the sync reports 0.
+    if not sample.first_zxid & 0xFFFFFFFF:
+        return True
+    if zxid_before & 0xFFFFFFFF and sample.first_zxid < zxid_before:
+        return False
+    if await synced_zxid(session) >= sample.last_zxid:
+        return True
+    await asyncio.sleep(COMMIT_DELAY_SECONDS)
+    return await synced_zxid(session) >= sample.last_zxid
+
+
+async def has_same_members(wire: WireConnection, config: str) -> bool:
+    """Return whether the server's configuration shares a member with ``config``, or both are standalone."""
+    packed = await request(wire, ReadConfig())
+    if packed is None:
+        return True
+    ours = _quorum_addresses(config)
+    theirs = _quorum_addresses(unpack(packed).data.decode(errors="replace"))
+    return bool(ours & theirs) or ours == theirs
+
+
+async def has_same_znodes(wire: WireConnection, hosts: Hosts, tree: ShownTree) -> bool:
+    """Return whether the server has one of the oldest znodes of ``tree``, created by the same transaction."""
+    paths = ["/", *(join("/", name) for name in islice(tree.names("/"), MAX_ANCHOR_CANDIDATES))]
+    znodes = {path: znode for path in paths if (znode := tree.get(path)) and znode.czxid and not znode.session}
+    for path in heapq.nsmallest(MAX_ANCHORS, znodes, key=lambda path: znodes[path].czxid):
+        packed = await request(wire, ReadStat(hosts.absolute(path)))
+        if packed is not None and _creation(unpack(packed)) == _creation(znodes[path]):
+            return True
+    if znodes:
+        return False
+    # An empty tree has only the counters of its root.
+    root = tree.get("/")
+    packed = await request(wire, ReadStat(hosts.absolute("/")))
+    if root is None or packed is None:
+        return root is None and packed is None
+    return unpack(packed).pzxid == root.pzxid
+
+
+def _creation(znode: Znode) -> tuple[int, int]:
+    return znode.czxid, znode.ctime
+
+
+def _quorum_addresses(config: str) -> set[tuple[str, str, int]]:
+    return {(spec.id, spec.host, spec.quorum) for spec in read(config).specs.values()}
