@@ -100,7 +100,7 @@ class Deployment:
         stack.process("web").kill()
         stack.process("web").wait()
         stack.launch_web()
-        stack.launch_bridge("", "--lens", self.proxy_address, str(stack.folder / "proxy.sock"))
+        stack.launch_bridge("", "--trace", self.proxy_address, str(stack.folder / "proxy.sock"))
         wait_for("the web process answers", stack.answers)
         self.wait_until_recorded()
 
@@ -176,9 +176,7 @@ class Deployment:
         for endpoint in ("/api/history/sessions", "/api/watches", "/api/audit", "/api/audit.csv", "/api/audit.json"):
             urls[endpoint].append(endpoint)
         outputs, failed = await asyncio.to_thread(canary.read_endpoints, self.stack.origin, self.token, urls)
-        assert failed <= NEVER_SUCCEEDS, {
-            url: body[:200] for url, body in outputs.items() if url.startswith(tuple(failed - NEVER_SUCCEEDS))
-        }
+        assert not failed - NEVER_SUCCEEDS, "these endpoints need other arguments, or they are not searched"
         return outputs | await canary.read_topics(self.user, topics)
 
 
@@ -236,11 +234,10 @@ async def test_restricted_markers_appear_nowhere(deployment: Deployment) -> None
     status, response = deployment.user.send("PUT", f"/api/znodes?path={HIDDEN_LATER.child}", edit)
     assert status == 200, response
     deployment.audit_rows.append(json.loads(deployment.get("/api/audit"))["rows"][0]["id"])
-    status, response = deployment.user.post(
-        "/api/jobs/compare", {"left": HIDDEN_LATER.root, "right": REDACTED_LATER.root}
-    )
-    assert status == 202, response
-    deployment.job_ids.append(response["job"]["id"])
+    for area in (OPEN, HIDDEN_LATER):
+        status, response = deployment.user.post("/api/jobs/compare", {"left": area.root, "right": "/public"})
+        assert status == 202, response
+        deployment.job_ids.append(response["job"]["id"])
     rule = {"kind": "members", "path": HIDDEN_LATER.child, "fewer": 5, "for": 0}
     status, response = deployment.user.send("PUT", "/api/alerts", {"rules": {"too few": rule}})
     assert status == 200, response
