@@ -202,10 +202,13 @@ class Bridge:
             self._tree,
             tls,
             identity,
+            on_probe_session=self._on_probe_session,
         )
         if lab is None:
             self._session.admits = self._discovery.admits
-        self._leader_check = LeaderCheck(lambda: self._cluster_state.doubted, self._on_pulse, tls)
+        self._leader_check = LeaderCheck(
+            lambda: self._cluster_state.doubted, self._on_pulse, tls, self._on_probe_session
+        )
         self._server_probes = ServerProbes(
             self._members,
             clock,
@@ -596,6 +599,9 @@ class Bridge:
         with self._safely():
             self._cluster_state.recorded(next(filter(None, self._unrecorded.values()), None))
         self._server.wake()
+
+    def _on_probe_session(self) -> None:
+        self._cluster_state.session_topics.churn.add_probe_session(clock())
 
     def _on_pulse(self, agrees: bool) -> None:
         with self._safely():

@@ -97,6 +97,21 @@ def test_both_sources_count_a_session_once(world: Watched) -> None:
     assert world.value("sessions").churn.ended == 70
 
 
+@pytest.mark.parametrize("source", ["counters", "transactions"])
+def test_own_probe_sessions_are_not_counted(world: Watched, source: str) -> None:
+    if source == "counters":
+        poll(world, closed=0)
+    else:
+        start_streaming(world)
+    world.wait(1_000)
+    world.cluster_state.session_topics.churn.add_probe_session(world.now)
+    if source == "counters":
+        poll(world, closed=3)
+    else:
+        close_sessions(world, 3)
+    assert world.value("sessions").churn.ended == 2
+
+
 def test_local_sessions_are_estimated_from_all_servers(world: Watched) -> None:
     poll(world, "123", closed=0, opened=0, local=1)
     poll(world, "123", closed=0, opened=60, local=11)

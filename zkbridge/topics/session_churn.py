@@ -46,6 +46,7 @@ class _Interval(NamedTuple):
     first: SessionCounters
     last: SessionCounters
     covers_window: bool
+    probe_sessions: int
 
 
 class ChurnTracker:
@@ -56,6 +57,7 @@ class ChurnTracker:
         self._streaming_since_ms: Ms | None = None
         self._closed_by_second: dict[int, int] = {}
         self._samples: dict[str, deque[_Sample]] = {}
+        self._probe_times_ms: deque[Ms] = deque()
 
     def set_streaming(self, is_streaming: bool, now_ms: Ms) -> None:
         """Record whether transactions arrive as they are committed, as opposed to being replayed or not at all."""
@@ -73,6 +75,10 @@ class ChurnTracker:
                 self._streaming_since_ms = now_ms
             elif transaction.closed:
                 self._closed_by_second[second] = self._closed_by_second.get(second, 0) + 1
+
+    def add_probe_session(self, now_ms: Ms) -> None:
+        """Exclude a session that Zooscope itself has just closed after probing a server."""
+        self._probe_times_ms.append(now_ms)
 
     def add_counters(self, details: Details) -> None:
         if details.session_counters is None or details.serving is None:
@@ -99,7 +105,9 @@ class ChurnTracker:
             for server, samples in self._samples.items()
             if server in serving and now_ms - samples[-1].at_ms <= MAX_SAMPLE_GAP_MS
         }
-        intervals = [_interval(samples) for samples in self._samples.values()]
+        while self._probe_times_ms and now_ms - self._probe_times_ms[0] > 2 * WINDOW_MS:
+            self._probe_times_ms.popleft()
+        intervals = [self._interval(samples) for samples in self._samples.values()]
         self.value = self._count_global_sessions(intervals, now_ms)
         if any(sample.counters.local_count for samples in self._samples.values() for sample in samples):
             ended = max(_estimate_ended_sessions(intervals), self.value.ended if self.value else 0)
@@ -108,22 +116,28 @@ class ChurnTracker:
 
     def _count_global_sessions(self, intervals: list[_Interval], now_ms: Ms) -> SessionChurn | None:
         counts = [
-            SessionChurn(interval.last.closed - interval.first.closed, interval.covers_window)
-            for interval in intervals
-            if interval.last.is_leader
+            SessionChurn(max(0, last.closed - first.closed - probe_sessions), covers_window)
+            for first, last, covers_window, probe_sessions in intervals
+            if last.is_leader
         ]
         if self._streaming_since_ms is not None:
             is_complete = now_ms - self._streaming_since_ms >= WINDOW_MS
-            counts.append(SessionChurn(sum(self._closed_by_second.values()), is_complete))
+            probe_sessions = self._count_probe_sessions(max(self._streaming_since_ms, now_ms - WINDOW_MS), now_ms)
+            counts.append(SessionChurn(max(0, sum(self._closed_by_second.values()) - probe_sessions), is_complete))
         # Of two complete counts, prefer the transactions: they are exact to the second.
         complete_counts = [count for count in counts if count.complete]
         return complete_counts[-1] if complete_counts else max(counts, key=lambda count: count.ended, default=None)
 
+    def _interval(self, samples: deque[_Sample]) -> _Interval:
+        first = samples[0]
+        last = samples[-1]
+        # Polls are not aligned with the window, so allow for about one polling period.
+        covers_window = last.at_ms - first.at_ms >= 0.9 * WINDOW_MS
+        probe_sessions = self._count_probe_sessions(first.at_ms, last.at_ms)
+        return _Interval(first.counters, last.counters, covers_window, probe_sessions)
 
-def _interval(samples: deque[_Sample]) -> _Interval:
-    # Polls are not aligned with the window, so allow for about one polling period.
-    covers_window = samples[-1].at_ms - samples[0].at_ms >= 0.9 * WINDOW_MS
-    return _Interval(samples[0].counters, samples[-1].counters, covers_window)
+    def _count_probe_sessions(self, start_ms: Ms, end_ms: Ms) -> int:
+        return sum(start_ms < at_ms <= end_ms for at_ms in self._probe_times_ms)
 
 
 def _estimate_ended_sessions(intervals: list[_Interval]) -> int:
@@ -133,7 +147,8 @@ def _estimate_ended_sessions(intervals: list[_Interval]) -> int:
     estimate because servers are sampled at different times and refused session requests count as opened.
     """
     ended = 0
-    for first, last, _ in intervals:
+    for first, last, *_ in intervals:
         ended += last.opened - first.opened - (last.local_count - first.local_count)
     # Every server reports all global sessions, so count their growth only once.
-    return ended - max(last.global_count - first.global_count for first, last, _ in intervals)
+    ended -= max(last.global_count - first.global_count for first, last, *_ in intervals)
+    return ended - max(interval.probe_sessions for interval in intervals)

@@ -77,6 +77,7 @@ class Discovery:
         config: Returns the text of ``/zookeeper/config``, or None until it has been read.
         hosts: Returns the whole connect string.
         session: The bridge's session. It defines which installation is shown.
+        on_probe_session: Called after each session that was opened and closed on the shown installation.
     """
 
     def __init__(
@@ -88,6 +89,7 @@ class Discovery:
         tls: TlsContext | None = None,
         identity: Identity | None = None,
         monotonic: Callable[[], float] = time.monotonic,
+        on_probe_session: Callable[[], None] = lambda: None,
     ) -> None:
         self._config = config
         self._hosts = hosts
@@ -96,6 +98,7 @@ class Discovery:
         self._tls = tls
         self._identity = identity
         self._monotonic = monotonic
+        self._on_probe_session = on_probe_session
         self._states: dict[Address, _AddressState] = {}
         self._last_config: str | None = None
         self._last_epoch = 0
@@ -302,6 +305,8 @@ class Discovery:
                 wire, address[0], IDENTIFY_TIMEOUT_SECONDS, identity=identity, min_zxid=zxid_before
             )
             is_same = await installation.shares_zxids(self._session, zxid_before, sample)
+        if is_same:
+            self._on_probe_session()
         if epoch != self._session.epoch:
             raise NoSession("Zooscope's session moved during the comparison")
         return sample.server_byte if is_same else FOREIGN
@@ -313,6 +318,7 @@ class LeaderCheck:
     Args:
         followers: Returns the servers to test, or nothing while the leader answers.
         on_result: Receives whether there is a leader.
+        on_probe_session: Called after each session that was opened and closed.
     """
 
     def __init__(
@@ -320,8 +326,10 @@ class LeaderCheck:
         followers: Callable[[], Sequence[Member]],
         on_result: Callable[[bool], None],
         tls: TlsContext | None = None,
+        on_probe_session: Callable[[], None] = lambda: None,
     ) -> None:
         self._followers = followers
+        self._on_probe_session = on_probe_session
         self._on_result = on_result
         self._tls = tls
 
@@ -346,4 +354,5 @@ class LeaderCheck:
             return False
         except NoSession:
             return None
+        self._on_probe_session()
         return True
