@@ -61,7 +61,7 @@ class CsrfMiddleware(CsrfViewMiddleware):
         shown = request.headers.get("X-CSRFToken") or request.POST.get("csrfmiddlewaretoken", "")
         seed = request.session.get(SEED)
         if not seed or not constant_time_compare(shown, token_of(seed)):
-            raise RejectRequest(errors.NO_TOKEN.text)
+            raise RejectRequest(errors.NO_TOKEN.message)
 
 
 class _Api(CsrfMiddleware):

@@ -20,31 +20,31 @@ from zkbridge.protocol.base import Problem
 from zkbridge.protocol.calls import PROBLEM_STATUS
 
 HTTP_STATUS = {
-    "no-such-page": 404,
-    "wrong-verb": 405,
-    "too-slow": 408,
-    "nobody-left": 409,
-    "no-length": 411,
-    "too-long": 414,
-    "slow-down": 429,
-    "no-database": 503,
+    "not-found": 404,
+    "method-not-allowed": 405,
+    "request-timeout": 408,
+    "last-administrator": 409,
+    "length-required": 411,
+    "uri-too-long": 414,
+    "rate-limited": 429,
+    "database-unavailable": 503,
     **PROBLEM_STATUS,
 }
 """The HTTP status of every code."""
 
 _WORDS = {
     "bad-request": ("This request is not valid.", "Open Zooscope at the address that the terminal printed."),
-    "not-joined": ("You are not logged in, or your login has ended.", "Log in, or open a link to join."),
+    "not-authenticated": ("You are not logged in, or your login has ended.", "Log in, or open a link to join."),
     "not-permitted": ("You do not have the permission to do this.", "Ask an administrator."),
-    "no-such-page": (
+    "not-found": (
         "There is no page at this address.",
         "The bar at the top of the cluster's page leads to all pages.",
     ),
-    "wrong-verb": ("This address does not accept this method.", "See /api/openapi.json."),
-    "too-slow": ("The request took too long to arrive.", "Send it again over a faster connection."),
-    "no-length": ("The request does not say how long its body is.", "Send it with a Content-Length."),
-    "slow-down": ("Too many wrong tokens came from your address.", "Wait for the time in Retry-After."),
-    "no-database": (
+    "method-not-allowed": ("This address does not accept this method.", "See /api/openapi.json."),
+    "request-timeout": ("The request took too long to arrive.", "Send it again over a faster connection."),
+    "length-required": ("The request does not say how long its body is.", "Send it with a Content-Length."),
+    "rate-limited": ("Too many wrong tokens came from your address.", "Wait for the time in Retry-After."),
+    "database-unavailable": (
         "The database does not answer.",
         "Try again soon. Whoever runs Zooscope finds the reason in its log.",
     ),
@@ -92,7 +92,7 @@ def problem(code: str, text: str = "", hint: str = "") -> Problem:
 
 def as_json(trouble: Problem, **more: Any) -> JsonResponse:
     """``more`` is added to the answer."""
-    body = {"code": trouble.code, "text": trouble.text, "hint": trouble.hint}
+    body = {"code": trouble.code, "message": trouble.message, "hint": trouble.hint}
     return JsonResponse({"problem": body, **more}, status=HTTP_STATUS.get(trouble.code, 500))
 
 
@@ -140,24 +140,24 @@ def permission_denied(request: HttpRequest, exception: Exception) -> HttpRespons
 
 
 def page_not_found(request: HttpRequest, exception: Exception) -> HttpResponse:
-    return answer(request, "no-such-page")
+    return answer(request, "not-found")
 
 
 def server_error(request: HttpRequest) -> HttpResponse:
     broken = isinstance(sys.exception(), InterfaceError | OperationalError)
-    return answer(request, "no-database" if broken else "failed")
+    return answer(request, "database-unavailable" if broken else "failed")
 
 
 def forged(reason: str) -> Problem:
     """The problem for a request that `dashboard.csrf` refused because of ``reason``."""
-    return NO_TOKEN if reason == NO_TOKEN.text else OTHER_ORIGIN
+    return NO_TOKEN if reason == NO_TOKEN.message else OTHER_ORIGIN
 
 
 def csrf_failure(request: HttpRequest, reason: str = "") -> HttpResponse:
     trouble = forged(reason)
     logger.warning("Refused a %s: %.200r %s", request.method, reason, trouble.hint)
     response = answer(request, trouble)
-    if reason == NO_TOKEN.text and request.path_info == "/leave":
+    if reason == NO_TOKEN.message and request.path_info == "/leave":
         # Who has lost the token leaves this browser at least. The session ends by itself.
         response.delete_cookie(settings.SESSION_COOKIE_NAME, settings.COOKIE_PATH, samesite="Lax")
     return response

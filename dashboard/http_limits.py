@@ -152,13 +152,13 @@ class Channel(HTTPChannel):  # type: ignore[misc]
             self.forceAbortClient()
             return
         if self._due and not any(request.startedWriting for request in self.requests):
-            self._refuse("408 Request Timeout", errors.problem("too-slow"))
+            self._refuse("408 Request Timeout", errors.problem("request-timeout"))
         super().timeoutConnection()
 
     def lineLengthExceeded(self, line: bytes) -> None:  # noqa: N802
         """Twisted itself would close the connection without an answer."""
         words = f"The address, or a header, is longer than {self.MAX_LENGTH:,} bytes."
-        self._refuse("414 URI Too Long", errors.problem("too-long", words, "Send less at a time."))
+        self._refuse("414 URI Too Long", errors.problem("uri-too-long", words, "Send less at a time."))
         self.loseConnection()
 
     def client(self, request: Request | None) -> tuple[str, bool]:

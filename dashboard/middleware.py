@@ -107,7 +107,7 @@ def verbs(get_response: Next) -> Next:
         response = await get_response(request)
         if response.status_code != 405:
             return response
-        refusal = errors.answer(request, "wrong-verb")
+        refusal = errors.answer(request, "method-not-allowed")
         refusal["Allow"] = response.get("Allow", "")
         return refusal
 
@@ -125,7 +125,7 @@ def remote_user(get_response: Next) -> Next:
             await sync_to_async(sign_on.follow_proxy)(request)
         except errors.Refused as refusal:
             logger.warning(
-                "Rejected the proxy identity %.150r: %s", sign_on.named(request.scope)[0], refusal.problem.text
+                "Rejected the proxy identity %.150r: %s", sign_on.named(request.scope)[0], refusal.problem.message
             )
             # The owner of a local account must still be able to reach the password form through the proxy.
             if request.path_info not in SIGN_IN:
@@ -148,11 +148,11 @@ def bodies(get_response: Next) -> Next:
 
     async def middleware(request: HttpRequest) -> HttpResponseBase:
         if "Transfer-Encoding" in request.headers:
-            return errors.answer(request, "no-length")
+            return errors.answer(request, "length-required")
         try:
             length = int(request.headers.get("Content-Length") or 0)
         except ValueError:
-            return errors.answer(request, "no-length")
+            return errors.answer(request, "length-required")
         most = largest(request.path_info)
         if length > most:
             hint = f"Send at most {most // 1024:,} KB."

@@ -651,7 +651,7 @@ class Bridge:
     def _log_state(self, facts: SessionFacts) -> None:
         """One line for each problem and one for its end, however often and in whatever order servers are tried."""
         if facts.problem is not None and (self._problem is None or facts.problem.code != self._problem.code):
-            logger.warning("%s %s", facts.problem.text, facts.problem.hint)
+            logger.warning("%s %s", facts.problem.message, facts.problem.hint)
         self._problem = facts.problem
         if facts.state not in (self._state, "catching-up"):  # which comes and goes
             self._state = facts.state

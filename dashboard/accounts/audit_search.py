@@ -25,7 +25,7 @@ RESULTS = {"ok": "ok", "failed": "failed", "unknown": "unknown", "open": ""}
 """The results that people can search for, and their values in a row."""
 
 METHODS = (
-    *(name for name in PERMISSIONS if name not in ("audit.read", "people.manage")),
+    *(name for name in PERMISSIONS if name not in ("audit.read", "users.manage")),
     *SCENARIO,
     *WORKLOAD,
     "alerts.test",

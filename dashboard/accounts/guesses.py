@@ -22,7 +22,7 @@ async def count(request: HttpRequest, user: str) -> None:
     wait = await rate_limit.take(rate_limit.of_identity(who, address, f"{clusters.of(request).name} {user}"))
     if wait:
         words = "You have tried too many users and passwords of ZooKeeper."
-        raise Refused(errors.problem("slow-down", words, f"Wait {ceil(wait)} s, then try again."), ceil(wait))
+        raise Refused(errors.problem("rate-limited", words, f"Wait {ceil(wait)} s, then try again."), ceil(wait))
 
 
 async def count_written(request: HttpRequest, path: str, entries: Iterable[Ace]) -> None:

@@ -1,4 +1,4 @@
-"""What people with the permission ``people.manage`` can do for others, on the page /people and with the API.
+"""What people with the permission ``users.manage`` can do for others, on the page /people and with the API.
 
 At the shell, everything is possible. Here, nobody can give or take away more than they have, because they could give it
 to themselves: also by taking a role away, setting a password, and waiting until the role comes back.
@@ -24,7 +24,7 @@ from dashboard.accounts.permissions import User
 from dashboard.errors import Refused, problem
 from dashboard.models import ApiToken, ProvidedGroup
 
-MANAGE = "people.manage"
+MANAGE = "users.manage"
 
 ACTS = ("add", "role", "grant", "withdraw", "password", "activate", "deactivate", "revoke")
 """The methods of `Manager` that change something. They are called as in ``zooscope users``."""

@@ -50,7 +50,7 @@ class Adapter(DefaultSocialAccountAdapter):  # type: ignore[misc]
             response = _let_in(request, sociallogin)
         except Refused as refused:
             name = str(_claims(sociallogin).get("preferred_username", ""))
-            logger.warning("%.150r could not log in with OpenID Connect: %s", name, refused.problem.text)
+            logger.warning("%.150r could not log in with OpenID Connect: %s", name, refused.problem.message)
             response = errors.answer(request, refused.problem)
         raise ImmediateHttpResponse(response)
 
@@ -115,7 +115,7 @@ def _explain(request: HttpRequest, error: Exception | None, *, unknown: bool = F
         words = "This login was not started in this browser, or more than ten minutes ago."
     else:
         words = "The identity provider did not let you in."
-    return errors.answer(request, problem("not-joined", words, hint))
+    return errors.answer(request, problem("not-authenticated", words, hint))
 
 
 def _served(view: Callable[..., HttpResponse]) -> Any:

@@ -116,7 +116,7 @@ def grant(to: AbstractUser | Group, permission: str, prefix: str, cluster: str, 
     try:
         check_path(prefix)
     except BadTopic as bad:
-        raise CannotChange(bad.problem.text) from None
+        raise CannotChange(bad.problem.message) from None
     Grant.objects.get_or_create(permission=permission, prefix=prefix, cluster=cluster, **whom(to))
     audit_log.note(by, "people.grant", _name(to), _about(permission, prefix, cluster))
 

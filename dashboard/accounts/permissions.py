@@ -275,7 +275,7 @@ def not_visible(cluster: Cluster) -> Problem:
 
 
 _ENDED = problem(
-    "not-joined",
+    "not-authenticated",
     "Your login or token has ended since you started this, or your user was deactivated.",
     "Log in, or create another token, and check how much was done.",
 )
@@ -345,7 +345,7 @@ def role(user: User, held: Rights) -> Role:
     is a viewer, even with grants for some paths."""
     if not (user.is_authenticated and user.is_active):
         return ""
-    if "people.manage" in held.everywhere:
+    if "users.manage" in held.everywhere:
         return "admin"
     return "viewer" if held.everywhere <= LOOKING else "operator"
 
@@ -459,7 +459,7 @@ def _sound(path: str) -> None:
     try:
         check_path(path)
     except BadTopic as bad:
-        raise Refused(problem("bad-path", bad.problem.text, "A path looks like /a/b.")) from None
+        raise Refused(problem("bad-path", bad.problem.message, "A path looks like /a/b.")) from None
 
 
 def _allowed(cluster: Cluster, name: str) -> None:

@@ -31,7 +31,7 @@ async def user_of(request: HttpRequest, text: str) -> AbstractBaseUser:
         wait = await rate_limit.take(rate_limit.of_token(address))
         logger.warning("A token that does not work, from %s", address)
         if wait:
-            raise Refused(errors.problem("slow-down"), math.ceil(wait))
+            raise Refused(errors.problem("rate-limited"), math.ceil(wait))
         raise Refused(_NO_TOKEN)
     return permissions.on_cluster(
         token.user, clusters.of(request), scopes=api_tokens.scopes(token), via=api_tokens.spell(token)
@@ -45,7 +45,7 @@ async def holder(text: str) -> permissions.User:
 
 
 _NO_TOKEN = errors.problem(
-    "not-joined",
+    "not-authenticated",
     "This token is not valid. It may have expired or been revoked, or its user was deactivated.",
     "Create another one at /tokens.",
 )

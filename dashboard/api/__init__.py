@@ -44,7 +44,7 @@ from dashboard.errors import Refused
 api = Described(
     title="Zooscope",
     version="1",
-    description="Inspect and manage a ZooKeeper cluster. Errors have the form {problem: {code, text, hint}}.",
+    description="Inspect and manage a ZooKeeper cluster. Errors have the form {problem: {code, message, hint}}.",
     docs_url=None,
     openapi_url=None,
     parser=BoundedParser(),
@@ -89,7 +89,7 @@ async def description(request: HttpRequest) -> HttpResponse:
 @api.exception_handler(Refused)
 def refused(request: HttpRequest, error: Refused) -> HttpResponse:
     response = errors.as_json(error.problem)
-    if error.problem.code == "not-joined":
+    if error.problem.code == "not-authenticated":
         response["WWW-Authenticate"] = "Bearer"
     if error.wait:
         response["Retry-After"] = str(error.wait)

@@ -217,7 +217,9 @@ def hub(request: HttpRequest) -> PersonsHub:
     """The hub of the request's cluster, for the person who sent it. Raise `CallFailed` if there is none."""
     found = getattr(request, "scope", {}).get("hub")
     if found is None:
-        raise CallFailed(errors.problem("bridge-gone", "Zooscope cannot reach the cluster now, so nothing was done."))
+        raise CallFailed(
+            errors.problem("bridge-unavailable", "Zooscope cannot reach the cluster now, so nothing was done.")
+        )
     return PersonsHub(found, request.auth)
 
 
@@ -277,7 +279,7 @@ async def ask(request: HttpRequest, method: str, parameters: dict[str, Any]) -> 
 
 
 def as_dict(problem: Problem) -> dict[str, str]:
-    return {"code": problem.code, "text": problem.text, "hint": problem.hint}
+    return {"code": problem.code, "message": problem.message, "hint": problem.hint}
 
 
 _LOST = errors.problem(
@@ -286,7 +288,7 @@ _LOST = errors.problem(
     "Check the current state before you try again.",
 )
 _NO_ANSWER = errors.problem(
-    "bridge-gone", "Zooscope cannot reach the cluster now, so this is not known.", "Try again soon."
+    "bridge-unavailable", "Zooscope cannot reach the cluster now, so this is not known.", "Try again soon."
 )
 
 
@@ -343,7 +345,7 @@ async def _find_verdict(hub: Any, row: AuditRow, question: dict[str, Any], metho
         except CallFailed as failed:
             logger.info("The result of row %s is not known yet: %s", row.pk, failed.problem.code)
             if failed.problem.code in ("bad-request", "no-such-method"):
-                verdict = {"verdict": "cannot-tell", "words": failed.problem.text}
+                verdict = {"verdict": "cannot-tell", "words": failed.problem.message}
                 break
     try:
         await audit_log.judge(row, verdict["verdict"], verdict["words"])

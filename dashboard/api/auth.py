@@ -31,7 +31,7 @@ async def joined(request: HttpRequest) -> AbstractBaseUser:
         cluster = clusters.of(request)
         user, rights, _ = await permissions.of_session(request.session, cluster)
         if not user.is_authenticated:
-            raise Refused(errors.problem("not-joined"))
+            raise Refused(errors.problem("not-authenticated"))
         if not rights.looks:
             raise Refused(permissions.not_visible(cluster))
     if request.method not in SAFE:

@@ -600,7 +600,7 @@ async def _first(row: audit_log.AuditRow) -> HttpResponse:
     if job is None:
         raise Refused(
             errors.problem(
-                "not-now",
+                "invalid-state",
                 "The first request with this X-Request-Id did not start a job.",
                 "Check /api/jobs, then send another request.",
             )

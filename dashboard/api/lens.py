@@ -25,5 +25,5 @@ async def read(request: HttpRequest) -> HttpResponse:
         raise Refused(failed.problem) from None
     if "lens" not in known:
         words = "Zooscope cannot reach the cluster now, so it does not know what clients do."
-        raise Refused(errors.problem("bridge-gone", words, "Try again soon."))
+        raise Refused(errors.problem("bridge-unavailable", words, "Try again soon."))
     return JsonResponse(known["lens"])

@@ -1,5 +1,5 @@
 """/api/people: who may come in, and what they may do. The same as ``zooscope users``, for people with
-``people.manage``."""
+``users.manage``."""
 
 from datetime import datetime
 from typing import Annotated, Any, Literal
@@ -114,7 +114,7 @@ async def change(request: HttpRequest, action: str, body: PeopleWanted) -> Peopl
     try:
         await sync_to_async(lambda: _manager(request).carry_out(action, given, body.force))()
     except NobodyLeft as alone:
-        raise Refused(errors.problem("nobody-left", str(alone), "Send 'force' to do it anyway.")) from None
+        raise Refused(errors.problem("last-administrator", str(alone), "Send 'force' to do it anyway.")) from None
     except CannotChange as refused:
         raise Refused(errors.problem("bad-request", str(refused), "Nothing was changed.")) from None
     return PeopleChanged()

@@ -71,7 +71,7 @@ async def _no_jobs(request: HttpRequest) -> None:
     if any(job.state == "running" for job in jobs):
         raise Refused(
             errors.problem(
-                "not-now",
+                "invalid-state",
                 "A job on a subtree is running, and a scenario would disturb it.",
                 "Wait until it ends, or cancel it.",
             )

@@ -109,7 +109,7 @@ class Acted(Schema):
 
 class Problem(Schema):
     code: str
-    text: str
+    message: str
     hint: str
 
 

@@ -51,7 +51,7 @@ async def running(request: HttpRequest) -> HttpResponse:
         raise Refused(failed.problem) from None
     if len(known) < 2:
         words = "Zooscope cannot reach the cluster now, so it does not know what runs there."
-        raise Refused(errors.problem("bridge-gone", words, "Try again soon."))
+        raise Refused(errors.problem("bridge-unavailable", words, "Try again soon."))
     if msgspec.convert(known["status"], Status).state not in SERVED:
         words = "Zooscope has no live connection to the ensemble, so what runs there now is not known."
         raise Refused(errors.problem("not-live", words, "Try again when the page says LIVE."))

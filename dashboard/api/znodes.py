@@ -278,7 +278,7 @@ def sound(path: str, *, new: bool = False) -> str:
         (check_new if new else check_path)(path)
     except BadTopic as bad:
         hint = bad.problem.hint or "A path looks like /a/b."
-        raise Refused(errors.problem("bad-path", bad.problem.text, hint)) from None
+        raise Refused(errors.problem("bad-path", bad.problem.message, hint)) from None
     return path
 
 
@@ -317,7 +317,7 @@ async def read_as(hub: Any, path: str, who: str) -> Whole:
         if failed.problem.code != "unknown":
             raise
         words = "Zooscope cannot reach the cluster now, so it cannot read the znode."
-        raise CallFailed(errors.problem("bridge-gone", words, "Try again soon.")) from None
+        raise CallFailed(errors.problem("bridge-unavailable", words, "Try again soon.")) from None
 
 
 # How it is changed: marked before, called once, and looked for where the result was lost
@@ -404,5 +404,5 @@ CHANGED = {
     ),
 }
 NO_ANSWER = errors.problem(
-    "bridge-gone", "Zooscope cannot reach the cluster now, so nothing was done.", "Try again soon."
+    "bridge-unavailable", "Zooscope cannot reach the cluster now, so nothing was done.", "Try again soon."
 )

@@ -20,7 +20,7 @@ PATIENCE = 20.0
 """Seconds for which a read is repeated while there is no connection. The election of a new leader takes some."""
 
 PAUSE = 0.5
-_PASSING = frozenset({"not-live", "no-quorum", "bridge-gone", "unknown"})
+_PASSING = frozenset({"not-live", "no-quorum", "bridge-unavailable", "unknown"})
 """Problems of a read that may be over soon. (A read whose answer was lost did no harm.)"""
 
 Value = TypeVar("Value", bound=Message)
@@ -175,7 +175,7 @@ class Stopped(Exception):
     """Raised if the job cannot continue because of ``problem``. What it has done so far stays."""
 
     def __init__(self, problem: Problem) -> None:
-        super().__init__(problem.text)
+        super().__init__(problem.message)
         self.problem = problem
 
 

@@ -224,7 +224,7 @@ def check_relative(path: str, number: int) -> None:
     try:
         check_new(f"/{path}")
     except BadTopic as bad:
-        raise BadExport(number, f"its path is not valid for a znode. {bad.problem.text}") from None
+        raise BadExport(number, f"its path is not valid for a znode. {bad.problem.message}") from None
 
 
 def check_length(data: bytes | None, number: int) -> None:

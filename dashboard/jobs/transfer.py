@@ -235,7 +235,7 @@ GROWS, ROOM = 2, 1_000
 ensemble, and the target can be inside the source there."""
 
 GROWING = Problem(
-    "not-now",
+    "invalid-state",
     "The subtree grows while it is copied.",
     "Check whether both clusters are the same ensemble, and the new place is inside the old one.",
 )
@@ -436,7 +436,7 @@ class Transfer:
         try:
             check_new(at(self._to, path))
         except BadTopic as bad:
-            text = f"{bad.problem.text} Nothing was changed."
+            text = f"{bad.problem.message} Nothing was changed."
             raise Stopped(Problem(bad.problem.code, text, "Choose a shorter path.")) from None
 
     async def _check_weight(self, op: Op) -> None:
@@ -445,7 +445,7 @@ class Transfer:
         except CallFailed as failed:
             if failed.problem.code != "too-large":
                 raise
-            text = f"{op.path} is too large for this cluster. {failed.problem.text} Nothing was changed."
+            text = f"{op.path} is too large for this cluster. {failed.problem.message} Nothing was changed."
             raise Stopped(Problem("too-large", text, failed.problem.hint)) from None
 
     def _conflict(self) -> Problem | None:
@@ -474,7 +474,7 @@ class Transfer:
             f"{counted(counts['conflict'], 'is', 'are')} in the way."
             f"{f' Missing parents would be created too: {parents}.' if parents else ''}"
             f"{f' The first new znodes: {named}.' if named else ''}"
-            f"{f' {problem.text} {problem.hint}' if problem else ''}"
+            f"{f' {problem.message} {problem.hint}' if problem else ''}"
         )
 
     def _besides(self) -> str:

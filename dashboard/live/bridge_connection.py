@@ -75,7 +75,7 @@ class CallFailed(Exception):
     """Raised if a call failed. With ``problem.code`` 'unknown' it may have taken effect."""
 
     def __init__(self, problem: Problem) -> None:
-        super().__init__(problem.text)
+        super().__init__(problem.message)
         self.problem = problem
 
 
@@ -157,7 +157,11 @@ class BridgeConnection:
         """Send an action to the bridge, once. Raise `CallFailed` if it did not succeed."""
         if self._used is None:
             raise CallFailed(
-                Problem("bridge-gone", "Zooscope cannot reach the cluster now, so nothing was done.", "Try again soon.")
+                Problem(
+                    "bridge-unavailable",
+                    "Zooscope cannot reach the cluster now, so nothing was done.",
+                    "Try again soon.",
+                )
             )
         return await self._used.call(method, params, by)
 

@@ -90,7 +90,9 @@ class PageConsumer(AsyncWebsocketConsumer):  # type: ignore[misc]
         page = OpenPage(self.send, self.close)
         if not await self.identify(page):
             problem = Problem(
-                "not-joined", "You are not logged in, or your login has ended.", "Log in, or open a link to join."
+                "not-authenticated",
+                "You are not logged in, or your login has ended.",
+                "Log in, or open a link to join.",
             )
             await self.turn_away(problem, NOT_JOINED)
             return
@@ -194,7 +196,8 @@ class PageConsumer(AsyncWebsocketConsumer):  # type: ignore[misc]
         """The session has ended. Tell the page, and close its socket."""
         if self.page is not None and self.page.close_code is None:
             self.hub.tell(
-                self.page, Problem("not-joined", "Your login has ended.", "Log in again, or open a link to join.")
+                self.page,
+                Problem("not-authenticated", "Your login has ended.", "Log in again, or open a link to join."),
             )
             self.end(self.page, NOT_JOINED, "the session has ended")
 

@@ -426,7 +426,7 @@ class Hub:
 
     def _take_trouble(self, frame: Trouble, text: str) -> None:
         if not is_search(frame.topic):  # searches are private, so they are not logged
-            logger.warning("the bridge says of topic %r: %s", frame.topic[:200], frame.problem.text)
+            logger.warning("the bridge says of topic %r: %s", frame.topic[:200], frame.problem.message)
         shown = self._shown.get(frame.topic)
         if shown is None:
             return

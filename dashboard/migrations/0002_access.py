@@ -28,7 +28,7 @@ OPERATORS = [
     "subtree.export",
     "audit.read",
 ]
-ADMINS = [*OPERATORS, "see.hidden", "people.manage"]
+ADMINS = [*OPERATORS, "see.hidden", "users.manage"]
 
 
 def make_groups(apps, schema_editor):

@@ -37,7 +37,7 @@ NAMES = [
     "metrics.read",
     "audit.read",
     "ensemble.accept",
-    "people.manage",
+    "users.manage",
     "ensemble.reconfig",
     "cluster.view",
 ]

@@ -60,7 +60,7 @@ def _told(row: AuditRow) -> dict[str, Any]:
         # Of a link the target names both ends.
         "to": "" if row.method.startswith("link.") else asked.get("to", ""),
         "parameters": json.dumps(asked, indent=1, ensure_ascii=False) if row.parameters else "",
-        "problem": problem.get("text", ""),
+        "problem": problem.get("message", ""),
         "answer": json.dumps(
             {k: v for k, v in answer.items() if k not in ("problem", "status", "result")}, indent=1, ensure_ascii=False
         )

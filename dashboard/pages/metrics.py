@@ -116,7 +116,7 @@ async def _who(request: HttpRequest) -> AbstractBaseUser:
         return await token_auth.user_of(request, token)
     user, _, _ = await permissions.of_session(request.session, clusters.of(request))
     if not user.is_authenticated:
-        raise Refused(errors.problem("not-joined"))
+        raise Refused(errors.problem("not-authenticated"))
     return user
 
 
@@ -134,9 +134,9 @@ async def _permitted(user: AbstractBaseUser, hubs: Hubs) -> Hubs:
 def _refusal(refused: Refused) -> HttpResponse:
     """In plain words: whoever scrapes shows them in a list of targets."""
     problem = refused.problem
-    text = f"{problem.text} {problem.hint}\n"
+    text = f"{problem.message} {problem.hint}\n"
     response = HttpResponse(text, content_type="text/plain; charset=utf-8", status=errors.HTTP_STATUS[problem.code])
-    if problem.code == "not-joined":
+    if problem.code == "not-authenticated":
         response["WWW-Authenticate"] = "Bearer"
     if refused.wait:
         response["Retry-After"] = str(refused.wait)

@@ -61,7 +61,7 @@ async def _page(
     kind, name = ("people", who) if who is not None else ("groups", group)
     one = next((one for one in everything[kind] if one["name"] == name), None)
     if name is not None and one is None:
-        return errors.answer(request, "no-such-page")
+        return errors.answer(request, "not-found")
     if kind == "people" and one:
         everything["tokens"] = [token for token in everything["tokens"] if token["who"] == name]
     shown = {

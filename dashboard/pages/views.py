@@ -115,7 +115,7 @@ async def show(
         "role": permissions.role(user, rights),
         "has_password": user.has_usable_password(),
         "may_audit": "audit.read" in rights.everywhere,
-        "may_manage": "people.manage" in rights.everywhere,
+        "may_manage": "users.manage" in rights.everywhere,
         "read_only": rights.looks and not cluster.allow_changes,
         **context,
     }

@@ -51,7 +51,7 @@ export function partingOf(all: readonly Session[], id: string): Parting {
   return {
     id, exists: true, session: one, owns: one.owns ?? [], losses, groups: losses.length, mark: "2a-0123456789ab",
     warnings: ["2 ephemeral znodes go at once, in one transaction.", "Its client learns that the session has expired, and mostly comes back with a new one.", "Its watches end too. Zooscope does not know which ones until the servers are asked."],
-    ...(one.own ? { refusal: { code: "not-now", text: "This is Zooscope's own session. If it ends, all pages show nothing new until Zooscope has another session.", hint: "To end it, stop Zooscope." } } : {}),
+    ...(one.own ? { refusal: { code: "invalid-state", message: "This is Zooscope's own session. If it ends, all pages show nothing new until Zooscope has another session.", hint: "To end it, stop Zooscope." } } : {}),
   };
 }
 

@@ -17,11 +17,11 @@ export const JOBS = [
   job("w2", "delete", "/assign", { state: "cancelled", done: 412, total: 500, words: "Removed 412 of 500 znodes. Then it was cancelled." }),
   job("w3", "move", "/service_registry", {
     state: "unknown", done: 500, total: 1200, words: "Copied 500 of 1,200 znodes; what became of 500 more is not known.",
-    problem: { code: "unknown", text: "The result of a step was lost.", hint: "Check the current state. If you start again, the job continues from there." },
+    problem: { code: "unknown", message: "The result of a step was lost.", hint: "Check the current state. If you start again, the job continues from there." },
   }),
   job("w4", "acl", "/hostile/<img src=x onerror=alert(1)>", {
     state: "failed", done: 3, total: 11, words: "Changed 3 of 11 ACLs.",
-    problem: { code: "acl-denied", text: "The ACL of /hostile/x does not let Zooscope change it.", hint: "Give the bridge's user admin rights there." },
+    problem: { code: "acl-denied", message: "The ACL of /hostile/x does not let Zooscope change it.", hint: "Give the bridge's user admin rights there." },
   }),
   job("w5", "import", "/config", {
     done: 431, total: 431, words: "3 znodes would be created, 2 overwritten; 424 are the same, 1 would be skipped, 1 is in the way. Nothing was changed.", parameters: { dry_run: true },
@@ -56,7 +56,7 @@ const answers: Answer[] = [
 /** `refuse`: the code of the problem with which every change ends. */
 export function sampleOffice(refuse: string | null): Office {
   const office = new Office();
-  const problem = { code: refuse, text: "The ACL of /config does not let Zooscope create children there.", hint: "Sign the bridge in as a user who may." };
+  const problem = { code: refuse, message: "The ACL of /config does not let Zooscope create children there.", hint: "Sign the bridge in as a user who may." };
   if (refuse) office.answers.push(({ verb }) => (verb === "GET" ? undefined : [refuse === "unknown" ? 504 : 409, { problem }]));
   office.answers.push(...answers);
   return office;

@@ -19,7 +19,7 @@ function previewOf(wanted: Partial<Wanted>, refuses = ""): object {
   const voters = after.filter(({ role }) => role !== "observer");
   const silent = add.filter(({ host }) => host.endsWith(".9")).map(({ id }) => id);
   const text = `Server ${silent[0]} does not answer: connection refused at its client port 2181, so nothing was changed.`;
-  const refused = refuses ? { code: refuses, text: "The ACL of /zookeeper/config does not let Zooscope write it, so it may not reconfigure.", hint: "docs/guide/reconfiguration.md has the steps." } : silent.length && !force ? { code: "not-now", text, hint: "Start it first." } : null;
+  const refused = refuses ? { code: refuses, message: "The ACL of /zookeeper/config does not let Zooscope write it, so it may not reconfigure.", hint: "docs/guide/reconfiguration.md has the steps." } : silent.length && !force ? { code: "invalid-state", text, hint: "Start it first." } : null;
   return {
     version: VERSION, before: MEMBERS, after, quorum_before: quorum(3, 3), quorum_after: quorum(voters.length, voters.length - silent.length), words: arithmetic(3, voters.length),
     answers: Object.fromEntries(after.map(({ id }) => [id, silent.includes(id) ? { words: "does not answer: connection refused at its client port 2181" } : { words: id === "2" ? "leads" : "follows, in sync", counts: true }])),

@@ -35,7 +35,7 @@ export class Office {
       const [status, value] = Array.isArray(found) ? (found as [number, object]) : [200, found];
       return new Response(JSON.stringify(value), { status });
     }
-    return new Response(JSON.stringify({ problem: { code: "failed", text: "Nobody is here.", hint: "" } }), { status: 500 });
+    return new Response(JSON.stringify({ problem: { code: "failed", message: "Nobody is here.", hint: "" } }), { status: 500 });
   }) as typeof fetch;
 }
 

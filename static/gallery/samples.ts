@@ -360,7 +360,7 @@ function noQuorum(): Parts {
 function wiped(): Parts {
   const text = "127.0.0.1:2181: the ensemble has lost changes: it is at zxid 0x0, and was at 0x500001a2f.", since = NOW - 9_000;
   const hint = "It was restored or set up again, or lost its disks. Zooscope shows the state from before. If that was meant, accept its present state.";
-  const problem = { code: "moved-backwards", text, hint };
+  const problem = { code: "moved-backwards", message: text, hint };
   return { ...failover(), status: status({ state: "stale", since, problem }), liveness: { word: "STALE", since, why: `${text} ${hint}`, held: false } };
 }
 
@@ -443,7 +443,7 @@ export const SAMPLES: Record<string, () => Parts> = {
   "catching-up": () => ({ ...failover(), liveness: { word: "CATCHING UP", since: NOW - 2_400, why: "So much changed at once that the whole tree is read again: 92,007 znodes so far.", held: false } }),
   readonly: () => ({ ...failover(), liveness: { word: "READ-ONLY", since: NOW - 9_000, why: "Server 3 has lost its quorum and serves reads only.", held: false } }),
   held: () => ({ ...failover(), paused: { since: NOW, changes: 12 } }),
-  "bridge-gone": () => ({ ...failover(), liveness: { word: "BRIDGE GONE", since: NOW - 8_000, why: "The bridge process has ended; it is started again.", held: true } }),
+  "bridge-unavailable": () => ({ ...failover(), liveness: { word: "BRIDGE GONE", since: NOW - 8_000, why: "The bridge process has ended; it is started again.", held: true } }),
   connecting: () => ({ stage: null, ensemble: null, timeline: null, status: null, liveness: { word: "CONNECTING", since: NOW - 2_000, why: "", held: true } }),
   servers1: () => ({ ...many(5), ensemble: ensemble([server(1, { role: "standalone" })]) }),
   servers5: () => servers(5),

@@ -50,7 +50,7 @@ function plots(span: keyof typeof STEPS, servers: number, sample: PlotSample): P
     }
     rows[String(last - size + 1 + at)] = cells.join(" ");
   }
-  const more = sample === "problem" ? { kept: true, problem: { code: "not-kept", text: "Plots cannot be kept on disk: no space left on device. They are kept in memory.", hint: "Check the folder in the setting 'history', and its disk." } } : sample === "full" ? { kept: true } : {};
+  const more = sample === "problem" ? { kept: true, problem: { code: "not-kept", message: "Plots cannot be kept on disk: no space left on device. They are kept in memory.", hint: "Check the folder in the setting 'history', and its disk." } } : sample === "full" ? { kept: true } : {};
   return { span, step, length: LENGTHS[span], lines: sample === "empty" ? [] : lines, rows, ...more };
 }
 

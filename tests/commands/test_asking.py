@@ -22,7 +22,7 @@ def refusal(state: State, *, reading: bool) -> str:
     try:
         asker.need_live(reading=reading)
     except Refused as refused:
-        return f"{refused.problem.code}: {refused.problem.text}"
+        return f"{refused.problem.code}: {refused.problem.message}"
     return ""
 
 

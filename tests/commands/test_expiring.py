@@ -69,7 +69,7 @@ class ClusterState:
         session = session_of(ident)
         if session not in self.there:
             return Parting(ident, False)
-        refusal = Problem("not-now", "This is Zooscope's own session.") if session == OWN else None
+        refusal = Problem("invalid-state", "This is Zooscope's own session.") if session == OWN else None
         return Parting(ident, True, Session(ident, server=self.on, timeout=4_000), refusal=refusal, mark=self.mark)
 
     def on_watches(self, counts: WatchCounts) -> None: ...
@@ -147,8 +147,8 @@ async def test_the_server_that_the_client_is_on_comes_last(monkeypatch: pytest.M
 @pytest.mark.parametrize(
     ("session", "more", "code"),
     [
-        (OWN, {}, "not-now"),
-        (A, {"owned": 1}, "not-now"),
+        (OWN, {}, "invalid-state"),
+        (A, {"owned": 1}, "invalid-state"),
         (A, {"spared": ["/a"]}, "protected"),
         (A, {"spared": ["/a/1"]}, "protected"),
         (A, {"colour": "red"}, "bad-request"),
@@ -170,7 +170,7 @@ async def test_what_was_agreed_to_is_what_is_done(monkeypatch: pytest.MonkeyPatc
     for now, words in ((newer, "were not there when you looked"), (leads, "no longer leads the same groups")):
         bench.cluster_state.mark = now
         problem = await bench.refused(A, owned=2, mark=seen)
-        assert problem.code == "wrong-version" and words in problem.text and "Nothing was done" in problem.text
+        assert problem.code == "wrong-version" and words in problem.message and "Nothing was done" in problem.message
     assert bench.tried == [] and bench.notes == []
     bench.cluster_state.mark = mark([4], [])  # the newest has gone since: less goes than was agreed to
     assert (await bench.expire(A, owned=2, mark=seen)).owned == 2
@@ -188,7 +188,7 @@ async def test_what_it_has_just_made_counts(monkeypatch: pytest.MonkeyPatch) -> 
 
     bench.came = breaks
     problem = await bench.refused(A)
-    assert problem.code == "not-now" and "nothing was done" in problem.text and bench.tried == []
+    assert problem.code == "invalid-state" and "nothing was done" in problem.message and bench.tried == []
 
 
 async def test_where_something_is_hidden_no_session_is_ended(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -211,7 +211,7 @@ async def test_a_server_that_closed_nothing_is_followed_by_another(monkeypatch: 
     assert (await bench.expire(A)).server == "c:3"
     bench = Bench(monkeypatch, *(NotEnded("it cannot be reached") for _ in range(3)))
     problem = await bench.refused(A)
-    assert problem.code == "not-live" and problem.text.count("cannot be reached") == 3 and len(bench.tried) == 3
+    assert problem.code == "not-live" and problem.message.count("cannot be reached") == 3 and len(bench.tried) == 3
 
 
 async def test_after_a_close_no_other_server_is_tried(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -250,7 +250,7 @@ async def test_without_a_record_nothing_is_done(monkeypatch: pytest.MonkeyPatch)
     bench = Bench(monkeypatch)
     bench.full = True
     problem = await bench.refused(A)
-    assert problem.code == "failed" and "No space left" in problem.text
+    assert problem.code == "failed" and "No space left" in problem.message
     bench.asker.live = False
     assert (await bench.refused(A)).code == "no-quorum"
 
@@ -260,7 +260,7 @@ async def test_what_became_of_one_whose_end_was_lost(monkeypatch: pytest.MonkeyP
     lost = {"id": hexadecimal(A), "at": bench.asker.now}
     with pytest.raises(Refused) as caught:
         await bench.expiring.verdict(lost)
-    assert caught.value.problem.code == "not-now", "it may end yet"
+    assert caught.value.problem.code == "invalid-state", "it may end yet"
     bench.asker.now += 11_000
     assert (await bench.expiring.verdict(lost)).verdict == "not-applied"
     bench.cluster_state.there.discard(A)
@@ -292,7 +292,7 @@ async def test_a_session_that_nobody_tells_of_is_not_said_to_be_gone(
     else:
         with pytest.raises(Refused) as caught:
             await bench.expiring.verdict(lost)
-        assert caught.value.problem.code == "not-now"
+        assert caught.value.problem.code == "invalid-state"
     bench.asker.now += 11_000
     assert (await bench.expiring.verdict(lost)).verdict == in_the_end
 

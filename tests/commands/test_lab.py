@@ -223,13 +223,13 @@ async def test_servers_end_and_freeze_only_while_the_quorum_holds(bench: Bench, 
     assert (await bench.call(f"server.{action}", id="3", seconds=20)).problem is None
     assert bench.trail[-1] == ("server-3", SIGNALS[action], 20)
     problem = await bench.refused(f"server.{action}", id="2")
-    assert problem.code == "would-lose-quorum" and "only 1 of 3" in problem.text
+    assert problem.code == "would-lose-quorum" and "only 1 of 3" in problem.message
     assert (await bench.call(f"server.{action}", id="2", force=True)).problem is None
 
 
 async def test_a_frozen_server_is_woken(bench: Bench) -> None:
     bench.cluster_state.servers[2] = server("3", "down", "paused")
-    assert (await bench.refused("server.pause", id="3")).text == "Server 3 cannot be paused: it is paused."
+    assert (await bench.refused("server.pause", id="3")).message == "Server 3 cannot be paused: it is paused."
     assert (await bench.call("server.resume", id="3")).problem is None
     assert bench.trail == [Record(NOW, "server-3", "asked", action="server.resume", by="ann"), ("server-3", "CONT")]
 
@@ -267,7 +267,7 @@ async def test_links_are_named_whole(bench: Bench, params: dict[str, Any]) -> No
 async def test_dismissing(bench: Bench) -> None:
     assert (await bench.call("node.dismiss", id="node-2")).problem is None
     assert bench.cluster_state.dismissed == ["node-2"]
-    assert (await bench.refused("node.dismiss", id="node-1")).code == "not-now"
+    assert (await bench.refused("node.dismiss", id="node-1")).code == "invalid-state"
 
 
 @pytest.mark.parametrize(
@@ -283,11 +283,11 @@ async def test_dismissing(bench: Bench) -> None:
         ("node.kill", {"id": 3}, "bad-request"),
         ("node.kill", {"id": "node-1", "signal": "HUP"}, "bad-request"),
         ("node.add", {"id": "x"}, "bad-request"),
-        ("node.kill", {"id": "node-2"}, "not-now"),
-        ("node.resume", {"id": "node-1"}, "not-now"),
+        ("node.kill", {"id": "node-2"}, "invalid-state"),
+        ("node.resume", {"id": "node-1"}, "invalid-state"),
         ("node.kill", {"id": "0xab"}, "no-lab"),
         ("server.kill", {"id": "9"}, "no-such-server"),
-        ("server.start", {"id": "1"}, "not-now"),
+        ("server.start", {"id": "1"}, "invalid-state"),
         ("server.kill", {"id": "1", "force": "yes"}, "bad-request"),
     ],
 )
@@ -300,13 +300,13 @@ async def test_what_makes_no_sense_is_refused_and_nothing_is_done(
 
 async def test_refusals_say_why(bench: Bench) -> None:
     problem = await bench.refused("node.kill", id="node-2")
-    assert problem.text == "node-2 cannot be killed: its process has ended (kill -9)."
+    assert problem.message == "node-2 cannot be killed: its process has ended (kill -9)."
 
 
 async def test_a_kill_that_would_break_the_quorum(bench: Bench) -> None:
     bench.cluster_state.servers[2] = server("3", "down", "killed")
     problem = await bench.refused("server.kill", id="2")
-    assert problem.code == "would-lose-quorum" and "only 1 of 3" in problem.text and bench.trail == []
+    assert problem.code == "would-lose-quorum" and "only 1 of 3" in problem.message and bench.trail == []
     assert (await bench.call("server.kill", id="2", force=True)).problem is None
     assert bench.trail[-1] == ("server-2", "KILL")
 
@@ -320,7 +320,7 @@ async def test_a_cut_that_would_part_the_quorum_is_asked_about(bench: Bench) -> 
         bench.trail.clear()
         refused = await bench.refused("link.cut", **ends)
         assert refused.code == "would-lose-quorum" and bench.trail == []
-        assert refused.text == (
+        assert refused.message == (
             "At most 1 of 3 servers would still hear each other, and a quorum needs 2. "
             "No change would be possible until the link is healed."
         )
@@ -336,7 +336,9 @@ async def test_a_server_is_not_killed_unasked_while_another_is_cut_off(bench: Be
     """Probes miss it seconds later only: the two that seemed to stay did not hear each other."""
     bench.cluster_state.cuts = [("server-3", "server-1"), ("server-3", "server-2")]
     refused = await bench.refused("server.kill", id="2")
-    assert refused.code == "would-lose-quorum" and "only 1 of 3 servers would serve and hear each other" in refused.text
+    assert (
+        refused.code == "would-lose-quorum" and "only 1 of 3 servers would serve and hear each other" in refused.message
+    )
     assert bench.trail == []
     assert (await bench.call("server.kill", id="3")).problem is None, "it is no loss"
 
@@ -344,7 +346,7 @@ async def test_a_server_is_not_killed_unasked_while_another_is_cut_off(bench: Be
 async def test_a_node_that_has_ended_is_started_again(bench: Bench) -> None:
     assert (await bench.call("node.start", id="node-2")).problem is None
     assert bench.trail == [Record(NOW, "node-2", "asked", action="node.start", by="ann"), ("node-2", "start")]
-    assert "cannot be started" in (await bench.refused("node.start", id="node-1")).text
+    assert "cannot be started" in (await bench.refused("node.start", id="node-1")).message
 
 
 async def test_servers_join_and_leave(bench: Bench) -> None:
@@ -393,7 +395,7 @@ async def test_no_record_no_action(bench: Bench) -> None:
 
     bench.with_lab(bench.lab, full)
     problem = await bench.refused("node.kill", id="node-1")
-    assert problem.code == "failed" and "No space left" in problem.text and bench.trail == []
+    assert problem.code == "failed" and "No space left" in problem.message and bench.trail == []
 
 
 async def test_the_labs_word_is_passed_on(bench: Bench) -> None:

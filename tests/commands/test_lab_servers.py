@@ -52,7 +52,7 @@ class World:
         await asyncio.sleep(0)
         self.done.append("reconfig " + " ".join([*(spec.id for spec in wanted.add), *wanted.remove]))
         if self.refuses is not None:
-            raise Refused(self.refuses.code, self.refuses.text)
+            raise Refused(self.refuses.code, self.refuses.message)
         return Reconfigured("0x6", [], "4 servers")
 
     async def hear(self, spec: ServerSpec) -> JoiningServer:
@@ -114,8 +114,8 @@ async def test_one_that_does_not_follow_is_undone(state: str, monkeypatch: pytes
     world = World()
     world.heard, world.processes = [JoiningServer(reason="connection refused at its client port 2004")], {"4": state}
     problem = await refused(lambda: world.server_commands.add("participant", world.ask))
-    assert problem.code == "failed" and "it ended the process and deleted its files" in problem.text
-    assert ("ended by itself" if state else "connection refused") in problem.text
+    assert problem.code == "failed" and "it ended the process and deleted its files" in problem.message
+    assert ("ended by itself" if state else "connection refused") in problem.message
     assert "logs/server-4.log" in problem.hint
     assert world.done[-2:] == ["server-4 undone", "end server-4"] and "reconfig 4" not in world.done
 
@@ -124,7 +124,7 @@ async def test_one_that_the_ensemble_refuses_is_undone() -> None:
     world = World()
     world.refuses = Problem("acl-denied", "The bridge may not.")
     problem = await refused(lambda: world.server_commands.add("observer", world.ask))
-    assert problem.code == "acl-denied" and problem.text.startswith("The bridge may not. Zooscope has undone this")
+    assert problem.code == "acl-denied" and problem.message.startswith("The bridge may not. Zooscope has undone this")
     assert world.done[-2:] == ["server-4 undone", "end server-4"]
 
 
@@ -137,9 +137,9 @@ async def test_what_is_unknown_is_left_as_it_is() -> None:
 
 async def test_what_cannot_be_undone_is_said() -> None:
     world = World()
-    world.refuses, world.breaks = Problem("not-now", "Another is under way."), Problem("unknown", "No answer.")
+    world.refuses, world.breaks = Problem("invalid-state", "Another is under way."), Problem("unknown", "No answer.")
     problem = await refused(lambda: world.server_commands.add("participant", world.ask))
-    assert problem.text == "Another is under way. Its process may still run (No answer.)."
+    assert problem.message == "Another is under way. Its process may still run (No answer.)."
 
 
 async def test_one_that_leaves_is_taken_out_before_it_ends() -> None:
@@ -161,7 +161,7 @@ async def test_one_that_left_and_may_still_run_is_unknown() -> None:
     problem = await refused(lambda: world.server_commands.remove("3", world.ask))
     assert (
         problem.code == "unknown"
-        and "has left the ensemble" in problem.text
+        and "has left the ensemble" in problem.message
         and problem.hint == "Remove the server again."
     )
 
@@ -184,7 +184,7 @@ async def test_one_is_wiped(comes_back: bool, monkeypatch: pytest.MonkeyPatch) -
 async def test_the_last_copy_of_the_data_is_not_wiped() -> None:
     world = World(THREE.splitlines()[0] + "\n")
     problem = await refused(lambda: world.server_commands.wipe("1", lambda: world.wipe_server("server-1")))
-    assert problem.code == "would-lose-quorum" and "all data would be lost" in problem.text and world.done == []
+    assert problem.code == "would-lose-quorum" and "all data would be lost" in problem.message and world.done == []
     assert (
         await refused(lambda: world.server_commands.wipe("9", lambda: world.wipe_server("9")))
     ).code == "no-such-server"

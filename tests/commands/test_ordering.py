@@ -64,7 +64,7 @@ async def test_what_is_hidden_is_not_worked_on(hidden: Hidden) -> None:
     for method in ("workload.stop", "workload.clear"):
         with pytest.raises(Refused) as refused:
             await ordering(hidden=hidden).calls[method]({})
-        assert refused.value.problem.code == "protected" and "/" not in refused.value.problem.text
+        assert refused.value.problem.code == "protected" and "/" not in refused.value.problem.message
 
 
 async def test_an_order_that_comes_while_the_maker_looks_is_not_forgotten() -> None:

@@ -28,15 +28,17 @@ KNOWN = FoundAfterwards(Znode(version=5, aversion=6, num_children=1), Znode(owne
 def test_every_error_is_a_problem_in_words(error: int, change: Change, now: FoundAfterwards) -> None:
     problem = explain(error, change, change.path, now).problem
     assert problem.code in PROBLEM_STATUS and problem.code != "unknown"
-    assert problem.text.endswith(".") and problem.hint.endswith(".")
-    assert "secret" not in problem.text + problem.hint
+    assert problem.message.endswith(".") and problem.hint.endswith(".")
+    assert "secret" not in problem.message + problem.hint
 
 
 @pytest.mark.parametrize(
     ("count", "words"), [(0, "has children,"), (1, "has 1 child,"), (2_000, "has 2,000 children,")]
 )
 def test_children_are_counted(count: int, words: str) -> None:
-    assert words in explain(NOT_EMPTY, Delete("/a", 0), "/a", FoundAfterwards(Znode(num_children=count))).problem.text
+    assert (
+        words in explain(NOT_EMPTY, Delete("/a", 0), "/a", FoundAfterwards(Znode(num_children=count))).problem.message
+    )
 
 
 @pytest.mark.parametrize(
@@ -49,21 +51,25 @@ def test_children_are_counted(count: int, words: str) -> None:
 )
 def test_a_version_that_never_was_is_not_said_to_be_past(asked: int, now: int | None, words: str) -> None:
     found = FoundAfterwards(None if now is None else Znode(version=now, aversion=now))
-    assert explain(BAD_VERSION, SetData("/a", b"", asked), "/a", found).problem.text == f"{words} Nothing was changed."
-    acl = explain(BAD_VERSION, SetAcl("/a", [], asked), "/a", found).problem.text
+    assert (
+        explain(BAD_VERSION, SetData("/a", b"", asked), "/a", found).problem.message == f"{words} Nothing was changed."
+    )
+    acl = explain(BAD_VERSION, SetAcl("/a", [], asked), "/a", found).problem.message
     assert acl == f"The ACL of {words} Nothing was changed."
 
 
 def test_who_the_bridge_is() -> None:
     assert "ip:10.0.0.1 and digest:bob." in identity([("ip", "10.0.0.1"), ("digest", "bob:x")])
     assert "nobody in particular" in identity([]) and "3.7" in identity(None)
-    denied = explain(NO_AUTH, Delete("/a/b", 0), "/a/b", FoundAfterwards(identities=[("ip", "10.0.0.1")])).problem.text
+    denied = explain(
+        NO_AUTH, Delete("/a/b", 0), "/a/b", FoundAfterwards(identities=[("ip", "10.0.0.1")])
+    ).problem.message
     assert "The ACL of /a does not give Zooscope the permission 'delete'" in denied and "ip:10.0.0.1" in denied
 
 
 def test_the_setting_that_ttl_znodes_need_is_named() -> None:
     problem = explain(UNIMPLEMENTED, Create("/a", kind="ttl", ttl=1), "/a", FoundAfterwards()).problem
-    assert problem.code == "unsupported" and "extendedTypesEnabled" in problem.text + problem.hint
+    assert problem.code == "unsupported" and "extendedTypesEnabled" in problem.message + problem.hint
 
 
 def test_long_paths_are_shortened() -> None:

@@ -158,7 +158,7 @@ async def test_without_room_it_says_so_and_goes_on_later(tmp_path: Path, monkeyp
     (tmp_path / "file").write_text("no folder")
     running = asyncio.create_task(recorded.recording.run())
     await recorded.until(told=True)
-    assert recorded.told[0] is not None and "What pages show is not recorded: " in recorded.told[0].text
+    assert recorded.told[0] is not None and "What pages show is not recorded: " in recorded.told[0].message
     with pytest.raises(Refused, match="cannot be read"):
         await recorded.recording.read(recorded.world.now)
     (tmp_path / "file").unlink()

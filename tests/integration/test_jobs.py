@@ -140,7 +140,7 @@ def test_an_acl_that_cannot_be_put_back_is_told_before_it_is_lost(
     assert words in dry["words"] and "0 are in the way" in dry["words"], dry
     assert dry["report"]["differences"][1:] == [{"path": "secret", "what": "no-acl", "differs": ["secret"]}]
     job = caller.finished(caller.send("/api/jobs/import", file, path="/app"))
-    assert job["problem"]["text"] == words and client.exists("/app") is None, job
+    assert job["problem"]["message"] == words and client.exists("/app") is None, job
     job = caller.finished(caller.send("/api/jobs/import", file, path="/app", acl="false"))
     assert job["state"] == "done" and client.get_acls("/app/secret")[0] == OPEN, job
 
@@ -148,7 +148,7 @@ def test_an_acl_that_cannot_be_put_back_is_told_before_it_is_lost(
 def test_an_acl_that_zooscope_cannot_change_says_so_when_it_is_read(caller: Caller, client: KazooClient) -> None:
     client.create("/secret", acl=[*LOCKED, *READ_ONLY])
     found = caller.get("/api/acl", path="/secret")
-    assert "does not give Zooscope the permission 'admin'" in found["fixed"]["text"]
+    assert "does not give Zooscope the permission 'admin'" in found["fixed"]["message"]
     entries = [{name: entry[name] for name in ("scheme", "id", "perms")} for entry in found["acl"]]
     refused = caller.put("/api/acl?path=/secret", {"acl": entries[:1], "aversion": 0})
     assert refused["problem"] == found["fixed"]
@@ -302,7 +302,7 @@ def test_a_cut_file_changes_nothing(caller: Caller, client: KazooClient, tmp_pat
     caller.save("/app", file)
     file.write_bytes(file.read_bytes()[:-200])
     job = caller.finished(caller.send("/api/jobs/import", file, path="/new"))
-    assert (job["state"], job["problem"]["code"]) == ("failed", "bad-request") and "Line 1" in job["problem"]["text"]
+    assert (job["state"], job["problem"]["code"]) == ("failed", "bad-request") and "Line 1" in job["problem"]["message"]
     client.sync("/")
     assert client.exists("/new") is None
 
@@ -401,7 +401,7 @@ def test_what_may_not_be_listed_is_told_as_such(caller: Caller, client: KazooCli
     counted = caller.get("/api/subtree", path="/app")
     assert (counted["locked"], counted["unlisted"]) == (1, 1), counted
     refused = caller.finished(deletion(caller, "/app", 4))
-    assert refused["problem"]["code"] == "acl-denied" and "1 znode below /app" in refused["problem"]["text"], refused
+    assert refused["problem"]["code"] == "acl-denied" and "1 znode below /app" in refused["problem"]["message"], refused
     assert len(client.get_children("/app/mid")) == 3, "nothing was removed"
     file = tmp_path / "export"
     caller.save("/app", file)
@@ -409,7 +409,7 @@ def test_what_may_not_be_listed_is_told_as_such(caller: Caller, client: KazooCli
     assert header["partial"] and end["left_out"] == 2 and lines[1]["unlisted"] == 1, lines
     client.delete("/app/mid/new")
     denied = caller.finished(deletion(caller, "/app", 4))
-    assert denied["problem"]["code"] == "acl-denied" and "as fast as" not in denied["problem"]["text"], denied
+    assert denied["problem"]["code"] == "acl-denied" and "as fast as" not in denied["problem"]["message"], denied
     client.set_acls("/app/mid", [*LOCKED, ACL(Permissions.DELETE, Id("world", "anyone"))])
     done = caller.finished(deletion(caller, "/app", 4))
     assert done["state"] == "done" and client.exists("/app") is None, done

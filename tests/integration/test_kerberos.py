@@ -56,7 +56,7 @@ async def test_no_ticket_is_told_and_one_that_comes_is_enough(kerberos: Realm, c
     async with mirroring(cluster.zookeeper, identity=Identity(cluster)) as m:
         await m.until("a problem", lambda: m.mirror.facts.problem)
         problem = m.mirror.facts.problem
-        assert problem is not None and problem.code == "auth-refused" and "Kerberos says: " in problem.text
+        assert problem is not None and problem.code == "auth-refused" and "Kerberos says: " in problem.message
         assert not m.mirror.live
         kerberos.ticket()
         await m.live()
@@ -68,7 +68,7 @@ async def test_a_service_that_the_realm_does_not_know_is_told(kerberos: Realm, c
     async with mirroring(other.zookeeper, identity=Identity(other)) as m:
         await m.until("a problem", lambda: m.mirror.facts.problem)
         problem = m.mirror.facts.problem
-        assert problem is not None and problem.code == "auth-refused" and "elsewhere" in problem.text, problem
+        assert problem is not None and problem.code == "auth-refused" and "elsewhere" in problem.message, problem
 
 
 async def test_with_a_client_keytab_nobody_has_to_get_a_ticket(

@@ -127,14 +127,14 @@ async def test_commands_that_cannot_be_are_refused(lab: Lab) -> None:
     assert await code(lab.client.signal("node-9", "TERM")) == "no-such-node"
     assert await code(lab.client.signal("bridge", "KILL")) == "no-such-node"
     assert await code(lab.client.signal("server-9", "KILL")) == "no-such-server"
-    assert await code(lab.client.start_server("1")) == "not-now"
+    assert await code(lab.client.start_server("1")) == "invalid-state"
     assert await code(lab.client.start_server("9")) == "no-such-server"
     assert await code(lab.client.signal("server-1", "USR1")) == "bad-request"  # type: ignore[arg-type]
     await lab.client.add_nodes(3)
     assert await code(lab.client.add_nodes()) == "too-many"
     await lab.client.signal("node-1", "KILL")
     wait_for("it ends", lambda: lab.said("node-1", "exited"), 2)
-    assert await code(lab.client.signal("node-1", "KILL")) == "not-now"
+    assert await code(lab.client.signal("node-1", "KILL")) == "invalid-state"
     assert await lab.client.add_nodes() == ["node-4"]
 
 
@@ -160,7 +160,11 @@ async def test_a_server_that_several_start_at_once_is_started_once_and_runs(lab:
     await lab.client.signal("1", "KILL")
     wait_for("it ends", lambda: lab.said("server-1", "exited"), 2)
     asked = await asyncio.gather(*(lab.client.start_server("1") for _ in range(3)), return_exceptions=True)
-    assert sorted(one.problem.code if isinstance(one, LabError) else "" for one in asked) == ["", "not-now", "not-now"]
+    assert sorted(one.problem.code if isinstance(one, LabError) else "" for one in asked) == [
+        "",
+        "invalid-state",
+        "invalid-state",
+    ]
     assert len(lab.said("server-1", "spawned")) == 2 and len(lab.said("server-1", "exited")) == 1
     assert lab.said("server-1", "spawned")[-1].pid in lab.pids()
 
@@ -171,7 +175,7 @@ async def test_a_node_that_has_ended_is_started_again_under_its_name(lab: Lab) -
         ends = len(lab.said("node-2", "exited"))
         with pytest.raises(LabError) as refused:
             await lab.client.start_node("node-2")
-        assert refused.value.problem.code == "not-now"
+        assert refused.value.problem.code == "invalid-state"
         await lab.client.signal("node-2", signal_)
         wait_for("it ends", lambda ends=ends: len(lab.said("node-2", "exited")) > ends, 2)  # type: ignore[misc]
         await lab.client.start_node("node-2")

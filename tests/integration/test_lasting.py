@@ -67,7 +67,7 @@ def test_an_import_ends_with_the_rights_of_its_person(stack: Stack, ensemble: Ru
     assert connection.getresponse().status == 202
     wait_for("it has ended", lambda: last_job(stack)["state"] not in ("", "running"))
     job = last_job(stack)
-    assert job["state"] == "failed" and "not-joined" in job["problem"], job
+    assert job["state"] == "failed" and "not-authenticated" in job["problem"], job
     shut_out(stack, active=True)
 
     text = export(ZNODES, 100)
@@ -81,7 +81,10 @@ def test_an_import_ends_with_the_rights_of_its_person(stack: Stack, ensemble: Ru
         wait_for("it has ended", lambda: last_job(stack)["state"] != "running")
         client.sync("/")
         job, made = last_job(stack), len(client.get_children("/under-way"))
-        assert job["state"] == "failed" and "not-joined" in job["problem"] and 500 < made < ZNODES - 1, (job, made)
+        assert job["state"] == "failed" and "not-authenticated" in job["problem"] and 500 < made < ZNODES - 1, (
+            job,
+            made,
+        )
         assert f"Imported {made + 1:,} of {ZNODES:,} znodes" in job["words"]
 
 

@@ -73,6 +73,6 @@ def test_large_znodes_are_kept_and_moved_where_servers_take_them(
     with Stack(ensemble.hosts) as small:
         caller = Caller(small)
         job = caller.finished(caller.send("/api/jobs/import", file, path="/app"))
-        assert job["problem"]["code"] == "too-large" and "/app/large" in job["problem"]["text"], job
+        assert job["problem"]["code"] == "too-large" and "/app/large" in job["problem"]["message"], job
         with ensemble.client() as client:
             assert client.exists("/app") is None

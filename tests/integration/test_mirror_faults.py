@@ -149,7 +149,7 @@ async def test_a_restored_ensemble_that_counts_on_is_followed_and_never_silently
         fill(ensemble, FILL + 5)  # the same names at the same zxids, and some more
         await m.live(2)
         problem = m.mirror.facts.problem
-        assert problem is not None and problem.code == "restored" and "/n" in problem.text, problem
+        assert problem is not None and problem.code == "restored" and "/n" in problem.message, problem
         with ensemble.client() as client:
             client.create("/after")
             await m.equal(client)

@@ -101,7 +101,7 @@ def test_without_its_database_pages_say_so(stack: Stack) -> None:
     socket.rename(away)
     try:
         status, answer = person.send("GET", "/api/me")
-        assert (status, answer["problem"]["code"]) == (503, "no-database")
+        assert (status, answer["problem"]["code"]) == (503, "database-unavailable")
         with pytest.raises(HTTPError) as refused:
             person._opener.open(f"{stack.origin}/", timeout=60 * SCALE)
         with refused.value as page:

@@ -150,7 +150,7 @@ async def test_without_the_right_the_words_say_how_to_get_it(bridge: Bridge, thr
     assert int(await bridge.version(), 16), "where the switch is on there is a version, so that nobody need ask"
     told = (await bridge.preview(roles={"1": "observer"})).refused
     for problem in (told, await bridge.refused("ensemble.reconfig", roles={"1": "observer"})):
-        assert problem is not None and problem.code == "acl-denied" and "does not let Zooscope write" in problem.text
+        assert problem is not None and problem.code == "acl-denied" and "does not let Zooscope write" in problem.message
         assert "setAcl /zookeeper/config" in problem.hint and "docs/guide/reconfiguration.md" in problem.hint
     await asyncio.to_thread(grant, three, "zooscope", "s3cret")
     found = await bridge.preview(roles={"1": "observer"})
@@ -196,13 +196,13 @@ async def test_a_switch_that_is_off_is_named(make_ensemble: Factory, monkeypatch
         monkeypatch.setattr(bridge.asker, "change", counted)
         for wanted in ({}, {"add": [spec], "force": True}):
             told = (await bridge.preview(**wanted)).refused
-            assert told is not None and told.code == "unsupported" and "reconfigEnabled" in told.text, told
+            assert told is not None and told.code == "unsupported" and "reconfigEnabled" in told.message, told
         assert len(asked) == 1, "it is asked once"
         problem = await bridge.refused("ensemble.reconfig", add=[spec], force=True)
-        assert problem.code == "unsupported" and "reconfigEnabled" in problem.text, problem
+        assert problem.code == "unsupported" and "reconfigEnabled" in problem.message, problem
         assert "every server" in problem.hint
         problem = await bridge.refused("ensemble.reconfig", remove=["1"])
-        assert problem.code == "would-lose-quorum" and "the last server" in problem.text
+        assert problem.code == "would-lose-quorum" and "the last server" in problem.message
 
 
 async def test_growing_and_shrinking_loses_no_write(bridge: Bridge, three: RunningEnsemble) -> None:
@@ -249,10 +249,10 @@ async def test_two_at_once_do_not_collide(three: RunningEnsemble) -> None:
         )
         (done,) = [one for one in both if isinstance(one, Reconfigured)]
         (refused,) = [one.problem.code for one in both if isinstance(one, Refused)]
-        assert refused in ("wrong-version", "not-now"), both
+        assert refused in ("wrong-version", "invalid-state"), both
         (observer,) = [spec.id for spec in done.members if spec.role == "observer"]
         problem = await bridge.refused("ensemble.reconfig", version=version, roles={observer: "participant"})
-        assert problem.code == "wrong-version" and version in problem.text
+        assert problem.code == "wrong-version" and version in problem.message
         await bridge.ready("1", "2", "3", observers=observer)
         done = await bridge.reconfig(version=done.version, roles={observer: "participant"})
         assert done.words == "3 servers, a quorum needs 2: can lose 1; 2 could lose none"
@@ -291,7 +291,7 @@ async def test_what_would_lose_the_quorum_is_refused(bridge: Bridge, three: Runn
     await bridge.mirroring.until("it is down", lambda: bridge.room.role(one) == "down")
     found = await bridge.preview(remove=[other])
     assert found.refused is not None and found.refused.code == "would-lose-quorum"
-    assert f"server {one} is down" in found.refused.text
+    assert f"server {one} is down" in found.refused.message
     assert (await bridge.refused("ensemble.reconfig", remove=[other], force=True)).code == "would-lose-quorum"
     three.launch(one)
     await bridge.ready("1", "2", "3")
@@ -307,14 +307,14 @@ async def test_wrong_ports_are_refused(bridge: Bridge, three: RunningEnsemble) -
     (unused,) = free_ports(1)
     taken = three.plan.ports[0]
     for wrong, code, words in (
-        ({"client": unused}, "not-now", f"no ZooKeeper server answers at its client port {unused}"),
+        ({"client": unused}, "invalid-state", f"no ZooKeeper server answers at its client port {unused}"),
         ({"quorum": taken.quorum}, "exists", "Server 1 already uses the address"),
         ({"client": taken.client}, "exists", "Server 1 already uses the address"),
         ({"client": spec.quorum}, "bad-request", "one port for two purposes"),
         ({"host": "a b"}, "bad-request", "is not a valid host"),
     ):
         problem = await bridge.refused("ensemble.reconfig", add=[msgspec.structs.replace(spec, **wrong)])
-        assert problem.code == code and words in problem.text, problem
+        assert problem.code == code and words in problem.message, problem
     assert await bridge.version() == version
     three.kill(spec.id)
 
@@ -385,7 +385,7 @@ async def test_what_became_of_a_change_whose_answer_was_lost(bridge: Bridge, mon
     assert (await bridge.refused("ensemble.reconfig", **back)).code == "failed", "the same session says so at once"
     with pytest.raises(Refused) as refused:
         await bridge.verdict(back, clock())
-    assert refused.value.problem.code == "not-now"
+    assert refused.value.problem.code == "invalid-state"
     began, bridge.later = clock(), IN_FLIGHT + 60_000
     assert (await bridge.verdict(back, began)).verdict == "not-applied"
     bridge.later = 0

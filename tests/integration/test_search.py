@@ -70,7 +70,7 @@ async def test_a_bad_query_ends_its_topic_and_says_why(stack: Stack) -> None:
         await page.until("refused", lambda: page.of("trouble"))
         (trouble,) = page.of("trouble")
         assert trouble["topic"] == topic and trouble["problem"]["code"] == "bad-query"
-        assert "missing ): (a" in trouble["problem"]["text"]
+        assert "missing ): (a" in trouble["problem"]["message"]
         for n in range(MAX_USER_SEARCHES + 1):
             await search(page, q=f"a{n}")
         await page.until("one too many is refused", lambda: len(page.of("trouble")) == 2)

@@ -89,8 +89,8 @@ async def refused(cluster: Cluster) -> str:
         await m.until("a problem", lambda: m.mirror.facts.problem)
         problem = m.mirror.facts.problem
         assert problem is not None and problem.hint and not m.mirror.live
-        assert PASSWORD not in problem.text
-        return f"{problem.code}: {problem.text}"
+        assert PASSWORD not in problem.message
+        return f"{problem.code}: {problem.message}"
 
 
 async def test_who_does_not_authenticate_is_told(server: SecuredServer) -> None:
@@ -111,7 +111,7 @@ async def test_a_file_that_is_gone_is_told_and_its_return_is_enough(server: Secu
     async with mirroring(cluster.zookeeper, **coming(cluster)) as m:
         await m.until("a problem", lambda: m.mirror.facts.problem)
         problem = m.mirror.facts.problem
-        assert problem is not None and f"because of sasl.password_file: {file} cannot be read" in problem.text
+        assert problem is not None and f"because of sasl.password_file: {file} cannot be read" in problem.message
         file.write_text(PASSWORD)
         await m.live()
 

@@ -231,9 +231,9 @@ async def test_somebody_ends_a_session_with_a_name_and_everybody_is_told(
         preview = await asyncio.to_thread(person.get, f"/api/sessions/{ident}")
         assert preview["losses"][0]["led"] and preview["losses"][0]["heir_name"] == "node 1"
         _, refused = await asyncio.to_thread(person.post, f"/api/sessions/{own}/expire", {})
-        assert refused["problem"]["code"] == "not-now" and "Zooscope's own" in refused["problem"]["text"]
+        assert refused["problem"]["code"] == "invalid-state" and "Zooscope's own" in refused["problem"]["message"]
         _, grown = await asyncio.to_thread(person.post, f"/api/sessions/{ident}/expire", {"owned": 0})
-        assert grown["problem"]["code"] == "not-now" and "LOST" not in first.states()
+        assert grown["problem"]["code"] == "invalid-state" and "LOST" not in first.states()
 
         _, done = await asyncio.to_thread(person.post, f"/api/sessions/{ident}/expire", {"owned": 1})
         assert done["result"] == "ok" and done["owned"] == 1 and done["took"] < WITHIN * SCALE

@@ -143,7 +143,7 @@ async def test_people_log_in_with_their_groups(site: Site) -> None:
     provider.claims = {"sub": "2", "preferred_username": "ann", "groups": ["zk-admins"]}
     async with site.browser() as browser:
         assert "already has a user with your name" in await text(browser, "/login/company")
-        assert await role(browser) == "not-joined"
+        assert await role(browser) == "not-authenticated"
     told = site.stack.log("web")
     assert "'ann' could not log in with OpenID Connect: Zooscope already has a user with your name" in told
     assert re.search(r"ann logged in from \S+ with OpenID Connect. Groups from the provider: 'zk-admins'", told)
@@ -163,7 +163,7 @@ async def test_what_the_provider_did_not_confirm_is_refused_in_words(site: Site)
         provider.issuer = "https://evil.example"
         assert "another identity provider" in await text(browser, "/login/company")
         provider.issuer = provider.address
-        assert await role(browser) == "not-joined"
+        assert await role(browser) == "not-authenticated"
 
 
 async def test_first_requests_that_come_at_once_make_one_user(site: Site) -> None:
@@ -214,7 +214,7 @@ async def test_nobody_says_through_nginx_who_they_are(site: Site, tmp_path: Path
         forged = {**named("mallory", "zk-admins"), "Host": site.stack.origin.removeprefix("http://")}
         for nginx, cookies, expected in (
             (None, {}, "mallory admin"),
-            (shipped, {}, "not-joined"),
+            (shipped, {}, "not-authenticated"),
             (asking, {"known": "staff"}, "eve viewer"),
             (asking, {"known": ""}, "not-permitted"),
         ):

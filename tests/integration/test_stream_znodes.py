@@ -237,7 +237,7 @@ async def test_what_is_lost_is_unknown_then_told(far: tuple[Stack, Person, Proxy
         answer = await changing
         proxy.mute_at = b""
         proxy.replies.set()
-        assert (await setting(person, "four", 2))[1]["problem"]["code"] == "bridge-gone"
+        assert (await setting(person, "four", 2))[1]["problem"]["code"] == "bridge-unavailable"
         stack.process("bridge").wait()
         stack.launch_bridge()
         assert await verdict(person, answer) == "applied" and holds(b"three")
@@ -246,8 +246,8 @@ async def test_what_is_lost_is_unknown_then_told(far: tuple[Stack, Person, Proxy
         await until("it is live", lambda: person.send("GET", at("/a"))[0] == 200)
         stack.process("bridge").send_signal(signal.SIGSTOP)
         status, refusal = await setting(person, "four", 2)
-        assert (status, refusal["problem"]["code"]) == (503, "bridge-gone") and "nothing was done" in (
-            refusal["problem"]["text"]
+        assert (status, refusal["problem"]["code"]) == (503, "bridge-unavailable") and "nothing was done" in (
+            refusal["problem"]["message"]
         )
         stack.process("bridge").send_signal(signal.SIGCONT)
         assert holds(b"three")
@@ -280,7 +280,7 @@ async def test_without_a_quorum_nothing_is_changed_unsaid(make_ensemble: Factory
         await until("there is no quorum", lambda: state() == "no-quorum")
         status, refusal = await setting(person, "2", -1)
         assert (status, refusal["problem"]["code"]) == (503, "no-quorum")
-        assert "nothing was done" in refusal["problem"]["text"]
+        assert "nothing was done" in refusal["problem"]["message"]
         ensemble.launch(other)
         await until("it is live", lambda: state() == "live")
         version = read["stat"]["version"]

@@ -80,7 +80,7 @@ async def test_servers_are_found_and_nothing_false_is_said_of_them(static: Stati
             none = "Enough servers are up, but none leads, so nothing can be written."
             await page.until(
                 "it is noticed that none leads",
-                lambda: page.values["status"].get("problem", {}).get("text") == none,
+                lambda: page.values["status"].get("problem", {}).get("message") == none,
                 15,
             )
             assert page.values["status"]["state"] == "no-quorum"

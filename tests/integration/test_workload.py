@@ -184,7 +184,7 @@ async def test_two_that_order_at_once_do_not_clear_each_others_tasks_away(ensemb
         try:
             ends = await asyncio.gather(*(ordering.start({"tasks": 300}) for _ in range(2)), return_exceptions=True)
             refused = [one for one in ends if isinstance(one, Refused)]
-            assert len(refused) == 1 and refused[0].problem.code == "not-now", ends
+            assert len(refused) == 1 and refused[0].problem.code == "invalid-state", ends
             await made.until("all tasks are there", lambda: len(made.tree.names(TASKS)) == 300)
         finally:
             making.cancel()

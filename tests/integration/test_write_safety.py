@@ -103,7 +103,7 @@ async def test_expire_refuses_large_session_until_its_ephemerals_are_deleted(ens
         async with commands_on(ensemble, "/app") as commands:
             preview = await commands.call("session.preview", id=session)
             assert preview.close_bytes == close_session_bytes(paths) and preview.close_bytes_is_lower_bound
-            assert f"at least {preview.close_bytes:,} bytes" in preview.refusal.text
+            assert f"at least {preview.close_bytes:,} bytes" in preview.refusal.message
             assert await commands.refusal("session.expire", id=session) == preview.refusal
             delete_all(owner, paths[2:])
             assert (await commands.call("session.expire", id=session)).owned == 2
@@ -121,7 +121,7 @@ async def test_expire_counts_ephemerals_that_are_not_visible(ensemble: RunningEn
             preview = await commands.call("session.preview", id=session)
             assert preview.refusal is None and preview.close_bytes_is_lower_bound
             problem = await commands.refusal("session.expire", id=session)
-            assert problem.code == "too-large" and f"have {close_session_bytes(paths):,} bytes" in problem.text
+            assert problem.code == "too-large" and f"have {close_session_bytes(paths):,} bytes" in problem.message
             assert (await commands.call("znode.read", path="/visible" if chroot else "/app/visible")).exists
 
 
@@ -149,8 +149,8 @@ async def test_size_check_includes_expanded_auth_entries(ensemble: RunningEnsemb
 async def test_create_refuses_very_deep_paths(ensemble: RunningEnsemble) -> None:
     path = "/a" * (MAX_DEPTH + 1)
     async with commands_on(ensemble) as commands:
-        assert "501 levels" in (await commands.refusal("znode.create", path=path)).text
-        assert "501 levels" in (await commands.refusal("subtree.apply", ops=[Op("create", path)])).text
+        assert "501 levels" in (await commands.refusal("znode.create", path=path)).message
+        assert "501 levels" in (await commands.refusal("subtree.apply", ops=[Op("create", path)])).message
 
 
 async def test_quota_znodes_are_protected_under_a_chroot(ensemble: RunningEnsemble) -> None:

@@ -131,7 +131,7 @@ async def test_parents_are_made_in_the_same_transaction_or_not_at_all(bridge: Br
     problem = await bridge.refused("znode.create", "/x/y/z", parents=True, highest="/x/y")
     assert problem.code == "not-permitted" and client.exists("/x") is None
     problem = await bridge.refused("znode.create", "/x/y/z", parents=True, acl=READ)
-    assert problem.code == "acl-denied" and "/x " in problem.text and client.exists("/x") is None
+    assert problem.code == "acl-denied" and "/x " in problem.message and client.exists("/x") is None
     problem = await bridge.refused("znode.create", "/x" * (MOST_PARENTS + 2), parents=True)
     assert problem.code == "bad-request" and client.exists("/x") is None
     assert (await bridge.create("/x" * (MOST_PARENTS + 1), parents=True)).made[-1] == "/x" * MOST_PARENTS
@@ -163,7 +163,7 @@ async def test_a_chroot_is_kept_to(ensemble: RunningEnsemble, client: Client) ->
         assert mark.above == "/a" and (await bridge.read("/")).exists
         assert (await bridge.verdict(mark, "znode.create", "/a/b/c")).verdict == "not-applied"
         problem = await bridge.refused("znode.set", "/zookeeper", data=b"", version=-1)
-        assert problem.code == "no-znode" and "/app" not in problem.text
+        assert problem.code == "no-znode" and "/app" not in problem.message
 
 
 # ── what is refused ─────────────────────────────────────────────────────────
@@ -201,7 +201,7 @@ async def test_refusals_say_what_where_and_what_to_do(bridge: Bridge, client: Cl
     before = bridge.session.traffic.requests
     for method, path, params, code, words in expected:
         problem = await bridge.refused(method, path, **params)
-        assert problem.code == code and words in problem.text, (method, path, params, problem)
+        assert problem.code == code and words in problem.message, (method, path, params, problem)
         assert problem.hint or code == "bad-request"
     assert client.get("/a")[0] == b"2" and bridge.session.traffic.requests > before
 
@@ -219,8 +219,8 @@ async def test_what_an_acl_denies(bridge: Bridge, client: Client) -> None:
     ]:
         problem = await bridge.refused(method, path, **params)
         assert problem.code == "acl-denied", problem
-        assert f"ACL of {holder} does not give Zooscope the permission '{missing}'" in problem.text
-        assert "ip:127.0.0.1" in problem.text
+        assert f"ACL of {holder} does not give Zooscope the permission '{missing}'" in problem.message
+        assert "ip:127.0.0.1" in problem.message
     locked = await bridge.read("/secret")
     assert locked.exists and locked.locked and locked.data == b"" and locked.acl is None
     assert locked.stat is not None and locked.stat.data_length == 1
@@ -261,7 +261,7 @@ async def test_what_is_too_large_is_not_sent_and_costs_no_connection(bridge: Bri
     client.create("/a")
     most = USUAL_REQUEST - BEFORE - len(WriteData("/a", b"", 0).serialize())
     problem = await bridge.refused("znode.set", "/a", data=bytes(most + 1), version=0)
-    assert problem.code == "too-large" and "jute.maxbuffer" in problem.text and "1,048,576 bytes" in problem.text
+    assert problem.code == "too-large" and "jute.maxbuffer" in problem.message and "1,048,576 bytes" in problem.message
     await bridge.call("znode.set", "/a", data=b"\xff" * most, version=0)
     assert client.get("/a")[0] == b"\xff" * most
     assert len((await bridge.read("/a")).data) == most and bridge.session.epoch == 1
@@ -278,7 +278,7 @@ async def test_ttl_znodes_need_a_setting_which_is_named(tmp_path: Path) -> None:
         async with mirroring(running.hosts) as found:
             await found.live()
             problem = await Bridge(found).refused("znode.create", "/t", kind="ttl", ttl=1_000)
-            assert problem.code == "unsupported" and "zookeeper.extendedTypesEnabled" in problem.text
+            assert problem.code == "unsupported" and "zookeeper.extendedTypesEnabled" in problem.message
             assert (await Bridge(found).create("/c", kind="container")).path == "/c"
     finally:
         running.stop()
@@ -299,7 +299,7 @@ async def test_nothing_is_sent_unless_all_is_well(bridge: Bridge, monkeypatch: p
         with pytest.raises(Refused) as refused:
             await Znodes(asker).calls[method]({"path": "/a", **params})
         assert refused.value.problem.code == (state if state in ("read-only", "no-quorum") else "not-live")
-        assert "nothing was done" in refused.value.problem.text
+        assert "nothing was done" in refused.value.problem.message
     assert bridge.session.traffic.requests == requests
 
 
@@ -366,7 +366,7 @@ async def test_a_change_whose_answer_is_lost_is_unknown_then_found_applied(
     await bridge.mirroring.until("it took effect", lambda: count(client)() != before)
     proxy.reset()
     problem = await asked
-    assert problem.code == "unknown" and "may or may not have happened" in problem.text
+    assert problem.code == "unknown" and "may or may not have happened" in problem.message
     proxy.replies.set()
     await bridge.mirroring.live(2)
     verdict = await bridge.verdict(mark, method, path, **params)
@@ -400,7 +400,7 @@ async def test_a_verdict_waits_for_the_end_of_another_session(bridge: Bridge, cl
     question: tuple[Any, ...] = (mark, "znode.set", "/a")
     with pytest.raises(Refused) as refused:
         await bridge.verdict(*question, data=b"x", version=0)
-    assert refused.value.problem.code == "not-now" and "Try again in" in refused.value.problem.hint
+    assert refused.value.problem.code == "invalid-state" and "Try again in" in refused.value.problem.hint
     bridge.later = IN_FLIGHT + 2 * mark.timeout
     assert (await bridge.verdict(*question, data=b"x", version=0)).verdict == "not-applied"
     bridge.later = 0.0
@@ -417,7 +417,7 @@ async def test_a_server_that_does_not_answer_makes_the_result_unknown_and_the_se
     mark = await bridge.mark("/a")
     proxy.replies.clear()
     problem = await bridge.refused("znode.set", "/a", data=b"x", version=0)
-    assert problem.code == "unknown" and "0.2 s" in problem.text
+    assert problem.code == "unknown" and "0.2 s" in problem.message
     proxy.replies.set()
     assert (await bridge.verdict(mark, "znode.set", "/a", data=b"x", version=0)).verdict == "applied"
     assert bridge.session.epoch == 1

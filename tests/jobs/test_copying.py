@@ -40,7 +40,7 @@ async def test_what_a_server_would_not_take_is_told_before_anything_is_done() ->
     forest.set("/a/f/g/h", bytes(forest.room + 1))
     with pytest.raises(Stopped) as stop:
         await copying(forest).run()
-    assert stop.value.problem.code == "too-large" and "/copy/f/g/h" in stop.value.problem.text
+    assert stop.value.problem.code == "too-large" and "/copy/f/g/h" in stop.value.problem.message
     assert forest.steps == []
 
 
@@ -112,7 +112,9 @@ async def test_digests_that_are_hidden_cannot_be_copied() -> None:
     with pytest.raises(Stopped) as stop:
         await copying(forest).run()
     words = "The ACL of 1 znode cannot be copied, because password digests are hidden from Zooscope."
-    assert stop.value.problem.text == words and "everybody can change" in stop.value.problem.hint and forest.steps == []
+    assert (
+        stop.value.problem.message == words and "everybody can change" in stop.value.problem.hint and forest.steps == []
+    )
     assert (await copying(forest, acl=False).run()).state == "done"
     assert forest.nodes["/copy/e"].acl == list(OPEN)
 

@@ -43,7 +43,7 @@ async def why(text: bytes) -> str:
     with pytest.raises(Stopped) as stop:
         await importing(forest, text, "/new").run()
     assert forest.steps == [] and stop.value.problem.code == "bad-request"
-    return stop.value.problem.text
+    return stop.value.problem.message
 
 
 async def test_a_packed_export_is_the_same() -> None:

@@ -69,7 +69,7 @@ class Keeper:
 
     async def start_server(self, name: str) -> str:
         if name in self.running:
-            raise Refused("not-now", f"{name} is running.")
+            raise Refused("invalid-state", f"{name} is running.")
         if self.broken:
             self.broken -= 1
             raise Refused("failed", f"{name} could not be started.")
@@ -285,7 +285,7 @@ async def test_all_else_is_healed_where_something_cannot_be(keeper: Keeper) -> N
     with pytest.raises(Refused) as refused:
         await keeper.faults.heal_all("bob")
     problem = refused.value.problem
-    assert problem.code == "unknown" and problem.text == (
+    assert problem.code == "unknown" and problem.message == (
         "The lab's relay did not answer within 3 s. 1 more could not be repaired. Everything else was healed."
     )
     assert keeper.signals == [("node-2", signal.SIGCONT)] and "server-3" in keeper.running

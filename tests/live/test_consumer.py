@@ -214,7 +214,7 @@ async def test_other_paths_are_refused(hub: Hub) -> None:
 async def test_who_has_not_joined_is_told_so_and_closed(hub: Hub, cookie: str) -> None:
     socket = Socket(hub, cookie)
     assert (await socket.connect())[0]
-    assert (await socket.frame())["problem"]["code"] == "not-joined"
+    assert (await socket.frame())["problem"]["code"] == "not-authenticated"
     assert await socket.closed() == consumer.NOT_JOINED
     assert not hub._pages
 
@@ -274,7 +274,7 @@ async def test_a_topic_that_is_too_long_is_refused_by_its_name(opened: Socket, b
     await opened.frame()
     await opened.say(f'{{"op":"subscribe","topic":"{topic}"}}')
     trouble = await opened.frame()
-    assert trouble["topic"] == topic and "20,000 are allowed" in trouble["problem"]["text"]
+    assert trouble["topic"] == topic and "20,000 are allowed" in trouble["problem"]["message"]
     assert bridge.asked == []
 
 
@@ -308,7 +308,7 @@ async def test_signing_out_ends_the_socket(opened: Socket, hub: Hub) -> None:
     """Also where another process does it."""
     await opened.frame()
     await sync_to_async(Session.objects.all().delete)()
-    assert (await opened.frame())["problem"]["code"] == "not-joined"
+    assert (await opened.frame())["problem"]["code"] == "not-authenticated"
     assert await opened.closed() == consumer.NOT_JOINED
     assert not hub._pages
 
@@ -326,7 +326,7 @@ async def test_signing_out_ends_the_sessions_sockets_at_once_and_no_others(hub: 
     answer = await HttpCommunicator(app, "POST", "/leave", headers=headers).get_response(5 * SCALE)
     assert answer["status"] == 303
     for page in pages[:2]:
-        assert (await page.frame("trouble"))["problem"]["code"] == "not-joined"
+        assert (await page.frame("trouble"))["problem"]["code"] == "not-authenticated"
         assert await page.closed() == consumer.NOT_JOINED
     await pages[2].say('{"op":"subscribe","topic":"nonsense"}')
     assert (await pages[2].frame("trouble"))["problem"]["code"] == "unknown-topic"

@@ -90,7 +90,7 @@ def test_nobody_waits_for_the_rest_of_an_answer_that_broke(port: int) -> None:
 def test_an_address_that_is_too_long_is_answered_in_words(port: int) -> None:
     """Twisted ends the connection without a word."""
     status, said = answered(port, "/" + "a" * 20_000)
-    assert status == 414 and json.loads(said)["problem"]["code"] == "too-long"
+    assert status == 414 and json.loads(said)["problem"]["code"] == "uri-too-long"
 
 
 async def silent(scope: dict[str, Any], receive: Any, send: Any) -> None:
@@ -131,7 +131,7 @@ def test_a_request_that_never_ends_is_ended(factory: Factory) -> None:
     line = Line(factory)
     assert line.sends(b"GET / HTTP/1.1\r\nHost: ", after=50)
     assert all(line.sends(b"x", 1) for _ in range(int(LATE))) and not line.sends(b"x", 1)
-    assert line.transport.value().startswith(b"HTTP/1.1 408 ") and b"too-slow" in line.transport.value()
+    assert line.transport.value().startswith(b"HTTP/1.1 408 ") and b"request-timeout" in line.transport.value()
 
 
 @pytest.mark.parametrize(

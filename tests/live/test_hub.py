@@ -321,7 +321,7 @@ async def test_calls(bridge: FakeBridge, hub: Hub) -> None:
 async def test_a_call_without_a_bridge_did_nothing(hub: Hub) -> None:
     with pytest.raises(CallFailed) as failed:
         await hub.call("node.add", {}, "ann")
-    assert failed.value.problem.code == "bridge-gone"
+    assert failed.value.problem.code == "bridge-unavailable"
 
 
 async def test_a_call_too_large_for_the_bridge_is_refused_and_costs_nobody_the_line(
@@ -329,7 +329,7 @@ async def test_a_call_too_large_for_the_bridge_is_refused_and_costs_nobody_the_l
 ) -> None:
     with pytest.raises(CallFailed) as failed:
         await hub.call("subtree.apply", {"data": "x" * MAX_HUB_FRAME}, "ann")
-    assert failed.value.problem.code == "too-large" and "nothing was done" in failed.value.problem.text
+    assert failed.value.problem.code == "too-large" and "nothing was done" in failed.value.problem.message
     assert await hub.call("node.add", {}, "ann") == {} and len(bridge.calls) == 1
 
 

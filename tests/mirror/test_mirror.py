@@ -134,7 +134,7 @@ async def test_what_a_restored_ensemble_has_lost_is_said_until_somebody_accepts_
     session.answer()
     assert facts[-1].state == "live" and (tree.get("/a") or Znode()).version == 3
     said = facts[-1].problem
-    assert said is not None and said.code == "restored" and "/a was written at zxid 0x9" in said.text
+    assert said is not None and said.code == "restored" and "/a was written at zxid 0x9" in said.message
     session.lose()
     session.open()
     session.answer()

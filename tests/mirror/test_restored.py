@@ -14,7 +14,7 @@ A = Znode(czxid=10, mzxid=20, pzxid=10, ctime=1_000, mtime=2_000, version=3)
 
 def judged(old: Znode | None, new: Znode | None, parent: int = 30, path: str = "/p/a") -> str:
     found = rewound([Difference(path, old, new)], {"/p": Znode(pzxid=parent)}.get)
-    return "" if found is None else found.text
+    return "" if found is None else found.message
 
 
 @pytest.mark.parametrize(
@@ -61,4 +61,4 @@ def test_the_highest_is_named_and_the_others_are_counted() -> None:
     older = msgspec.structs.replace(A, mzxid=1)
     differences = [Difference(path, A, older) for path in ("/b/c", "/d", "/b", "/e/f")]
     found = rewound(differences, lambda path: None)
-    assert found is not None and "shown: /b was" in found.text and found.text.endswith("true of 3 more.")
+    assert found is not None and "shown: /b was" in found.message and found.message.endswith("true of 3 more.")

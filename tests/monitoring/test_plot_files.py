@@ -112,7 +112,7 @@ async def test_what_a_bridge_kept_that_had_not_ended_yet_is_loaded_once_it_has(t
     before.rows = rows(1, 3)
     await before.keeper.step()
     after.keeper.read()
-    assert after.loaded == [] and after.told[0] is not None and "another Zooscope" in after.told[0].text
+    assert after.loaded == [] and after.told[0] is not None and "another Zooscope" in after.told[0].message
     before.keeper.close()
     after.now, after.rows = 100.0, rows(9, 1)
     await after.keeper.step()
@@ -129,8 +129,8 @@ async def test_a_folder_that_cannot_be_written_is_told_of_once_and_tried_again(t
         told.rows = rows(1, 1)
         await told.keeper.step()
     (problem,) = told.told
-    assert problem is not None and problem.text.startswith("Plots cannot be kept on disk: ")
-    assert "in memory" in problem.text and str(tmp_path) not in problem.text
+    assert problem is not None and problem.message.startswith("Plots cannot be kept on disk: ")
+    assert "in memory" in problem.message and str(tmp_path) not in problem.message
     (tmp_path / "kept").unlink()
     told.now, told.rows = 100.0, rows(7, 1)
     await told.keeper.step()
@@ -152,7 +152,7 @@ async def test_a_full_disk_is_said_and_leaves_whole_lines(tmp_path: Path, monkey
     monkeypatch.setattr(plot_files.os, "write", full)
     told.rows = rows(3, 1)
     await told.keeper.step()
-    assert told.told[0] is not None and "no space left" in told.told[0].text
+    assert told.told[0] is not None and "no space left" in told.told[0].message
     monkeypatch.setattr(plot_files.os, "write", real)
     told.now, told.rows = 100.0, rows(4, 1)
     await told.keeper.step()

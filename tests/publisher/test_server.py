@@ -298,5 +298,5 @@ def test_problem_is_what_refusals_carry() -> None:
     assert msgspec.json.decode(msgspec.json.encode(Result(1, problem=Problem("unknown", "x")))) == {
         "type": "result",
         "id": 1,
-        "problem": {"code": "unknown", "text": "x"},
+        "problem": {"code": "unknown", "message": "x"},
     }

@@ -105,7 +105,7 @@ def test_bad_parameters_are_refused_with_a_reason(query: str) -> None:
         World().value(f"children?path=%2F&{query.replace('٣', '%D9%A3')}")
     problem = refusal.value.problem
     assert problem.code == "bad-topic"
-    assert repr(query.partition("=")[0]) in problem.text
+    assert repr(query.partition("=")[0]) in problem.message
 
 
 @given(

@@ -148,7 +148,7 @@ def test_no_quorum_needs_both_a_session_that_is_not_served_and_the_servers_word(
     status = world.value("status")
     assert (status.state, status.since) == ("no-quorum", lost + 500)
     assert status.problem is not None
-    assert status.problem.text == "The ensemble has no quorum: it needs 2 of 3, has 1."
+    assert status.problem.message == "The ensemble has no quorum: it needs 2 of 3, has 1."
     world.probe(s2="leader", s1="follower", s3="follower")
     assert world.value("status").state == "stale"
 

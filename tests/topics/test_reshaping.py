@@ -44,7 +44,7 @@ def refused(now: Configuration, **wanted: Any) -> tuple[str, str]:
     with pytest.raises(ImpossibleChange) as impossible:
         change(now, Reconfigure(**wanted))
     assert impossible.value.problem.hint
-    return impossible.value.problem.code, impossible.value.problem.text
+    return impossible.value.problem.code, impossible.value.problem.message
 
 
 def test_a_configuration_is_read_as_zookeeper_writes_it() -> None:
@@ -101,7 +101,7 @@ def test_what_the_request_has() -> None:
         ({"remove": ["9"]}, "no-such-server", "no server '9'"),
         ({"remove": ["1", "1"]}, "bad-request", "named twice"),
         ({"remove": ["1"], "roles": {"1": "observer"}}, "bad-request", "named twice"),
-        ({"roles": {"1": "participant"}}, "not-now", "is already a participant"),
+        ({"roles": {"1": "participant"}}, "invalid-state", "is already a participant"),
         ({"remove": ["1", "2", "3"]}, "would-lose-quorum", "the last server"),
         ({"roles": dict.fromkeys("123", "observer")}, "would-lose-quorum", "the last server with a vote"),
         ({"add": [spec(3)]}, "exists", "Server 3 already exists"),
@@ -158,7 +158,7 @@ def test_who_counts_for_the_new_quorum() -> None:
 def test_one_that_does_not_follow_is_refused_unless_one_insists(heard: JoiningServer, words: str) -> None:
     changed = change(THREE, Reconfigure(add=[spec(4)]))
     found = preview(changed, UP, {"4": heard})
-    assert found.refused is not None and found.refused.code == "not-now" and words in found.answers["4"].words
+    assert found.refused is not None and found.refused.code == "invalid-state" and words in found.answers["4"].words
     assert preview(changed, UP, {"4": heard}, force=True).refused is None
     two = ensemble(s1="down", s2="leading", s3="following")
     assert preview(changed, two, {"4": heard}, force=True).refused.code == "would-lose-quorum"  # type: ignore[union-attr]
@@ -167,7 +167,7 @@ def test_one_that_does_not_follow_is_refused_unless_one_insists(heard: JoiningSe
 def test_an_observer_counts_only_once_it_votes() -> None:
     now = configuration("participant", "observer")
     found = preview(change(now, Reconfigure(roles={"2": "participant"})), ensemble(s1="leading", s2="observing"), {})
-    assert found.refused is not None and "counts only after" in found.refused.text
+    assert found.refused is not None and "counts only after" in found.refused.message
 
 
 def test_the_leader_that_leaves_and_processes_that_stay_are_told() -> None:

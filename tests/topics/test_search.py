@@ -180,7 +180,7 @@ def test_two_stars_before_a_slash_stand_for_any_number_of_segments() -> None:
 def test_what_cannot_be_searched_for_is_said_in_words(text: str, where: Where, how: How, words: str) -> None:
     with pytest.raises(BadTopic) as refused:
         Query(text, where, how)
-    assert refused.value.problem.code == "bad-query" and words in refused.value.problem.text
+    assert refused.value.problem.code == "bad-query" and words in refused.value.problem.message
 
 
 def test_where_the_match_is() -> None:

@@ -250,7 +250,7 @@ def test_the_bridges_own_is_known_and_refused() -> None:
     own = listed(world).sessions[hexadecimal(C)]
     assert own.own and own.name == "Zooscope" and own.connected and own.timeout == 6_000
     refusal = parting(world, C).refusal
-    assert refusal is not None and "own session" in refusal.text
+    assert refusal is not None and "own session" in refusal.message
 
 
 def test_it_is_sorted_filtered_and_comes_in_windows() -> None:

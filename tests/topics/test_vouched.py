@@ -180,7 +180,7 @@ def test_a_leader_that_is_stopped_leads_nobody_though_the_others_follow_it_still
     world.cluster_state.on_pulse(False, world.now)
     status = world.value("status")
     assert (status.state, status.since) == ("no-quorum", silent)
-    assert status.problem.text == "Enough servers are up, but none leads, so nothing can be written."
+    assert status.problem.message == "Enough servers are up, but none leads, so nothing can be written."
     assert world.last.endswith("The ensemble has to elect another leader: until then nothing can be written.")
     for _ in range(7):
         world.seconds(1, s1="follower", s3="follower")

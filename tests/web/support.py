@@ -156,5 +156,5 @@ def signed_in(response: HttpResponse) -> tuple[str, str]:
 def problem(response: HttpResponse) -> str:
     """The code of the problem in an answer. Fails if the answer is not a problem."""
     found = response.json()["problem"]
-    assert found.keys() == {"code", "text", "hint"} and found["text"], found
+    assert found.keys() == {"code", "message", "hint"} and found["message"], found
     return str(found["code"])

@@ -55,7 +55,7 @@ async def test_a_viewer_may_not(viewer: Person, hub: FakeHub, method: str) -> No
 @pytest.mark.parametrize("method", METHODS)
 async def test_a_stranger_may_not(stranger: Browser, hub: FakeHub, method: str) -> None:
     response = await stranger.post(ADDRESSES[method], data=b"", content_type="")
-    assert (response.status_code, problem(response)) == (401, "not-joined")
+    assert (response.status_code, problem(response)) == (401, "not-authenticated")
     assert hub.calls == [] and await rows() == []
 
 
@@ -74,7 +74,9 @@ async def test_own_origin_is_accepted(operator: Person) -> None:
     assert (await operator.post("/api/nodes", headers={"Origin": "http://testserver"})).status_code == 201
 
 
-@pytest.mark.parametrize("code", [code for code in PROBLEM_STATUS if code not in ("not-joined", "not-permitted")])
+@pytest.mark.parametrize(
+    "code", [code for code in PROBLEM_STATUS if code not in ("not-authenticated", "not-permitted")]
+)
 async def test_problems_become_answers_and_rows(operator: Person, hub: FakeHub, code: str) -> None:
     hub.fails(code)
     response = await operator.post("/api/nodes/node-3/kill")
@@ -87,8 +89,8 @@ async def test_problems_become_answers_and_rows(operator: Person, hub: FakeHub, 
 async def test_without_a_hub_nothing_is_done(operator: Person, hub: FakeHub) -> None:
     operator.browser.hub = None
     response = await operator.post("/api/nodes")
-    assert (response.status_code, problem(response)) == (503, "bridge-gone")
-    assert [(row.result, row.code) for row in await rows()] == [("failed", "bridge-gone")]
+    assert (response.status_code, problem(response)) == (503, "bridge-unavailable")
+    assert [(row.result, row.code) for row in await rows()] == [("failed", "bridge-unavailable")]
 
 
 async def test_what_nobody_foresaw_is_unknown(operator: Person, hub: FakeHub) -> None:
@@ -181,13 +183,13 @@ async def test_actions_that_are_none(operator: Person, hub: FakeHub, address: st
 @pytest.mark.parametrize("address", ["/api/nothing", "/api/nodes/node-3", "/api/nodes/a/b/c", "/api//nodes", "/api/"])
 async def test_addresses_that_are_none(operator: Person, address: str) -> None:
     response = await operator.post(address)
-    assert (response.status_code, problem(response)) == (404, "no-such-page")
+    assert (response.status_code, problem(response)) == (404, "not-found")
 
 
 @pytest.mark.parametrize("method", ["get", "put", "delete", "patch"])
 async def test_other_verbs(operator: Person, hub: FakeHub, method: str) -> None:
     response = await getattr(operator.browser, method)("/api/nodes", headers={"X-CSRFToken": operator.csrf})
-    assert (response.status_code, problem(response), response["Allow"]) == (405, "wrong-verb", "POST")
+    assert (response.status_code, problem(response), response["Allow"]) == (405, "method-not-allowed", "POST")
     assert hub.calls == []
 
 
@@ -220,7 +222,7 @@ async def test_bodies_that_are_too_large(operator: Person, hub: FakeHub) -> None
     response = await operator.post("/api/nodes", b" " * 65_537)
     assert (response.status_code, problem(response)) == (413, "too-large")
     response = await operator.post("/api/nodes", headers={"Transfer-Encoding": "chunked"})
-    assert (response.status_code, problem(response)) == (411, "no-length")
+    assert (response.status_code, problem(response)) == (411, "length-required")
     assert hub.calls == []
 
 
@@ -247,7 +249,7 @@ async def test_a_request_is_applied_once(operator: Person, hub: FakeHub) -> None
 
 async def test_a_problem_is_repeated_too(operator: Person, hub: FakeHub) -> None:
     key = {"X-Request-Id": str(uuid4())}
-    hub.fails("not-now")
+    hub.fails("invalid-state")
     first = await operator.post("/api/nodes/node-3/pause", headers=key)
     hub.outcome = {}
     second = await operator.post("/api/nodes/node-3/pause", headers=key)

@@ -38,4 +38,4 @@ async def test_what_cannot_be_meant_asks_nobody(viewer: Person, hub: FakeHub, qu
 async def test_a_bridge_that_does_not_answer(viewer: Person, hub: FakeHub) -> None:
     hub.fails("unknown")
     response = await viewer.browser.get("/api/children?path=%2Fa")
-    assert response.status_code == 503 and problem(response) == "bridge-gone"
+    assert response.status_code == 503 and problem(response) == "bridge-unavailable"

@@ -74,7 +74,7 @@ async def test_what_cannot_be_read(
     assert (response.status_code, problem(response)) == (status, code)
 
 
-@pytest.mark.parametrize("code", ["bridge-gone", "not-live"])
+@pytest.mark.parametrize("code", ["bridge-unavailable", "not-live"])
 async def test_problems_of_the_bridge_are_told(viewer: Person, hub: FakeHub, decoders: Decoders, code: str) -> None:
     hub.fails(code)
     assert problem(await viewer.browser.get("/api/decoded?path=%2Fa")) == code
@@ -118,7 +118,7 @@ async def test_it_takes_the_token_of_the_page(viewer: Person, decoders: Decoders
 
 async def test_strangers_see_nothing(stranger: Browser, hub: FakeHub) -> None:
     for address in ("/api/decoded?path=%2Fa", "/api/decoders"):
-        assert problem(await stranger.get(address)) == "not-joined"
+        assert problem(await stranger.get(address)) == "not-authenticated"
     assert hub.calls == []
 
 
@@ -133,5 +133,5 @@ async def test_a_text_is_written_in_the_encoding_it_was_read_in(viewer: Person, 
     assert written.json() == {"data": base64.b64encode("北京".encode("gbk")).decode()}
     refused = await viewer.post("/api/encode", {"text": "a\nb😀", "as": "text-gbk"})
     assert refused.status_code == 400
-    assert refused.json()["problem"]["text"] == "GBK does not have the character in line 2, column 2."
+    assert refused.json()["problem"]["message"] == "GBK does not have the character in line 2, column 2."
     assert (await viewer.post("/api/encode", {"text": "a", "as": "gzip"})).status_code == 400

@@ -67,7 +67,7 @@ async def test_what_is_wrong_in_a_query_is_named(operator: Person, address: str,
     """It was said to be 'the body', of requests that have none."""
     response = await operator.browser.get(address)
     assert problem(response) == "bad-request"
-    said = response.json()["problem"]["text"].partition(": ")[2].removesuffix(".")
+    said = response.json()["problem"]["message"].partition(": ")[2].removesuffix(".")
     assert set(said.split(", ")) == set(place.split(", "))
 
 
@@ -85,7 +85,7 @@ async def test_what_is_wrong_in_a_query_is_named(operator: Person, address: str,
 async def test_what_is_wrong_in_a_body_is_named(operator: Person, hub: FakeHub, body: Any, place: str) -> None:
     response = await operator.post("/api/znodes", body)
     assert problem(response) == "bad-request" and not hub.calls
-    assert f": {place}." in response.json()["problem"]["text"]
+    assert f": {place}." in response.json()["problem"]["message"]
 
 
 def wrong(shape: str, length: int) -> bytes:

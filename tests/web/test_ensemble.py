@@ -56,7 +56,7 @@ async def test_nobody_may_where_nothing_is_changed(
     on_cluster(monkeypatch, allow_changes=False)
     response = await admin.post(address, WANTED)
     assert (response.status_code, problem(response)) == (403, "not-permitted")
-    assert "--allow-changes" in response.json()["problem"]["text"] and hub.calls == []
+    assert "--allow-changes" in response.json()["problem"]["message"] and hub.calls == []
 
 
 async def test_a_preview_is_told_and_not_written_down(admin: Person, hub: FakeHub) -> None:
@@ -134,7 +134,7 @@ async def test_the_command_accepts_too_and_says_why_not(
         out = io.StringIO()
         await asyncio.to_thread(call_command, "accept", stdout=out)
         assert [call.method for call in bridge.calls] == [ACCEPT] and "Accepted the current state" in out.getvalue()
-        bridge.answer = lambda call: Result(call.id, problem=Problem("not-now", "Nothing is lost."))
+        bridge.answer = lambda call: Result(call.id, problem=Problem("invalid-state", "Nothing is lost."))
         with pytest.raises(CommandError, match="Nothing is lost"):
             await asyncio.to_thread(call_command, "accept")
         with pytest.raises(CommandError, match="Specify a cluster"):
@@ -143,5 +143,5 @@ async def test_the_command_accepts_too_and_says_why_not(
         await bridge.stop()
     assert [(row.method, row.result, row.code) for row in await rows()] == [
         (ACCEPT, "ok", ""),
-        (ACCEPT, "failed", "not-now"),
+        (ACCEPT, "failed", "invalid-state"),
     ]

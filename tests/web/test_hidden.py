@@ -29,7 +29,7 @@ async def refusal(name: str, path: str, *, below: bool = False) -> str:
     try:
         await permissions.check(user, name, path, below=below)
     except Refused as refused:
-        assert "hush" not in refused.problem.text
+        assert "hush" not in refused.problem.message
         return refused.problem.code
     return ""
 
@@ -62,7 +62,7 @@ async def test_an_old_token_that_was_to_see_it_is_refused_in_words(operator: Per
     await ApiToken.objects.aupdate(scopes=scopes)
     refused = await operator.browser.get("/api/export", {"path": "/b"}, headers=headers)
     assert (refused.status_code, problem(refused)) == (403, "not-permitted") and hub.calls == []
-    assert "see.hidden" in refused.json()["problem"]["text"]
+    assert "see.hidden" in refused.json()["problem"]["message"]
 
 
 async def test_old_tokens_work_where_nothing_is_hidden(operator: Person, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -75,7 +75,7 @@ async def test_old_tokens_work_where_nothing_is_hidden(operator: Person, monkeyp
 
 async def test_whoever_names_the_old_permission_is_told_what_to_do(operator: Person) -> None:
     refused = await operator.post("/api/tokens", {"name": "a", "scopes": ["see.hidden"]})
-    assert refused.status_code == 400 and "docs/operations/clusters.md" in refused.json()["problem"]["text"]
+    assert refused.status_code == 400 and "docs/operations/clusters.md" in refused.json()["problem"]["message"]
     user = await get_user_model().objects.aget(username="operator")
     with pytest.raises(people.CannotChange, match="docs/operations/clusters.md"):
         await sync_to_async(people.grant)(user, "see.hidden", "/", "", "ann")
@@ -124,7 +124,7 @@ async def test_redacted_data_are_refused_in_words(operator: Person, hub: FakeHub
     for address in ("/api/data", "/api/decoded"):
         response = await operator.browser.get(address, {"path": "/a/keys"})
         assert (response.status_code, problem(response)) == (403, "not-permitted")
-        assert "redacted" in response.json()["problem"]["text"]
+        assert "redacted" in response.json()["problem"]["message"]
 
 
 async def test_the_audit_log_does_not_name_it_either(operator: Person) -> None:
@@ -141,7 +141,7 @@ async def test_the_audit_log_does_not_name_it_either(operator: Person) -> None:
             AuditRow.objects.create(**given, target=target, parameters=parameters)
         # What came of a deed may name what its target does not: jobs on all below /a, done by somebody who sees it.
         for words in ("ACL of /a/hush/k denies", "There is no /a/hush.", "/a/hush: gone", "before /a/hush"):
-            answer = json.dumps({"problem": {"code": "failed", "text": words, "hint": ""}})
+            answer = json.dumps({"problem": {"code": "failed", "message": words, "hint": ""}})
             AuditRow.objects.create(**{**given, "target": "/a", "parameters": "{}", "answer": answer})
         AuditRow.objects.create(**given, target="/a", parameters="{}", found="/a/hush still exists.")
         for words in ("/a/hushed is gone", "x/a/hush", "/b/a/hush"):

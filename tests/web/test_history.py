@@ -72,7 +72,7 @@ async def test_changes_are_told_with_every_field(viewer: Person, hub: FakeHub) -
 async def test_who_may_not_look_and_what_cannot_be_meant_is_refused(
     viewer: Person, stranger: Browser, hub: FakeHub
 ) -> None:
-    assert problem(await stranger.get("/api/history?path=/a")) == "not-joined"
+    assert problem(await stranger.get("/api/history?path=/a")) == "not-authenticated"
     assert problem(await viewer.browser.get("/api/history?path=a")) == "bad-path"
     for wrong in ("limit=0", "limit=1001", "from=yesterday", "after=x", "below=perhaps", "kind=gap"):
         assert problem(await viewer.browser.get(f"/api/history?path=/a&{wrong}")) == "bad-request"
@@ -101,7 +101,7 @@ async def test_a_stream_goes_on_after_an_id_and_ends_with_the_bridge(
     assert ident == "id: 12-0" and msgspec.json.decode(data.removeprefix("data: "))["data"] == "AA=="
     await anext(events)
     assert [asked["after"] for asked in hub.asked_for("history.read")] == ["2-0", "12-0"]
-    hub.fails("bridge-gone")
+    hub.fails("bridge-unavailable")
     assert [event async for event in events] == [] and not list(streams)
 
 
@@ -177,7 +177,7 @@ async def test_who_may_look_may_ask_who_wrote_and_what_fills_the_ensemble(
     viewer: Person, stranger: Browser, hub: FakeHub
 ) -> None:
     for address in ("/api/usage?hours=1", "/api/history/sessions?q=node&path=/a", "/api/history/sessions/0x7"):
-        assert problem(await stranger.get(address)) == "not-joined"
+        assert problem(await stranger.get(address)) == "not-authenticated"
         assert (await viewer.browser.get(address)).status_code == 200
     for wrong in ("/api/usage?hours=-1", "/api/history/sessions?limit=0", "/api/history/sessions/7"):
         assert problem(await viewer.browser.get(wrong)) == "bad-request"

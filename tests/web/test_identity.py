@@ -65,10 +65,10 @@ async def test_only_new_passwords_are_tries(operator: Person, hub: FakeHub) -> N
         assert (await look(operator, "guess", ticket=ticket)).status_code == 200
     made = len(hub.calls)
     refused = await look(operator, "guess", ticket=ticket)
-    assert (refused.status_code, problem(refused)) == (429, "slow-down") and int(refused["Retry-After"]) > 0
+    assert (refused.status_code, problem(refused)) == (429, "rate-limited") and int(refused["Retry-After"]) > 0
     assert len(hub.calls) == made
     assert (await look(operator, ticket=ticket)).status_code == 200
-    assert problem(await look(operator, ticket="x")) == "slow-down"
+    assert problem(await look(operator, ticket="x")) == "rate-limited"
 
 
 @pytest.mark.parametrize("way", ["znode", "subtree"])

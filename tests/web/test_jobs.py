@@ -106,7 +106,7 @@ async def test_a_viewer_and_a_stranger_may_not(viewer: Person, stranger: Browser
     response = await viewer.post(address, body)
     assert (response.status_code, problem(response)) == (403, "not-permitted")
     response = await stranger.post(address, body, content_type="application/json")
-    assert (response.status_code, problem(response)) == (401, "not-joined")
+    assert (response.status_code, problem(response)) == (401, "not-authenticated")
     response = await viewer.browser.get("/api/export", {"path": "/a"})
     assert (response.status_code, problem(response)) == (403, "not-permitted")
     response = await upload(viewer, "/api/jobs/import?path=/a", b"")
@@ -450,15 +450,15 @@ async def test_an_export_goes_where_it_was_unless_a_path_is_given(
     job = await ended(operator, (await upload(operator, "/api/jobs/import", text)).json()["job"]["id"])
     assert (job["state"], job["path"], job["parameters"]["path"]) == ("done", "/a/b", "/a/b") and "/a/b/c" in hub.nodes
     answer = await upload(operator, "/api/jobs/import", b"/a=b=c\n")
-    assert answer.json()["problem"]["text"] == "This file does not say where its znodes were."
-    assert "Line 1: " in (await upload(operator, "/api/jobs/import", b"{}\n")).json()["problem"]["text"]
+    assert answer.json()["problem"]["message"] == "This file does not say where its znodes were."
+    assert "Line 1: " in (await upload(operator, "/api/jobs/import", b"{}\n")).json()["problem"]["message"]
 
 
 async def test_a_file_that_is_no_export_ends_the_job_by_its_line(operator: Person, hub: Forest) -> None:
     response = await upload(operator, "/api/jobs/import?path=/a", b'{"zooscope":"export"}\n')
     job = await ended(operator, response.json()["job"]["id"])
     assert job["state"] == "failed" and job["problem"]["code"] == "bad-request"
-    assert "Line 1: " in job["problem"]["text"] and hub.steps == []
+    assert "Line 1: " in job["problem"]["message"] and hub.steps == []
 
 
 async def test_a_file_that_is_too_large_is_refused(operator: Person, hub: Forest, settings: Any) -> None:
@@ -474,7 +474,7 @@ async def test_a_disk_that_is_full_is_told(operator: Person, hub: Forest, monkey
     monkeypatch.setattr("tempfile.TemporaryFile", full)
     response = await upload(operator, "/api/jobs/import?path=/a", b"{}\n")
     assert (response.status_code, problem(response)) == (500, "failed")
-    assert "No space left" in response.json()["problem"]["text"] and await audit_rows() == []
+    assert "No space left" in response.json()["problem"]["message"] and await audit_rows() == []
 
 
 async def test_a_subtree_is_counted(viewer: Person, hub: Forest) -> None:

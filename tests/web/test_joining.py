@@ -175,7 +175,7 @@ async def test_a_user_who_is_deactivated_is_nobody(operator: Person) -> None:
     await get_user_model().objects.aupdate(is_active=False)
     user = await permissions.user_of(session(operator.browser))
     assert permissions.role(user, await permissions.rights(user)) == ""
-    assert problem(await operator.browser.get("/api/me")) == "not-joined"
+    assert problem(await operator.browser.get("/api/me")) == "not-authenticated"
 
 
 async def test_revoking_ends_links_and_sessions(viewer: Person, operator: Person, stranger: Browser) -> None:

@@ -56,9 +56,9 @@ def change_password() -> None:
 
 
 ENDS: dict[Callable[[], None], str] = {
-    deactivate: "not-joined",
-    sign_out: "not-joined",
-    change_password: "not-joined",
+    deactivate: "not-authenticated",
+    sign_out: "not-authenticated",
+    change_password: "not-authenticated",
     take_away: "not-permitted",
 }
 
@@ -119,7 +119,7 @@ async def test_the_end_of_a_token_ends_what_it_began(stranger: Browser, operator
     response = await stranger.post("/api/jobs/delete", DELETE, content_type="application/json", headers=shown)
     assert response.status_code == 202, response.content
     job = await last_job()
-    assert job["state"] == "failed" and "not-joined" in job["problem"] and len(hub.steps) == 1
+    assert job["state"] == "failed" and "not-authenticated" in job["problem"] and len(hub.steps) == 1
 
 
 async def test_an_acl_that_was_open_for_a_moment_is_set_all_the_same(operator: Person, hub: Forest) -> None:
@@ -148,7 +148,7 @@ async def test_a_slow_request_is_answered_as_of_its_end(
 
     monkeypatch.setattr(permissions, "check", slow)
     response = await operator.post("/api/znodes", {"path": "/late"})
-    assert (response.status_code, problem(response)) == (401, "not-joined") and hub.calls == []
+    assert (response.status_code, problem(response)) == (401, "not-authenticated") and hub.calls == []
 
 
 async def test_nothing_but_a_number_is_read_while_no_rights_change(operator: Person, hub: Forest) -> None:
@@ -223,7 +223,7 @@ async def test_digests_are_not_copied_out_of_where_one_may_not_export(
     for existing in ("fail", "skip", "overwrite"):
         job = await finished(limited, "/api/jobs/copy", {**wanted, "existing": existing})
         assert (job["state"], job["problem"]["code"]) == ("failed", "not-permitted"), job
-        assert "subtree.export" in job["problem"]["text"] and hub.steps == []
+        assert "subtree.export" in job["problem"]["message"] and hub.steps == []
     assert (await finished(limited, "/api/jobs/copy", {**wanted, "acl": False}))["state"] == "done"
     assert hub.nodes["/bob/dig"].acl == list(OPEN), "they asked for that"
     assert HERS.encode() not in await exported(limited, "/bob")

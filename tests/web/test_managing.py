@@ -101,7 +101,7 @@ async def test_all_of_the_command_can_be_done_with_the_same_words(ann: Person, h
 async def test_what_cannot_be_is_explained(ann: Person, act: str, given: dict[str, Any], words: str) -> None:
     before = await AuditRow.objects.acount()
     response = await do(ann, act, **given)
-    assert problem(response) == "bad-request" and words in response.json()["problem"]["text"]
+    assert problem(response) == "bad-request" and words in response.json()["problem"]["message"]
     page = await submit(ann, do=act, **given)
     assert page.status_code == 400 and words.replace("'", "&#x27;") in page.content.decode()
     assert await AuditRow.objects.acount() == before
@@ -111,7 +111,7 @@ async def test_nobody_gives_away_more_than_they_have(hub: FakeHub, ann: Person) 
     """Somebody who may only manage people could otherwise make themselves an admin, or log in as one."""
     clerk = await logged_in(hub, "clerk", "viewer")
     user = await get_user_model().objects.aget(username="clerk")
-    await grant(user, "people.manage", "/", "", "a test")
+    await grant(user, "users.manage", "/", "", "a test")
     await grant(user, "znode.set", "/app", "", "a test")
     assert (await do(clerk, "add", name="bob", password=PASSWORD, role="viewer")).status_code == 200
     assert (await do(clerk, "grant", name="bob", permission="znode.set", below="/app/a")).status_code == 200
@@ -133,7 +133,7 @@ async def test_nobody_gets_in_as_somebody_whose_role_comes_back(hub: FakeHub, an
     """By a password that was set while the role was away. An admin or single sign-on gives it back later."""
     clerk = await logged_in(hub, "clerk", "viewer")
     user = await get_user_model().objects.aget(username="clerk")
-    await grant(user, "people.manage", "/", "", "a test")
+    await grant(user, "users.manage", "/", "", "a test")
     await grant(await get_user_model().objects.aget(username="ann"), "znode.set", "/app", "", "a test")
     taken = {"name": "ann", "permission": "znode.set", "below": "/app"}
     for act, given in (("role", {"name": "ann", "role": "viewer"}), ("withdraw", taken)):
@@ -160,7 +160,7 @@ async def test_a_private_cluster_stays_private(hub: FakeHub, ann: Person, monkey
 async def test_a_token_manages_people_no_further_than_it_reaches(ann: Person, hub: FakeHub) -> None:
     user = await get_user_model().objects.aget(username="ann")
     make = sync_to_async(api_tokens.make)
-    for scopes, codes in (([], (403, 403)), (["people.manage"], (200, 400))):
+    for scopes, codes in (([], (403, 403)), (["users.manage"], (200, 400))):
         _, text = await make(user, "script", scopes, None, "ann")
         for number, (role, code) in enumerate(zip(("viewer", "operator"), codes, strict=True)):
             body = {"name": f"bob{number}", "password": PASSWORD, "role": role}
@@ -177,7 +177,7 @@ async def test_a_token_manages_people_no_further_than_it_reaches(ann: Person, hu
 async def test_the_last_admin_is_told_before_everybody_is_shut_out(
     ann: Person, act: str, given: dict[str, str]
 ) -> None:
-    assert problem(await do(ann, act, name="ann", **given)) == "nobody-left"
+    assert problem(await do(ann, act, name="ann", **given)) == "last-administrator"
     page = await submit(ann, "/people?who=ann", do=act, name="ann", **given)
     assert page.status_code == 409 and b"Do it anyway" in page.content
     assert await role("ann") == "admin"

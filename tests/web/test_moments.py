@@ -23,5 +23,5 @@ async def test_who_may_not_look_gets_no_kept_answer(viewer: Person, stranger: Br
     hub.outcome = {"value": {}}
     address = f"/api/recording/topic?topic={TOPIC}&at=2000"
     assert (await viewer.browser.get(address)).status_code == 200
-    assert problem(await stranger.get(address)) == "not-joined"
+    assert problem(await stranger.get(address)) == "not-authenticated"
     assert problem(await viewer.browser.get("/api/recording/topic?topic=changes&at=now")) == "bad-request"

@@ -46,7 +46,7 @@ async def refusal(user: Any, name: str, path: str, **options: Any) -> str:
     try:
         await permissions.check(user, name, path, **options)
     except Refused as refused:
-        assert refused.problem.text.endswith(".") and refused.problem.hint, refused.problem
+        assert refused.problem.message.endswith(".") and refused.problem.hint, refused.problem
         return refused.problem.code
     return ""
 
@@ -92,7 +92,7 @@ async def test_rights_are_read_again_only_after_somebodys_change() -> None:
 
 async def test_a_user_who_was_read_before_a_change_has_no_old_rights() -> None:
     root = await someone("root", is_superuser=True)
-    assert "people.manage" in (await permissions.rights(root)).names
+    assert "users.manage" in (await permissions.rights(root)).names
     await get_user_model().objects.filter(pk=root.pk).aupdate(is_superuser=False)
     assert root.is_superuser and (await permissions.rights(root)).names == []
 
@@ -111,7 +111,7 @@ async def test_who_changes_nothing_is_called_a_viewer(name: str) -> None:
     user = await someone()
     await grant(user, name, "/")
     looks = name in ("subtree.export", "watches.read", "identity.use", "metrics.read", "audit.read")
-    role = "viewer" if looks else "admin" if name == "people.manage" else "operator"
+    role = "viewer" if looks else "admin" if name == "users.manage" else "operator"
     assert permissions.role(user, await permissions.rights(user)) == role
 
 
@@ -245,21 +245,19 @@ async def test_an_installation_without_allow_changes_changes_nothing(monkeypatch
     for name in permissions.CHANGE:
         with pytest.raises(Refused) as refused:
             await permissions.check(user, name, "/a")
-        assert "--allow-changes" in refused.value.problem.text and refused.value.problem.code == "not-permitted"
+        assert "--allow-changes" in refused.value.problem.message and refused.value.problem.code == "not-permitted"
     assert await refusal(user, "subtree.export", "/a", below=True) == ""
 
 
 async def test_who_asks_about_another_cluster_is_judged_by_its_rules(monkeypatch: pytest.MonkeyPatch) -> None:
     user = await someone("ann", "operators")
-    await grant(user, "people.manage", cluster="two")
+    await grant(user, "users.manage", cluster="two")
     two = Cluster("two", protected=("/b",), allow_changes=True)
-    assert (
-        await refusal(user, "znode.set", "/b") == "" and "people.manage" not in (await permissions.rights(user)).names
-    )
+    assert await refusal(user, "znode.set", "/b") == "" and "users.manage" not in (await permissions.rights(user)).names
     permissions.on_cluster(user, two)
     assert (
         await refusal(user, "znode.set", "/b") == "protected"
-        and "people.manage" in (await permissions.rights(user)).names
+        and "users.manage" in (await permissions.rights(user)).names
     )
     permissions.on_cluster(user, Cluster("three"))
     assert await refusal(user, "znode.set", "/a") == "not-permitted"
@@ -267,7 +265,7 @@ async def test_who_asks_about_another_cluster_is_judged_by_its_rules(monkeypatch
 
 async def test_a_token_carries_its_scopes_as_long_as_the_user_has_them() -> None:
     user = await someone("ann", "operators")
-    narrowed = permissions.on_cluster(user, settings.CLUSTERS[0], ["znode.set", "people.manage"])
+    narrowed = permissions.on_cluster(user, settings.CLUSTERS[0], ["znode.set", "users.manage"])
     assert permissions.is_script(narrowed) and (await permissions.rights(narrowed)).names == ["znode.set"]
     assert await refusal(narrowed, "znode.delete", "/a") == "not-permitted"
 

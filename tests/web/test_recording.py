@@ -42,8 +42,8 @@ async def test_an_overview_is_passed_on(viewer: Person, hub: FakeHub) -> None:
 async def test_who_may_not_look_and_what_cannot_be_meant_is_refused(
     viewer: Person, stranger: Browser, hub: FakeHub
 ) -> None:
-    assert problem(await stranger.get("/api/recording?at=1")) == "not-joined"
-    assert problem(await stranger.get("/api/recording/overview")) == "not-joined"
+    assert problem(await stranger.get("/api/recording?at=1")) == "not-authenticated"
+    assert problem(await stranger.get("/api/recording/overview")) == "not-authenticated"
     for wrong in ("", "?at=-1", "?at=noon", "/overview?parts=0", "/overview?parts=1001", "/overview?from=x"):
         assert problem(await viewer.browser.get(f"/api/recording{wrong}")) == "bad-request"
     assert not hub.calls

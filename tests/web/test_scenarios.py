@@ -53,18 +53,18 @@ async def test_a_name_that_none_can_have(operator: Person, hub: FakeHub, name: s
 
 
 async def test_what_the_bridge_refuses_is_passed_on(operator: Person, hub: FakeHub) -> None:
-    hub.fails("not-now")
+    hub.fails("invalid-state")
     answer = await operator.post("/api/scenarios/kinds/run")
-    assert (answer.status_code, problem(answer)) == (409, "not-now")
-    assert [(row.result, row.code) for row in await rows()] == [("failed", "not-now")]
+    assert (answer.status_code, problem(answer)) == (409, "invalid-state")
+    assert [(row.result, row.code) for row in await rows()] == [("failed", "invalid-state")]
 
 
 async def test_not_while_a_work_is_running(operator: Person, hub: FakeHub) -> None:
     make = sync_to_async(Job.objects.create)
     job = await make(kind="subtree.delete", who="ann", cluster=HERE, path="/a", parameters="{}", worker="w")
     answer = await operator.post("/api/scenarios/kinds/run")
-    assert (answer.status_code, problem(answer)) == (409, "not-now")
-    assert "A job on a subtree is running" in answer.json()["problem"]["text"] and hub.calls == []
+    assert (answer.status_code, problem(answer)) == (409, "invalid-state")
+    assert "A job on a subtree is running" in answer.json()["problem"]["message"] and hub.calls == []
     await sync_to_async(Job.objects.filter(pk=job.pk).update)(state=Job.State.DONE)
     hub.outcome = {"run": "abc"}
     assert (await operator.post("/api/scenarios/kinds/run")).status_code == 202

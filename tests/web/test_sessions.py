@@ -58,9 +58,9 @@ async def test_what_is_no_id(operator: Person, hub: FakeHub, ident: str) -> None
 
 async def test_viewers_and_strangers_end_nothing(viewer: Person, stranger: Browser, hub: FakeHub) -> None:
     assert problem(await viewer.post(EXPIRE)) == "not-permitted"
-    assert problem(await stranger.post(EXPIRE, data=b"", content_type="")) == "not-joined"
+    assert problem(await stranger.post(EXPIRE, data=b"", content_type="")) == "not-authenticated"
     assert problem(await viewer.browser.get("/api/watches")) == "not-permitted"
-    assert problem(await stranger.get("/api/watches")) == "not-joined"
+    assert problem(await stranger.get("/api/watches")) == "not-authenticated"
     assert hub.calls == [] and await rows() == []
 
 
@@ -69,7 +69,7 @@ async def test_nobody_ends_one_on_a_cluster_that_is_not_changed(
 ) -> None:
     on_cluster(monkeypatch, allow_changes=False)
     response = await operator.post(EXPIRE)
-    assert problem(response) == "not-permitted" and "--allow-changes" in response.json()["problem"]["text"]
+    assert problem(response) == "not-permitted" and "--allow-changes" in response.json()["problem"]["message"]
     assert hub.calls == [] and await rows() == []
     assert (await operator.browser.get("/api/watches")).status_code == 200, "asking changes nothing"
 
@@ -106,4 +106,4 @@ async def test_an_operator_asks_who_watches_what(operator: Person, hub: FakeHub)
     assert problem(await operator.browser.get("/api/watches?path=a")) == "bad-path"
     hub.fails("unknown")
     response = await operator.browser.get("/api/watches")
-    assert (response.status_code, problem(response)) == (503, "bridge-gone")
+    assert (response.status_code, problem(response)) == (503, "bridge-unavailable")

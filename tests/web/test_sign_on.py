@@ -127,9 +127,9 @@ async def test_the_groups_of_each_request_give_the_roles(company: Company) -> No
 )
 async def test_nobody_but_a_listed_proxy_says_who_somebody_is(company: Company, forged: list[Any]) -> None:
     company.at, company.headers = ELSEWHERE, [*forged, PASSWORD]
-    assert await company.role() == "not-joined"
+    assert await company.role() == "not-authenticated"
     socket = await company.socket()
-    assert (await frame(socket, "trouble", "hello"))["problem"]["code"] == "not-joined"
+    assert (await frame(socket, "trouble", "hello"))["problem"]["code"] == "not-authenticated"
     assert not await User.objects.filter(username="ann").aexists()
 
 
@@ -140,7 +140,7 @@ async def test_a_proxy_that_does_not_know_the_password_is_not_believed(company: 
     """It passes on what clients write."""
     company.named("ann", ADMINS)
     company.headers[-1] = (b"authorization", shown)
-    assert await company.role() == "not-joined"
+    assert await company.role() == "not-authenticated"
 
 
 async def test_a_session_counts_only_through_the_proxy(company: Company) -> None:
@@ -150,15 +150,15 @@ async def test_a_session_counts_only_through_the_proxy(company: Company) -> None
     for at, name in ((ELSEWHERE, "ann"), (PROXY, "bob")):
         company.at = at
         company.named(name, ADMINS)
-        assert (await frame(await company.socket(), "trouble", "hello"))["problem"]["code"] == "not-joined"
+        assert (await frame(await company.socket(), "trouble", "hello"))["problem"]["code"] == "not-authenticated"
     company.at = ELSEWHERE
-    assert await company.role() == "not-joined" and not await Session.objects.aexists()
+    assert await company.role() == "not-authenticated" and not await Session.objects.aexists()
 
 
 async def test_a_header_that_the_client_wrote_too_does_not_count(company: Company) -> None:
     company.named("ann", STAFF)
     company.headers.append((b"x-forwarded-groups", ADMINS.encode()))
-    assert await company.role() == "not-joined"
+    assert await company.role() == "not-authenticated"
 
 
 async def test_open_sockets_follow_the_groups(company: Company) -> None:
@@ -181,7 +181,7 @@ async def test_a_first_request_counts_as_a_login_to_its_end(company: Company, mo
     monkeypatch.setattr(permissions, "EXPIRY", 0)
     company.named("ann", STAFF)
     status, text = await company.get("/api/subtree?path=/")
-    assert msgspec.json.decode(text)["problem"]["code"] == "bridge-gone", (status, text)
+    assert msgspec.json.decode(text)["problem"]["code"] == "bridge-unavailable", (status, text)
 
 
 async def test_groups_that_give_no_role_are_told(company: Company, caplog: pytest.LogCaptureFixture) -> None:

@@ -73,8 +73,8 @@ async def test_what_is_not_known_now_is_not_told(viewer: Person, stranger: Brows
     hub.topics = told(ORDERS, state="stale")
     assert problem(await viewer.browser.get("/api/systems")) == "not-live"
     hub.state = "gone"
-    assert problem(await viewer.browser.get("/api/systems")) == "bridge-gone"
-    assert problem(await stranger.get("/api/systems")) == "not-joined"
+    assert problem(await viewer.browser.get("/api/systems")) == "bridge-unavailable"
+    assert problem(await stranger.get("/api/systems")) == "not-authenticated"
 
 
 def samples(values: dict[str, Any]) -> dict[str, Metric]:

@@ -90,7 +90,8 @@ async def test_what_a_token_lacks_is_said_of_the_token(ann: Any, hub: FakeHub) -
     ):
         told = answer.json()["problem"]
         assert (
-            told["text"] == f"This token does not have the permission {name}." and f"token with {name}" in told["hint"]
+            told["message"] == f"This token does not have the permission {name}."
+            and f"token with {name}" in told["hint"]
         ), told
 
 
@@ -107,15 +108,19 @@ async def test_what_has_ended_is_refused_in_words(ann: Any, hub: FakeHub, end: s
     else:
         await ann.adelete()
     response = await script.ask("post", "/api/nodes/node-3/kill")
-    assert (response.status_code, problem(response), response["WWW-Authenticate"]) == (401, "not-joined", "Bearer")
-    assert "token" in response.json()["problem"]["text"] and hub.calls == []
+    assert (response.status_code, problem(response), response["WWW-Authenticate"]) == (
+        401,
+        "not-authenticated",
+        "Bearer",
+    )
+    assert "token" in response.json()["problem"]["message"] and hub.calls == []
 
 
 @pytest.mark.parametrize("token", ["", "zs_", "x", "zs_" + "a" * 43, "zs_" + "a" * 5_000, "zs_\x7f", "eyJhbGci.e.x"])
 async def test_what_is_none_is_refused_though_a_session_is_there(operator: Person, hub: FakeHub, token: str) -> None:
     carried = {"Authorization": f"Bearer {token}", "X-CSRFToken": operator.csrf}
     response = await operator.browser.post("/api/nodes", data=b"", content_type="", headers=carried)
-    assert (response.status_code, problem(response)) == (401, "not-joined") and hub.calls == []
+    assert (response.status_code, problem(response)) == (401, "not-authenticated") and hub.calls == []
 
 
 async def test_other_schemes_are_left_to_whoever_uses_them(operator: Person) -> None:
@@ -140,7 +145,7 @@ async def test_wrong_tokens_are_slowed_and_right_ones_are_not(ann: Any, hub: Fak
     response = await wrong.ask("get", "/api/me")
     while response.status_code == 401:  # of those that have leaked away meanwhile
         response = await wrong.ask("get", "/api/me")
-    assert (response.status_code, problem(response)) == (429, "slow-down") and 0 < int(response["Retry-After"]) <= 10
+    assert (response.status_code, problem(response)) == (429, "rate-limited") and 0 < int(response["Retry-After"]) <= 10
     assert (await right.ask("get", "/api/me")).status_code == 200
 
 
@@ -198,7 +203,7 @@ async def test_tokens_that_cannot_be(operator: Person, body: dict[str, Any]) -> 
 
 
 async def test_a_token_makes_no_tokens(ann: Any, hub: FakeHub) -> None:
-    script = Script(hub, await make(ann, "people.manage"))
+    script = Script(hub, await make(ann, "users.manage"))
     for response in (
         await script.ask("get", "/api/tokens"),
         await script.ask("post", "/api/tokens", {"name": "more"}),
@@ -229,7 +234,7 @@ async def test_somebody_has_only_so_many(ann: Any, monkeypatch: pytest.MonkeyPat
 
 async def test_who_came_by_a_link_has_tokens_for_a_day(operator: Person) -> None:
     refused = await operator.post("/api/tokens", {"name": "a", "days": 2})
-    assert problem(refused) == "bad-request" and "came by a link" in refused.json()["problem"]["text"]
+    assert problem(refused) == "bad-request" and "came by a link" in refused.json()["problem"]["message"]
     assert (await post(operator, "/tokens", name="a", days="365")).status_code == 400
     for days in ({}, {"days": 1}):
         assert (await operator.post("/api/tokens", {"name": "a", **days})).status_code == 201

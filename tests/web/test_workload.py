@@ -46,9 +46,9 @@ async def test_an_operator_orders(operator: Person, hub: FakeHub, method: str) -
 async def test_others_may_not(viewer: Person, stranger: Browser, hub: FakeHub, method: str) -> None:
     response = await post(viewer, method)
     assert (response.status_code, problem(response)) == (403, "not-permitted")
-    assert "workload.run" in response.json()["problem"]["text"]
+    assert "workload.run" in response.json()["problem"]["message"]
     response = await stranger.post(ADDRESSES[method], data=b"", content_type="")
-    assert (response.status_code, problem(response)) == (401, "not-joined")
+    assert (response.status_code, problem(response)) == (401, "not-authenticated")
     assert hub.calls == [] and not await AuditRow.objects.aexists()
 
 

@@ -241,7 +241,7 @@ async def test_another_znode_of_the_same_name_is_not_deleted(operator: Person, h
     hub.outcomes = {"znode.mark": {"stat": {"czxid": "0x1a"}}, "znode.delete": {"path": "/a", "zxid": "0x6"}}
     response = await operator.send("delete", f"{A}&version=0&czxid=0x19")
     assert (response.status_code, problem(response)) == (409, "wrong-version")
-    assert "another one was created" in response.json()["problem"]["text"] and not hub.asked_for("znode.delete")
+    assert "another one was created" in response.json()["problem"]["message"] and not hub.asked_for("znode.delete")
     for seen in ("0x1a", "0x001a", ""):
         assert (await operator.send("delete", f"{A}&version=0&czxid={seen}")).status_code == 200
     assert hub.asked_for("znode.delete") == [{"path": "/a", "version": 0}] * 3
@@ -309,11 +309,11 @@ async def test_a_key_is_of_one_change_of_one_cluster(
     assert len(hub.asked_for("znode.set")) == 1
 
 
-@pytest.mark.parametrize("code", ["not-live", "no-quorum", "bridge-gone", "unknown"])
+@pytest.mark.parametrize("code", ["not-live", "no-quorum", "bridge-unavailable", "unknown"])
 async def test_where_nothing_could_be_marked_nothing_was_done(operator: Person, hub: FakeHub, code: str) -> None:
     hub.fails(code, "znode.mark")
     response = await operator.send(*REQUESTS["znode.set"])
-    expected = "bridge-gone" if code == "unknown" else code
+    expected = "bridge-unavailable" if code == "unknown" else code
     assert (response.status_code, problem(response)) == (503, expected)
     assert hub.asked_for("znode.set") == []
     assert [(row.result, row.code) for row in await rows()] == [("failed", expected)]
@@ -394,11 +394,11 @@ async def test_data_are_a_file_and_nothing_else(viewer: Person, hub: FakeHub) ->
     assert response["X-Content-Type-Options"] == "nosniff" and response["Cache-Control"] == "no-store"
 
 
-@pytest.mark.parametrize("code", ["unknown", "bridge-gone", "not-live"])
+@pytest.mark.parametrize("code", ["unknown", "bridge-unavailable", "not-live"])
 async def test_a_read_without_an_answer_changes_nothing_and_says_so(viewer: Person, hub: FakeHub, code: str) -> None:
     hub.fails(code, "znode.read")
     response = await viewer.browser.get(A)
-    assert (response.status_code, problem(response)) == (503, "bridge-gone" if code == "unknown" else code)
+    assert (response.status_code, problem(response)) == (503, "bridge-unavailable" if code == "unknown" else code)
 
 
 # ── ACLs ────────────────────────────────────────────────────────────────────
@@ -457,7 +457,7 @@ async def test_a_new_znode_has_nothing_to_keep(operator: Person, hub: FakeHub) -
 async def test_a_new_znode_with_an_empty_acl_is_not_made_open(operator: Person, hub: FakeHub) -> None:
     response = await operator.post("/api/znodes", {"path": "/a", "acl": []})
     assert (response.status_code, problem(response)) == (400, "bad-request")
-    assert "acl" in response.json()["problem"]["text"] and hub.calls == [] and await rows() == []
+    assert "acl" in response.json()["problem"]["message"] and hub.calls == [] and await rows() == []
 
 
 async def test_a_path_that_no_address_could_carry_is_not_made(operator: Person, hub: FakeHub) -> None:
@@ -465,7 +465,7 @@ async def test_a_path_that_no_address_could_carry_is_not_made(operator: Person, 
     for path in ("/" + "a" * 60_000, "/" + "ü" * 2_667, "/" + "a" * 15_998):
         response = await operator.post("/api/znodes", {"path": path})
         assert (response.status_code, problem(response)) == (400, "bad-path"), path[:9]
-        assert "16,000" in response.json()["problem"]["text"] and len(response.content) < 1_000
+        assert "16,000" in response.json()["problem"]["message"] and len(response.content) < 1_000
     assert hub.calls == [] and await rows() == []
     sequential = {"path": "/" + "a" * 15_988, "sequential": True}
     assert problem(await operator.post("/api/znodes", sequential)) == "bad-path"

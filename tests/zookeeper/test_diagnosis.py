@@ -56,7 +56,7 @@ async def connect_once(handler: Handler, identity: Identity | None = None) -> Pr
 async def test_ambiguous_failure_is_not_attributed_to_a_cause(handler: Handler, code: str) -> None:
     problem = await connect_once(handler)
     assert problem.code == code
-    assert "maxClientCnxns" not in problem.text + problem.hint
+    assert "maxClientCnxns" not in problem.message + problem.hint
 
 
 @pytest.mark.parametrize(
@@ -109,7 +109,7 @@ async def test_precise_diagnosis_survives_generic_errors() -> None:
         await session.step()
     assert session.problem is not None
     assert session.problem.code == "auth-refused"
-    assert session.problem.text.count("closes them without a reply") == 1
+    assert session.problem.message.count("closes them without a reply") == 1
 
 
 @pytest.mark.parametrize(

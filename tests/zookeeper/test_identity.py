@@ -186,7 +186,7 @@ async def test_a_server_that_demands_another_identity_is_heard_out(error: int) -
         session = Session(parse(f"127.0.0.1:{port}"), clock)
         assert not await session.step()
     assert len(seen) == 1 and session.problem is not None
-    assert session.problem.code == "auth-refused" and "requires credentials" in session.problem.text
+    assert session.problem.code == "auth-refused" and "requires credentials" in session.problem.message
 
 
 async def test_kerberos_goes_token_by_token(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -34,12 +34,12 @@ async def problem_of(hosts: str) -> Problem:
 
 async def test_nothing_listening() -> None:
     problem = await problem_of("127.0.0.1:1")
-    assert problem.code == "nothing-listening" and "127.0.0.1:1" in problem.text
+    assert problem.code == "nothing-listening" and "127.0.0.1:1" in problem.message
 
 
 async def test_a_host_that_does_not_resolve() -> None:
     problem = await problem_of("no-such-host.invalid:2181")
-    assert problem.code == "does-not-resolve" and "no-such-host.invalid" in problem.text
+    assert problem.code == "does-not-resolve" and "no-such-host.invalid" in problem.message
 
 
 @pytest.mark.parametrize(
@@ -81,7 +81,7 @@ async def test_the_most_telling_problem_wins_and_all_are_said() -> None:
     async with serving(saying(b"This ZooKeeper instance is not currently serving requests\n")) as port:
         problem = await problem_of(f"127.0.0.1:{port},127.0.0.1:1")
         assert problem.code == "no-quorum"
-        assert f"127.0.0.1:{port}" in problem.text and "127.0.0.1:1" in problem.text
+        assert f"127.0.0.1:{port}" in problem.message and "127.0.0.1:1" in problem.message
 
 
 async def test_requests_without_a_connection_end_as_lost() -> None:

@@ -116,10 +116,10 @@ async def test_a_server_that_demands_a_certificate(authority: Authority, newest:
         async with connecting(f"127.0.0.1:{port}", own) as session:
             assert session.connected, session.problem
         problem = await problem_of(f"127.0.0.1:{port}", Tls(str(authority.ca)))
-        assert problem.code == "client-certificate" and "requires a certificate" in problem.text, problem
+        assert problem.code == "client-certificate" and "requires a certificate" in problem.message, problem
         stranger = Authority(authority.folder, "stranger").issue("other")
         problem = await problem_of(f"127.0.0.1:{port}", Tls(str(authority.ca), *map(str, stranger)))
-        assert problem.code == "client-certificate" and "refuses Zooscope's certificate" in problem.text, problem
+        assert problem.code == "client-certificate" and "refuses Zooscope's certificate" in problem.message, problem
 
 
 @pytest.mark.parametrize(
@@ -136,7 +136,7 @@ async def test_a_certificate_that_is_not_right(
 ) -> None:
     async with serving(granting, tls=authority.server(*hosts, lasting=lasting)) as port:
         problem = await problem_of(f"127.0.0.1:{port}", Tls(str(authority.ca)))
-        assert (problem.code, problem.text) == (code, f"127.0.0.1:{port}: {words}.") and problem.hint
+        assert (problem.code, problem.message) == (code, f"127.0.0.1:{port}: {words}.") and problem.hint
 
 
 @pytest.mark.parametrize("ca", ["another's", "the machine's"])
@@ -159,7 +159,7 @@ async def test_an_authority_that_is_not_trusted(authority: Authority, ca: str) -
 async def test_a_port_without_tls(authority: Authority, handler: Handler, code: str) -> None:
     async with serving(handler) as port:
         problem = await problem_of(f"127.0.0.1:{port}", Tls(str(authority.ca)))
-        assert problem.code == code and f"127.0.0.1:{port}" in problem.text, problem
+        assert problem.code == code and f"127.0.0.1:{port}" in problem.message, problem
 
 
 @pytest.mark.parametrize(

@@ -91,7 +91,7 @@ class CommandClient:
         if self.session.connected and status.state in (SERVED if reading else TAKES):
             return
         where = status.server or "the ensemble"
-        why = f" {status.problem.text}" if status.problem is not None else ""
+        why = f" {status.problem.message}" if status.problem is not None else ""
         what = "nothing could be read" if reading else "nothing was done"
         if status.state == "no-quorum":
             does = "answers nothing" if reading else "accepts no changes"

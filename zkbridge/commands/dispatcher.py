@@ -164,7 +164,7 @@ def _accepting(accept: Callable[[], bool]) -> Handler:
         only(asked)
         if not accept():
             words = "There is nothing to accept: as far as Zooscope knows, the ensemble has lost no changes."
-            raise Refused("not-now", words)
+            raise Refused("invalid-state", words)
         return Message()
 
     return answer

@@ -176,12 +176,12 @@ def _refused(error: int, where: str) -> Refused:
         )
     if error == QUOTA_EXCEEDED:
         return Refused(
-            "not-now",
+            "invalid-state",
             f"A quota above {where} is used up ({name}), so nothing was done.",
             "Delete something below it, or raise the quota.",
         )
     if error == THROTTLED_OP:
-        return Refused("not-now", f"The server is overloaded ({name}), so nothing was done.", "Try again later.")
+        return Refused("invalid-state", f"The server is overloaded ({name}), so nothing was done.", "Try again later.")
     if error == EPHEMERAL_ON_LOCAL_SESSION:
         return Refused(
             "unsupported",

@@ -94,7 +94,7 @@ class IdentityCommand:
             async with asyncio.timeout(OPENING):
                 await heard.ready.wait()
             if not session.connected:
-                why = session.problem.text if session.problem is not None else ""
+                why = session.problem.message if session.problem is not None else ""
                 raise Refused("acl-denied", f"No server accepts this user and password. {why}", "Check both.")
             yield ours.on(session)
         except TimeoutError:

@@ -179,7 +179,7 @@ class LabCommands:
             raise Refused("no-such-node", f"There is no node {ident[:80]!r}.", "It may be gone. Check the figure.")
         if action == "dismiss":
             if action not in node.actions:
-                raise Refused("not-now", f"{node.name} is {node.state}. Only dead nodes can be dismissed.")
+                raise Refused("invalid-state", f"{node.name} is {node.state}. Only dead nodes can be dismissed.")
             if node.lab and self._lab is not None:
                 self._ask(ident, call)
             self._cluster_state.dismiss(ident, self._clock())
@@ -192,7 +192,7 @@ class LabCommands:
             )
         lab = self._need_lab()
         if action not in node.actions:
-            raise Refused("not-now", f"{node.name} cannot be {_DONE[action]}: {_standing(node)}.")
+            raise Refused("invalid-state", f"{node.name} cannot be {_DONE[action]}: {_standing(node)}.")
         seconds = seconds_of(call.params)
         self._ask(ident, call)
         if action == "start":
@@ -215,7 +215,7 @@ class LabCommands:
             raise Refused("no-such-server", f"There is no server {ident[:80]!r}.", f"Servers: {known}.")
         if action not in server.actions:
             is_now = server.process or server.role
-            raise Refused("not-now", f"Server {ident} cannot be {_DONE[action]}: it is {is_now}.")
+            raise Refused("invalid-state", f"Server {ident} cannot be {_DONE[action]}: it is {is_now}.")
         seconds, name, by = seconds_of(call.params), f"server-{ident}", printable(call.by)
         if (breaks or action == "wipe") and call.params.get("force") is not True:
             self._keep_quorum(ensemble, server)

@@ -69,7 +69,7 @@ class LabServerCommands:
                 wanted = Reconfigure(now.hex, remove=[ident])
                 refused = (await self._members.preview(wanted)).refused
                 if refused is not None:
-                    raise Refused(refused.code, refused.text, refused.hint)
+                    raise Refused(refused.code, refused.message, refused.hint)
                 ask()
                 done = await self._members.reconfig(wanted)
                 self._say(name, "left")
@@ -82,7 +82,7 @@ class LabServerCommands:
                     raise
                 raise Refused(
                     "unknown",
-                    f"Server {ident} has left the ensemble, but its process may still run: {error.problem.text}",
+                    f"Server {ident} has left the ensemble, but its process may still run: {error.problem.message}",
                     "Remove the server again.",
                 ) from None
             return {"version": done.version, "words": done.words} if done is not None else {}
@@ -150,7 +150,7 @@ class LabServerCommands:
         try:
             await self._lab.remove_server(name)
         except LabError as error:
-            words = f"Its process may still run ({error.problem.text})."
+            words = f"Its process may still run ({error.problem.message})."
         else:
             words = "Zooscope has undone this: it ended the process and deleted its files."
-        return Refused(problem.code, f"{problem.text} {words}", problem.hint)
+        return Refused(problem.code, f"{problem.message} {words}", problem.hint)

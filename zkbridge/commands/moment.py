@@ -53,7 +53,7 @@ class MomentCommand:
                 raise Refused("bad-request", f"The history has no topic {topic.name!r}.", f"Topics: {', '.join(made)}.")
             value = await made[topic.name](topic, at)
         except BadTopic as bad:
-            raise Refused("bad-request", bad.problem.text, bad.problem.hint) from None
+            raise Refused("bad-request", bad.problem.message, bad.problem.hint) from None
         return PastTopic(znode.marked(value, self._rights.hidden))
 
     async def _children(self, topic: Topic, at: int) -> Message:

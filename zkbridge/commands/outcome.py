@@ -282,7 +282,7 @@ class OutcomeCommand:
         left = mark.at + IN_FLIGHT + 2 * mark.timeout - self._asker.clock()
         if left > 0:
             raise Refused(
-                "not-now",
+                "invalid-state",
                 "The session that sent this change may still be alive, so the change may still happen.",
                 f"Try again in {left / 1000:.0f} s.",
             )
@@ -346,7 +346,7 @@ def _exists(reply: Answer | ZooKeeperError) -> bool:
 def _answer(reply: Answer | ZooKeeperError) -> Answer:
     """A server that refuses to tell says nothing of what there is."""
     if isinstance(reply, ZooKeeperError):
-        raise Refused("not-now", f"The ensemble does not answer this: {name_of(reply.code)}.", "Try again.")
+        raise Refused("invalid-state", f"The ensemble does not answer this: {name_of(reply.code)}.", "Try again.")
     return reply
 
 

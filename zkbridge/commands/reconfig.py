@@ -176,7 +176,7 @@ def _check_wanted(now: Configuration, wanted: Reconfigure) -> None:
             )
     for ident, role in wanted.roles.items():
         if now.specs[ident].role == role:
-            raise ImpossibleChange("not-now", f"Server {ident} is already {_a(role)}.", "There is nothing to do.")
+            raise ImpossibleChange("invalid-state", f"Server {ident} is already {_a(role)}.", "There is nothing to do.")
         if not now.specs[ident].client:
             raise ImpossibleChange(
                 "unsupported",
@@ -238,13 +238,13 @@ def _check_joining(
     for ident, found in heard.items():
         if found.mode in ("leader", "standalone"):
             raise ImpossibleChange(
-                "not-now",
+                "invalid-state",
                 f"Server {ident} leads an ensemble of its own, so it would not join this one.",
                 "Start it without data, and list the members of this ensemble in its file.",
             )
         if found.mode not in ("follower", "observer") or not answers[ident].words.endswith("in sync"):
             raise ImpossibleChange(
-                "not-now",
+                "invalid-state",
                 f"Server {ident} {answers[ident].words}, so nothing was changed.",
                 "Start the server with a file that lists the current members and the server itself, and wait "
                 "until it follows the leader. If you insist, the ensemble will count it as a server that is "
@@ -416,7 +416,7 @@ class ReconfigCommands:
             )
         changed, found = await self._look(wanted)
         if found.refused is not None:
-            raise Refused(found.refused.code, found.refused.text, found.refused.hint)
+            raise Refused(found.refused.code, found.refused.message, found.refused.hint)
         request = Reconfig(changed.joining, changed.leaving, changed.before.version)
         try:
             answer = await self._asker.change(request)
@@ -441,7 +441,7 @@ class ReconfigCommands:
             )
         left = asked.at + IN_FLIGHT + 2 * self._asker.session.timeout - self._asker.clock()
         if left > 0:
-            raise Refused("not-now", "The change may still happen.", f"Try again in {left / 1000:.0f} s.")
+            raise Refused("invalid-state", "The change may still happen.", f"Try again in {left / 1000:.0f} s.")
         return Verdict("not-applied", f"The configuration is still at version {now.hex}.")
 
     async def _look(self, wanted: Reconfigure) -> tuple[MembershipChange, Preview]:
@@ -450,7 +450,7 @@ class ReconfigCommands:
             changed = change(now, wanted)
         except ImpossibleChange as impossible:
             problem = impossible.problem
-            raise Refused(problem.code, problem.text, problem.hint) from None
+            raise Refused(problem.code, problem.message, problem.hint) from None
         answers = await asyncio.gather(*map(self._hear_for_person, wanted.add))
         heard = dict(zip((spec.id for spec in wanted.add), answers, strict=True))
         return changed, preview(changed, self._ensemble(), heard, wanted.force)
@@ -593,7 +593,7 @@ def _explain(error: int, changed: MembershipChange, identities: Identities) -> R
         )
     if error == errors.RECONFIG_IN_PROGRESS:
         return Refused(
-            "not-now", "Another reconfiguration is under way. Nothing was changed.", "Try again in a moment."
+            "invalid-state", "Another reconfiguration is under way. Nothing was changed.", "Try again in a moment."
         )
     if error == errors.BAD_VERSION:
         text = f"Somebody else has changed the configuration since version {changed.before.hex}. Nothing was changed."

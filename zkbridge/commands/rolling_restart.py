@@ -61,11 +61,11 @@ class RestartCommands:
                     stopped = known.next
             except Refused as refused:
                 if self._plan.under_way:
-                    self._plan.end(self._clock(), refused.problem.text)
+                    self._plan.end(self._clock(), refused.problem.message)
 
     async def _do(self, method: str, ident: str, known: RollingRestart) -> None:
         """Raise `Refused`."""
         how = {"force": known.forced, "seconds": AWAY} if method == "server.stop" else {}
         problem = (await self._answer(Call(0, method, {"id": ident, **how}, known.by))).problem
         if problem is not None:
-            raise Refused(problem.code, problem.text, problem.hint)
+            raise Refused(problem.code, problem.message, problem.hint)

@@ -45,7 +45,7 @@ class SearchCommand:
         try:
             names, data = Query(asked.q, "path", asked.how), Query(asked.q, "data", asked.how)
         except BadTopic as bad:
-            raise Refused("bad-request", bad.problem.text, bad.problem.hint) from None
+            raise Refused("bad-request", bad.problem.message, bad.problem.hint) from None
         await self._catch_up()
         until = asyncio.get_running_loop().time() + ENOUGH
         enough = asked.limit + 1

@@ -100,7 +100,9 @@ class Expiring:
         if not there and (asked.owned or tells == "all"):
             return Verdict("applied", "The session is gone. This request ended it, or it ended by itself.")
         if not settled:
-            raise Refused("not-now", "The session may still exist, and may still end.", "Try again in a few seconds.")
+            raise Refused(
+                "invalid-state", "The session may still exist, and may still end.", "Try again in a few seconds."
+            )
         if there:
             return Verdict("not-applied", "The session still exists.")
         if tells == "connected":
@@ -130,14 +132,16 @@ class Expiring:
                 await self._catch_up()
         except (ZooKeeperError, TimeoutError):
             text = f"The ensemble does not answer now, {so}."
-            raise Refused("not-now", text, "Try again in a few seconds.") from None
+            raise Refused("invalid-state", text, "Try again in a few seconds.") from None
 
     def _check(self, wanted: Expire, session: int, parting: Parting) -> None:
         refusal = OWN_SESSION if session == self._asker.session.id else parting.refusal
         if refusal is not None:
-            raise Refused(refusal.code, refusal.text, refusal.hint)
+            raise Refused(refusal.code, refusal.message, refusal.hint)
         if session in self._under_way:
-            raise Refused("not-now", "Somebody else is ending this session right now.", "Check whether it is gone.")
+            raise Refused(
+                "invalid-state", "Somebody else is ending this session right now.", "Check whether it is gone."
+            )
         owned = self._tree.owners.get(session, ())
         spared = next((path for path in owned if prefixes.at(wanted.spared, path)), "")
         if spared:
@@ -151,7 +155,7 @@ class Expiring:
             raise Refused("wrong-version", f"{changed}. Nothing was done.", "Check the session again, then decide.")
         if wanted.owned is not None and len(owned) > wanted.owned:
             raise Refused(
-                "not-now",
+                "invalid-state",
                 f"The session now owns {len(owned):,} ephemeral znodes, and not {wanted.owned:,} as when you "
                 "looked. Nothing was done.",
                 "Check the session again, then decide.",
@@ -159,7 +163,7 @@ class Expiring:
 
     async def _check_close_size(self, size_bytes: int, *, is_lower_bound: bool = False) -> None:
         problem = too_large_to_close(size_bytes, is_lower_bound=is_lower_bound)
-        refusal = Refused(problem.code, problem.text, problem.hint)
+        refusal = Refused(problem.code, problem.message, problem.hint)
         if size_bytes > MAX_CLOSE_SESSION_BYTES:
             raise refusal
         try:

@@ -210,7 +210,7 @@ class Subtrees:
             left = behind
         if left:
             text = f"The ACL of {left[0].path} changes faster than Zooscope can read it."
-            raise Refused("not-now", text, "Try again when it no longer changes.")
+            raise Refused("invalid-state", text, "Try again when it no longer changes.")
 
     async def _read(self, found: Sequence[Found], preview: int) -> None:
         """Ask for so many bytes of the data of some znodes, and so whether they may be read."""

@@ -99,7 +99,9 @@ class WorkloadCommands:
             left = (
                 f"{unfinished:,} of its tasks are not finished" if unfinished else "its tasks are still being created"
             )
-            raise Refused("not-now", f"A workload is already running: {left}.", "Wait until it ends, or clear it away.")
+            raise Refused(
+                "invalid-state", f"A workload is already running: {left}.", "Wait until it ends, or clear it away."
+            )
         if any(root is not None and root.num_children for root in (roots.tasks, roots.assign, roots.status)):
             await self._empty()
             roots = await self._roots()
@@ -136,7 +138,7 @@ class WorkloadCommands:
         async with self._turn:
             roots = await self._roots()
             if roots.tasks is None or not roots.order.state and not await self._children(ROOTS):
-                raise Refused("not-now", "There is no workload.", "Start one first.")
+                raise Refused("invalid-state", "There is no workload.", "Start one first.")
             first = roots.order.first
             await self._write_order(roots, Order())
             made = self._made(await self._roots(), first)
@@ -194,7 +196,7 @@ class WorkloadCommands:
 
     def _need_order(self, roots: Roots) -> None:
         if roots.tasks is None or not roots.order.state:
-            raise Refused("not-now", "There is no workload.", "Start one first.")
+            raise Refused("invalid-state", "There is no workload.", "Start one first.")
 
     async def _roots(self, *before: Sent) -> Roots:
         *_, answer = await self._asker.read(
@@ -245,7 +247,7 @@ class WorkloadCommands:
                 else:
                     deleted += sum([await self._tried([one]) for one in batch])
         raise Refused(
-            "not-now",
+            "invalid-state",
             f"The workload was not cleared away completely within {CLEARING:g} s. {deleted:,} znodes were deleted.",
             "Clear it away again.",
         )
@@ -260,7 +262,7 @@ class WorkloadCommands:
         at = blamed(answer.value)
         if at is not None:
             raise Refused(
-                "not-now",
+                "invalid-state",
                 "Somebody else has changed the workload, so nothing was done.",
                 "Check the workload, then try again.",
             )

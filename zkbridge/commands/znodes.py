@@ -355,7 +355,7 @@ def check(path: Path, *, sequential: bool = False, new: bool = False) -> None:
     try:
         (check_new if new else check_path)(path + "0" * 10 if sequential else path)
     except BadTopic as bad:
-        raise Refused("bad-path", bad.problem.text, bad.problem.hint or "Paths look like /a/b.") from None
+        raise Refused("bad-path", bad.problem.message, bad.problem.hint or "Paths look like /a/b.") from None
 
 
 def check_acl(acl: list[Ace]) -> None:

@@ -444,7 +444,7 @@ class Recorder:
                 answer = await self._ask(question)
         except (TimeoutError, _Ended):
             problem = self._problem or Problem(CODE, "The history does not answer now.", "Try again soon.")
-            raise Refused(problem.code, problem.text, problem.hint) from None
+            raise Refused(problem.code, problem.message, problem.hint) from None
         if isinstance(answer, QueryFailed):
             message = f"The history query failed: {answer.reason}."
             raise Refused("failed", message, "Try a smaller subtree or a shorter time range.")
@@ -650,7 +650,7 @@ class Recorder:
 
     def _fail(self, why: str) -> None:
         words = f"Changes are not recorded: {why}."
-        if self._problem is None or self._problem.text != words:
+        if self._problem is None or self._problem.message != words:
             logger.warning("changes are not recorded in %s: %s", self._kept.folder, why)
             self._problem = Problem(CODE, words, HINT)
             self._tell(self._problem)

@@ -260,7 +260,7 @@ class Recording:
 
     def _fail(self, why: str) -> None:
         words = f"What pages show is not recorded: {why}."
-        if self._problem is None or self._problem.text != words:
+        if self._problem is None or self._problem.message != words:
             logger.warning("what pages show is not recorded: %s", why)
             self._problem = Problem(CODE, words, HINT)
             self._tell(self._problem)

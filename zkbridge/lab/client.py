@@ -31,7 +31,7 @@ class LabError(Exception):
     """Raised if the supervisor refused, or did not answer. With ``unknown`` it may or may not have acted."""
 
     def __init__(self, problem: Problem) -> None:
-        super().__init__(problem.text)
+        super().__init__(problem.message)
         self.problem = problem
 
 
@@ -51,17 +51,17 @@ class LabClient:
     async def signal(
         self, id: str, signal: Literal["TERM", "KILL", "STOP", "CONT"], seconds: float | None = None, by: str = ""
     ) -> None:
-        """Send a signal to a node or a server. ``no-such-node``, ``no-such-server``; ``not-now`` if it does not run.
+        """Send a signal to a node or a server. ``no-such-node``, ``no-such-server``; ``invalid-state`` if stopped.
         ``by`` is who asked. A paused process is resumed after ``seconds``, or after a minute. A server that was ended
         is started again after ``seconds``, if they are given."""
         await self.ask("signal", name=_process(id), signal=signal, seconds=seconds, by=by)
 
     async def start_server(self, id: str) -> None:
-        """Start a server again. ``not-now`` when it runs."""
+        """Start a server again. ``invalid-state`` when it runs."""
         await self.ask("start-server", name=_process(id))
 
     async def start_node(self, id: str) -> None:
-        """Start a node that has ended, with the same name. ``not-now`` if it runs, ``too-many`` if the lab is full."""
+        """Start an exited node with the same name. ``invalid-state`` if it runs, ``too-many`` if the lab is full."""
         await self.ask("start-node", name=id)
 
     async def add_server(self, role: str, members: Sequence[str]) -> tuple[str, str]:
@@ -90,7 +90,7 @@ class LabClient:
         return str((await self.ask("slow", **params))["fault"])
 
     async def heal(self, origin: str, to: str, both: bool, by: str) -> None:
-        """Repair a link. ``not-now`` if it is not broken."""
+        """Repair a link. ``invalid-state`` if it is not broken."""
         await self.ask("heal", **{"from": origin}, to=to, both=both, by=by)
 
     async def heal_all(self, by: str) -> dict[str, int]:

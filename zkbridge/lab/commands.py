@@ -71,7 +71,7 @@ class ServerEnrolment:
         """During this, nobody else starts the server: no fault whose time is up, and nobody who repairs everything."""
         held = self._supervisor.held
         if name in held:
-            raise Refused("not-now", f"{name} is being wiped or removed.", "Try again in a moment.")
+            raise Refused("invalid-state", f"{name} is being wiped or removed.", "Try again in a moment.")
         held.add(name)
         try:
             yield

@@ -125,12 +125,12 @@ class Faults:
         return await self._link("link.slow", origin, target, both, seconds, by, state)
 
     async def heal(self, origin: str, target: str, both: bool, by: str) -> None:
-        """Repair a link. Other broken links stay as they are. ``not-now`` if it is not broken."""
+        """Repair a link. Other broken links stay as they are. ``invalid-state`` if it is not broken."""
         self._need(origin, target)
         ways = set(self.ways(origin, target, both))
         touched = [fault for fault in self._links() if ways & set(self._ways_of(fault))]
         if not touched:
-            raise Refused("not-now", f"The link from {origin} to {target} is not broken.")
+            raise Refused("invalid-state", f"The link from {origin} to {target} is not broken.")
         for fault in touched:
             self._close(fault, by)
             for rest in self._rest(fault, ways):
@@ -214,7 +214,7 @@ class Faults:
         if troubles:
             first = troubles[0].problem
             rest = f" {len(troubles) - 1} more could not be repaired." if len(troubles) > 1 else ""
-            raise Refused(first.code, f"{first.text}{rest} Everything else was healed.", first.hint)
+            raise Refused(first.code, f"{first.message}{rest} Everything else was healed.", first.hint)
         return {"links": len(links), "resumed": woken, "started": started}
 
     # internal
@@ -416,7 +416,7 @@ async def _tried(work: Awaitable[object], troubles: list[Refused]) -> bool:
     try:
         await work
     except Refused as refused:
-        if refused.problem.code != "not-now":  # somebody else did it first
+        if refused.problem.code != "invalid-state":  # somebody else did it first
             troubles.append(refused)
         return False
     return True

@@ -434,7 +434,7 @@ class Line:
         """Record or change a vote. Raise `Refused` if it is not accepted."""
         if not self.can_participate(answer.by):
             message = "The class is closed, so only participants who have already joined can vote."
-            raise Refused("not-now", message, "Ask the lecturer to open the class.")
+            raise Refused("invalid-state", message, "Ask the lecturer to open the class.")
         self.poll.answer(answer)
         self.changed()
 
@@ -442,7 +442,7 @@ class Line:
         """Let the phone of ``login`` take part, and return its name. Raise `Refused`."""
         now, phone = clock(), self._known.get(login)
         if not self.can_participate(login):
-            raise Refused("not-now", "The class is closed, so no more phones can join.", "Ask the lecturer.")
+            raise Refused("invalid-state", "The class is closed, so no more phones can join.", "Ask the lecturer.")
         if phone is None or phone.session is None:
             if phone is not None and now - phone.asked < ONCE:
                 raise Refused("too-many", "You have joined only a moment ago.", "Wait a second.")
@@ -471,7 +471,7 @@ class Line:
         """Raise `Refused` if this login does not take part."""
         phone = self._known.get(login)
         if phone is None or phone.session is None:
-            raise Refused("not-now", "You do not take part now.")
+            raise Refused("invalid-state", "You do not take part now.")
         return phone
 
     async def end(self) -> None:

@@ -50,7 +50,7 @@ class Poll(msgspec.Struct):
     def answer(self, given: Answer) -> None:
         question = self.question
         if question is None or question.id != given.question or not question.open:
-            raise Refused("not-now", "This question is closed.")
+            raise Refused("invalid-state", "This question is closed.")
         if given.option not in question.options:
             raise Refused("bad-request", "This question has no such answer.")
         if given.by not in self.answers and len(self.answers) >= MOST_ANSWERS:
@@ -65,7 +65,7 @@ class Poll(msgspec.Struct):
 
     def close(self, closed: Close) -> None:
         if self.question is None:
-            raise Refused("not-now", "There is no question.")
+            raise Refused("invalid-state", "There is no question.")
         self.question = msgspec.structs.replace(self.question, open=False)
         if closed.right:
             if closed.right not in self.question.options:

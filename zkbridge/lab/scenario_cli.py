@@ -34,7 +34,7 @@ class CannotPlay(Exception):
     """Raised if a scenario was refused, or if the bridge is gone. The text says why."""
 
     def __init__(self, problem: Problem) -> None:
-        super().__init__(f"{problem.text} {problem.hint}".rstrip())
+        super().__init__(f"{problem.message} {problem.hint}".rstrip())
         self.problem = problem
 
 
@@ -52,7 +52,9 @@ class Player:
         try:
             self._connection = await unix_connect(self._socket, max_size=1 << 22)
         except (OSError, InvalidHandshake) as error:  # InvalidHandshake: the bridge has just ended
-            raise CannotPlay(Problem("bridge-gone", f"Zooscope does not answer on {self._socket}: {error}.")) from None
+            raise CannotPlay(
+                Problem("bridge-unavailable", f"Zooscope does not answer on {self._socket}: {error}.")
+            ) from None
         await self._connection.send(msgspec.json.encode(Subscribe(TOPIC)), text=True)
         return self
 
@@ -128,7 +130,7 @@ def _plain(data: Any) -> dict[str, Any]:
 def _gone() -> CannotPlay:
     return CannotPlay(
         Problem(
-            "bridge-gone",
+            "bridge-unavailable",
             "Zooscope was stopped while the scenario was running.",
             "The log of the bridge may say why. When it runs again, it puts everything back.",
         )

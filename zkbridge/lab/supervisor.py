@@ -114,7 +114,7 @@ class LabSupervisor(Supervisor):
     async def start_server(self, name: str) -> str:
         """Start a server again."""
         if name in self.held:
-            raise Refused("not-now", f"{name} is being wiped or removed.", "Try again in a moment.")
+            raise Refused("invalid-state", f"{name} is being wiped or removed.", "Try again in a moment.")
         if self.faults.ends(name):
             # A process that was just killed may still be there. Wait until it has ended.
             with contextlib.suppress(TimeoutError):
@@ -136,7 +136,7 @@ class LabSupervisor(Supervisor):
         # the process may just have ended
         self.reap()
         if self.is_running(name):
-            raise Refused("not-now", f"{name} is running.")
+            raise Refused("invalid-state", f"{name} is running.")
         return program
 
     @property

@@ -125,8 +125,8 @@ class StatusFilter:
 def describe(status: Status) -> str:
     """Format the state of the bridge's connection as one line."""
     if status.state == "no-quorum" and status.problem is not None:
-        return f"{status.problem.text} {status.problem.hint}".rstrip()
-    problem = f": {status.problem.text} {status.problem.hint}".rstrip() if status.problem is not None else ""
+        return f"{status.problem.message} {status.problem.hint}".rstrip()
+    problem = f": {status.problem.message} {status.problem.hint}".rstrip() if status.problem is not None else ""
     summary = {
         "connecting": "connecting",
         "live": f"live, connected to {status.server}",

@@ -85,7 +85,7 @@ class Supervisor:
     def launch(self, program: Program) -> None:
         """Start a process with a new name, or again with its old name. Raise `Refused` if it cannot be started."""
         if self._stopping:
-            raise Refused("not-now", "The lab is shutting down.")
+            raise Refused("invalid-state", "The lab is shutting down.")
         inherited = {name: value for name, value in os.environ.items() if name not in program.without}
         try:
             with program.log.open("ab") as output:
@@ -130,7 +130,7 @@ class Supervisor:
         """Send a signal to a running process of this supervisor, and return its pid. SIGTERM also resumes a paused
         process, so that it can end."""
         if name not in self._running:
-            raise Refused("not-now", f"{name} is not running.")
+            raise Refused("invalid-state", f"{name} is not running.")
         # Not reaped yet, so the pid cannot belong to another process.
         pid = self._running[name].pid
         os.kill(pid, number)

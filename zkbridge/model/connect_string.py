@@ -63,7 +63,7 @@ def parse(connect: str) -> Hosts:
         try:
             check_path(chroot)
         except BadTopic as error:
-            raise BadHosts(f"The chroot in the connect string is not a valid path: {error.problem.text}") from None
+            raise BadHosts(f"The chroot in the connect string is not a valid path: {error.problem.message}") from None
     return Hosts(servers, chroot)
 
 

@@ -216,7 +216,7 @@ class PlotKeeper:
     def _fail(self, unusable: UnusableFolder) -> None:
         self._failed_at = self._monotonic()
         words = f"Plots cannot be kept on disk: {unusable}. They are kept in memory."
-        if self._problem is None or self._problem.text != words:
+        if self._problem is None or self._problem.message != words:
             logger.warning("plots cannot be kept in %s: %s; they are kept in memory", self._folder.path, unusable)
             self._problem = Problem("not-kept", words, "Check the folder in the setting 'history', and its disk.")
             self._tell(self._problem)

@@ -129,7 +129,7 @@ class MonitoringService:
         await self.step()  # which takes over the rules of the bridge before, if this one has just been elected
         if self._election is not None and not (self._election.sends and self._election.place == self._place):
             words = "Another Zooscope sends the alerts of this cluster, and only its page can change the rules."
-            raise Refused("not-now", words, "Open the page of the other Zooscope.")
+            raise Refused("invalid-state", words, "Open the page of the other Zooscope.")
         self._adopt(ChangedRules(dict(rules), by, self._clock()) if rules is not None else None)
         await self.step()
 

@@ -148,7 +148,7 @@ def _check(name: str, kind: str, table: Mapping[str, Any]) -> None:
         try:
             check_path(table["path"] if isinstance(table["path"], str) else "")
         except BadTopic as bad:
-            raise BadRule(f"must be the path of a group. {bad.problem.text}", name, "path") from None
+            raise BadRule(f"must be the path of a group. {bad.problem.message}", name, "path") from None
     if "clear" in table and "above" in table and table["clear"] > table["above"]:
         raise BadRule("must not be more than above.", name, "clear")
     if "clear" in table and kind == "members" and table["clear"] < table["fewer"]:

@@ -49,11 +49,11 @@ class Sources(Message, frozen=True):
 
 
 class Problem(Message, frozen=True):
-    """Explains to people what went wrong. ``code`` is for programs and never changes: lower-case words joined by '-'.
-    ``text`` says what was wrong, and ``hint`` what to do."""
+    """An error. ``code`` is stable and machine-readable: lower-case words joined by hyphens.
+    ``message`` describes what failed, and ``hint`` what to do next."""
 
     code: str
-    text: str
+    message: str
     hint: str = ""
 
 

@@ -134,7 +134,7 @@ PERMISSIONS: tuple[str, ...] = (
     ACCEPT,
     "ensemble.restart",
     "alerts.change",
-    "people.manage",
+    "users.manage",
     "ensemble.reconfig",
 )
 """All permissions except `VIEW`."""
@@ -162,7 +162,7 @@ large history is searched."""
 
 PROBLEM_STATUS: dict[str, int] = {
     "bad-request": 400,
-    "not-joined": 401,
+    "not-authenticated": 401,
     "not-permitted": 403,
     "no-such-node": 404,
     "no-such-server": 404,
@@ -182,7 +182,7 @@ PROBLEM_STATUS: dict[str, int] = {
     "not-empty": 409,
     "ephemeral-parent": 409,
     "unsupported": 409,
-    "not-now": 409,
+    "invalid-state": 409,
     "too-many": 409,
     "too-large": 413,
     "no-lab": 409,
@@ -191,7 +191,7 @@ PROBLEM_STATUS: dict[str, int] = {
     "not-live": 503,
     "read-only": 503,
     "no-quorum": 503,
-    "bridge-gone": 503,
+    "bridge-unavailable": 503,
     "unknown": 504,
     "failed": 500,
 }

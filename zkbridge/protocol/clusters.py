@@ -368,7 +368,7 @@ def _check(cluster: Cluster) -> None:
             try:
                 check_path(path)
             except BadTopic as bad:
-                raise _Wrong(f"must list paths of znodes. {bad.problem.text}", key) from None
+                raise _Wrong(f"must list paths of znodes. {bad.problem.message}", key) from None
     _check_election(cluster)
     if "/" in cluster.hidden:
         raise _Wrong("would hide the whole tree. Make the cluster private instead.", "hidden")
@@ -411,7 +411,7 @@ def _check_election(cluster: Cluster) -> None:
     try:
         check_path(path)
     except BadTopic as bad:
-        raise _Wrong(f"must be the path of a znode. {bad.problem.text}", "election") from None
+        raise _Wrong(f"must be the path of a znode. {bad.problem.message}", "election") from None
     if path == "/" or covers("/zookeeper", path):
         raise _Wrong("must be a znode of its own, such as /zooscope.", "election")
     if at((*cluster.hidden, *cluster.redacted), path) or below((*cluster.hidden, *cluster.redacted), path):

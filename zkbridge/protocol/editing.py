@@ -187,7 +187,7 @@ class Mark(Message, frozen=True):
 
 class Judge(Request, frozen=True):
     """``znode.verdict``: ``method`` and ``params`` of the call whose result was lost, and the ``mark`` from before it.
-    The problem is ``not-now`` while the call may still take effect."""
+    The problem is ``invalid-state`` while the call may still take effect."""
 
     method: Literal["znode.create", "znode.set", "znode.delete", "znode.acl"]
     params: dict[str, Any]

@@ -335,7 +335,7 @@ class Reconfigured(Message, frozen=True):
 
 
 class JudgeMembers(Request, frozen=True):
-    """``wanted``: the change whose end is not known; it was asked for at ``at``. Answered with problem ``not-now``
+    """``wanted``: the change whose end is not known; requested at ``at``. Answered with problem ``invalid-state``
     while it may still take effect."""
 
     wanted: Reconfigure

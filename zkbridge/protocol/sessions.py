@@ -177,7 +177,7 @@ class Preview(Request, frozen=True):
 
 
 class Expire(Request, frozen=True):
-    """``session.expire``. Value: `Ended`. Refused with ``not-now`` where the session owns more than ``owned``, and with
+    """``session.expire``. Value: `Ended`. Refused with ``invalid-state`` if it owns more than ``owned``, and with
     ``wrong-version`` where it owns anything newer, or leads other groups, than ``mark`` says: both are what the person
     saw. With ``protected`` where it owns anything at or below ``spared``."""
 

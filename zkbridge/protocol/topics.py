@@ -54,7 +54,7 @@ class BadTopic(ValueError):
     """Raised for a topic that cannot be served; ``problem`` says why."""
 
     def __init__(self, problem: Problem) -> None:
-        super().__init__(problem.text)
+        super().__init__(problem.message)
         self.problem = problem
 
 

@@ -197,7 +197,7 @@ class ClusterState:
     def on_session(self, facts: SessionFacts, now: Ms) -> None:
         """The state of the bridge's own session, its zxid, or its progress has changed."""
         before, self._facts = self._facts, facts
-        self._opening.problem = facts.problem.text if facts.problem is not None else ""
+        self._opening.problem = facts.problem.message if facts.problem is not None else ""
         if facts.epoch or (facts.problem is not None and facts.problem.code == "no-quorum"):
             self._answered(facts.since)
         served, was_served = facts.served, before.served

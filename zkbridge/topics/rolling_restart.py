@@ -40,11 +40,11 @@ class RestartPlan:
     def begin(self, ensemble: Ensemble, by: str, now: Ms, *, force: bool) -> None:
         """Raise `Refused` if a server does not serve, or if the quorum needs all of them and ``force`` is not given."""
         if self.under_way:
-            raise Refused("not-now", "The servers are already being restarted one after the other.")
+            raise Refused("invalid-state", "The servers are already being restarted one after the other.")
         away = [ident for ident, server in ensemble.servers.items() if server.role not in SERVING]
         if away or not ensemble.quorum.held:
             words = f"{_servers(away, 'does not serve', 'do not serve')}." if away else "There is no quorum."
-            raise Refused("not-now", words, "Restart the servers when all of them serve.")
+            raise Refused("invalid-state", words, "Restart the servers when all of them serve.")
         voters = [ident for ident, server in ensemble.servers.items() if server.voter]
         if not force and not Rule.of(ensemble.servers.values()).spare(voters):
             words = f"The quorum needs all of the {count(len(voters), 'server')} that can vote."
@@ -58,7 +58,7 @@ class RestartPlan:
         """Go on without this server. Raise `Refused` if it does not wait for a restart."""
         known = self._running()
         if ident not in known.servers or known.servers[ident].state != "waits":
-            raise Refused("not-now", f"Server {ident[:20]} does not wait for a restart.")
+            raise Refused("invalid-state", f"Server {ident[:20]} does not wait for a restart.")
         self.value = self._judged(_with(known, ident, RestartedServer("left-out")), ensemble, now)
 
     def end(self, now: Ms, words: str = "It was ended before all servers were restarted.") -> None:
@@ -86,7 +86,7 @@ class RestartPlan:
 
     def _running(self) -> RollingRestart:
         if self.value is None or self.value.ended is not None:
-            raise Refused("not-now", "The servers are not being restarted.")
+            raise Refused("invalid-state", "The servers are not being restarted.")
         return self.value
 
     def _judged(self, known: RollingRestart, ensemble: Ensemble, now: Ms) -> RollingRestart:

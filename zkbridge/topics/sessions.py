@@ -347,7 +347,7 @@ SHOW = ("all", "unconnected", "owning", "members")
 OWN = "Zooscope"
 
 OWN_SESSION = Problem(
-    "not-now",
+    "invalid-state",
     "This is Zooscope's own session. If it ends, all pages show nothing new until Zooscope has another session.",
     "To end it, stop Zooscope.",
 )

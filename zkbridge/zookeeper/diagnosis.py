@@ -125,7 +125,7 @@ class DiagnosisMemory:
             if (earlier.code, latest.code) == ("clickhouse-keeper", "too-old"):
                 return earlier
             if latest.code in GENERIC_CODES:
-                return Problem(earlier.code, f"{earlier.text} Latest attempt: {latest.text}", earlier.hint)
+                return Problem(earlier.code, f"{earlier.message} Latest attempt: {latest.message}", earlier.hint)
         self._precise = latest if latest is not None and latest.code in PRECISE_CODES else None
         return latest
 

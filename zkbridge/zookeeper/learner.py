@@ -261,7 +261,7 @@ class Learner:
         if problem != self._problem:
             self._problem = problem
             if problem is not None:
-                logger.warning("%s %s", problem.text, problem.hint)
+                logger.warning("%s %s", problem.message, problem.hint)
             self._troubled(problem)
 
     # ── what the connection reports ─────────────────────────────────────────

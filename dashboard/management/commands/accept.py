@@ -38,7 +38,7 @@ class Command(RunCommand):
         try:
             asyncio.run(_accept(chosen, get_audit_actor()))
         except CallFailed as failed:
-            raise CommandError(f"{failed.problem.text} {failed.problem.hint}".rstrip()) from None
+            raise CommandError(f"{failed.problem.message} {failed.problem.hint}".rstrip()) from None
         self.stdout.write(
             f"Accepted the current state of {chosen.title or chosen.name}. Zooscope is reloading its tree."
         )

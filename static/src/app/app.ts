@@ -168,7 +168,7 @@ export class App {
 
   constructor(private readonly parts: Parts) {
     this.role = parts.role;
-    const failed = ({ text, hint = "" }: Problem): void => this.note(text, hint);
+    const failed = ({ message: text, hint = "" }: Problem): void => this.note(text, hint);
     const changed = (): void => {
       if (this.following.leads && this.past.playing) this.following.moved(spell(this.followed()));
       parts.redraw();
@@ -538,7 +538,7 @@ export class App {
     }
     // The page could not know it: the bridge did.
     if (outcome.problem?.code === "would-lose-quorum" && method !== "server.remove" && !(body && "force" in body)) {
-      return this.ask(method, id, body, outcome.problem.text);
+      return this.ask(method, id, body, outcome.problem.message);
     }
     await tellFailure(this.parts.actions, this.parts.toasts, called(method, id), outcome);
   }
@@ -557,7 +557,7 @@ export class App {
 
   private async answer(question: string, option: string): Promise<void> {
     const { ok, problem } = await this.mine.choose(question, option);
-    if (!ok && problem) this.parts.toasts.add("problem", problem.text, problem.hint ?? "");
+    if (!ok && problem) this.parts.toasts.add("problem", problem.message, problem.hint ?? "");
   }
 
   private followLab(): void {

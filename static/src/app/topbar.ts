@@ -40,7 +40,7 @@ export function account(view: FullView): TemplateResult | typeof nothing {
       <a href=${at("/tokens")}>Tokens for scripts</a>
       <a href=${at("/api/docs")}>API documentation</a>
       ${hasPassword() ? html`<a href=${at("/password")}>Change password</a>` : nothing}
-      ${view.may.has("people.manage") ? html`<a href=${at("/people")}>People</a>` : nothing}
+      ${view.may.has("users.manage") ? html`<a href=${at("/people")}>People</a>` : nothing}
       ${view.may.has("audit.read") ? html`<a href=${at("/audit")}>Audit log</a>` : nothing}
       <a href=${`${home()}/login`}>Log in as someone else</a>
       <form method="post" action=${`${home()}/leave`}>

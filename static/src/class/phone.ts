@@ -43,7 +43,7 @@ export function phonePage(view: PhoneView): TemplateResult {
     <header><a href=${at("/")} title="Watch the whole cluster">Zooscope</a><span>${right}</span></header>
     <main>${offline ? html`<div role="alert">${title("No connection", `Your phone does not know its place now. ${offline}`)}</div>` : content(view, mine)}</main>
     ${value?.shows ? html`<a class="phone-follow" href=${at("/class?follow")} @click=${view.follow}>See what the lecturer shows</a>` : nothing}
-    ${problem ? html`<p class="phone-note" role="alert">${problem.text} ${problem.hint ?? ""}</p>` : nothing}
+    ${problem ? html`<p class="phone-note" role="alert">${problem.message} ${problem.hint ?? ""}</p>` : nothing}
   </div>`;
 }
 

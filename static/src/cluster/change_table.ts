@@ -94,14 +94,14 @@ function recorded({ at, kind, path, zxid, sure, version, writes, session, who, f
 export function drawLog(view: View, state: LogState, height: number): TemplateResult {
   const changes = view.store.value<Changes>(LOG_TOPIC);
   const problem = view.store.problem(LOG_TOPIC);
-  if (!changes) return html`<p class="log-empty">${problem ? visible(problem.text) : "Loading changes."}</p>`;
+  if (!changes) return html`<p class="log-empty">${problem ? visible(problem.message) : "Loading changes."}</p>`;
   const known = state.rows(newestFirst(changes));
   void state.follow(view, height);
   // Without a history, znodes themselves tell when they were last written.
   const rows = view.recording ? known : [...known, ...(changes.earlier ?? [])];
   const source = view.status && sourceOf(view.status);
   // Why watches tell the changes, where the leader was to do so.
-  const told = html`${changes.problem ? html`<p class="log-source" role="status"><b>${visible(changes.problem.text)}</b> ${changes.problem.hint ?? ""}</p>` : nothing}
+  const told = html`${changes.problem ? html`<p class="log-source" role="status"><b>${visible(changes.problem.message)}</b> ${changes.problem.hint ?? ""}</p>` : nothing}
     ${source ? html`<p class="log-source"><b>${source.what}.</b> ${source.more}</p>` : nothing}`;
   if (!rows.length) return html`${told}<p class="log-empty">No changes are known.</p>`;
   const { from, to } = shownRows(rows.length, state.scrollTop, height);

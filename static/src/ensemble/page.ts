@@ -184,7 +184,7 @@ function quorumSection(view: View): TemplateResult {
 function waiting(view: View): string {
   if (view.ensemble?.answered === false) return "No server has answered yet";
   const problem = view.store.problem("servers");
-  return problem ? problem.text : "Asking the servers…";
+  return problem ? problem.message : "Asking the servers…";
 }
 
 function content(view: View, ensemble: Ensemble, servers: Servers): TemplateResult {

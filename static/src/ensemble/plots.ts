@@ -120,7 +120,7 @@ class Board implements Local {
   private body(view: View): unknown {
     const { value, picture } = this;
     const problem = view.store.problem(this.topic);
-    if (!value && problem) return html`<p class="plots-say">${problem.text}</p>`;
+    if (!value && problem) return html`<p class="plots-say">${problem.message}</p>`;
     if (!value || !picture?.known.includes(true)) return html`<p class="plots-say">Collecting data. The first values appear within ${value && value.step > 10_000 ? "a minute or two" : "a few seconds"}.</p>`;
     const panels = picture.panels.filter(worthy);
     const quiet = picture.panels.some((panel) => panel.kind === "outstanding" && !worthy(panel));
@@ -302,7 +302,7 @@ function said(panel: Panel): string {
 }
 
 function kept(value: Plots) {
-  if (value.problem) return html`<p class="plots-note" data-tone="problem"><b>${value.problem.text}</b> ${value.problem.hint ?? ""}</p>`;
+  if (value.problem) return html`<p class="plots-note" data-tone="problem"><b>${value.problem.message}</b> ${value.problem.hint ?? ""}</p>`;
   return value.kept ? nothing : html`<p class="plots-note">This data is lost when Zooscope restarts.</p>`;
 }
 

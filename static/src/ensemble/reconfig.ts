@@ -215,7 +215,7 @@ export class ReconfigDialog extends FormDialog {
       ${draft.joining ? this.joining(draft.joining, preview) : html`<button type="button" class="btn-small rc-add" @click=${this.startAdding}>${icon("i-plus")}Add a server</button>`}
       ${draft.touched ? this.outcome(draft, preview, refused) : nothing} ${this.problem ? nothing : problemNote(refused)}
       ${code === "wrong-version" ? html`<button type="button" class="zn-quiet" @click=${() => void this.begin()}>Start again from the current version</button>` : nothing}
-      ${draft.joining && (draft.force || code === "not-now")
+      ${draft.joining && (draft.force || code === "invalid-state")
         ? tick("Add it anyway", "Until it has joined, it counts as a server that is down.", draft.force, (force) => this.edit(() => (draft.force = force)))
         : nothing}`;
   }

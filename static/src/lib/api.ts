@@ -130,11 +130,11 @@ export function listOf({ list }: Outcome["value"]): unknown[] {
 
 const UNKNOWN: Problem = {
   code: "unknown",
-  text: "No answer came.",
+  message: "No answer came.",
   hint: "It may or may not have been done. Check before you try again.",
 };
 
-const NO_ANSWER: Problem = { code: "failed", text: "No answer came.", hint: "Nothing was changed. Try again." };
+const NO_ANSWER: Problem = { code: "failed", message: "No answer came.", hint: "Nothing was changed. Try again." };
 
 function failed(problem: Problem, { problem: _, ...value }: Record<string, unknown> = {}): Outcome {
   const row = problem.code === "unknown" && typeof value["row"] === "number" ? value["row"] : null;
@@ -143,16 +143,16 @@ function failed(problem: Problem, { problem: _, ...value }: Record<string, unkno
 
 function problemIn(value: Record<string, unknown>): Problem | null {
   const problem = value["problem"] as Partial<Problem> | undefined;
-  if (typeof problem?.code !== "string" || typeof problem.text !== "string") return null;
-  return { code: problem.code, text: problem.text, hint: typeof problem.hint === "string" ? problem.hint : "" };
+  if (typeof problem?.code !== "string" || typeof problem.message !== "string") return null;
+  return { code: problem.code, message: problem.message, hint: typeof problem.hint === "string" ? problem.hint : "" };
 }
 
 function statusProblem(status: number, lost: Problem): Problem {
   if (status === 401 || status === 403)
-    return { code: "not-permitted", text: "You no longer have permission to do this.", hint: "Reload the page, or open your link again." };
-  if (status === 413) return { code: "too-large", text: "This is too large to send.", hint: "" };
+    return { code: "not-permitted", message: "You no longer have permission to do this.", hint: "Reload the page, or open your link again." };
+  if (status === 413) return { code: "too-large", message: "This is too large to send.", hint: "" };
   if (status >= 502 && status <= 504) return lost;
-  return { code: "failed", text: `Zooscope answered with status ${status}.`, hint: "" };
+  return { code: "failed", message: `Zooscope answered with status ${status}.`, hint: "" };
 }
 
 /** A UUID. `crypto.randomUUID` is missing on pages that came over plain HTTP from another machine. */
@@ -175,7 +175,7 @@ export async function joinAddress(): Promise<{ url: string; problem: Problem | n
     const body = (await response.json()) as { join?: unknown };
     if (typeof body.join === "string" && /^https?:\/\//.test(body.join)) return { url: body.join, problem: null };
   } catch {
-    return { url: "", problem: { code: "failed", text: "Zooscope did not answer.", hint: "Try again." } };
+    return { url: "", problem: { code: "failed", message: "Zooscope did not answer.", hint: "Try again." } };
   }
-  return { url: "", problem: { code: "failed", text: "The address is not available.", hint: "Look for it in the terminal where Zooscope was started." } };
+  return { url: "", problem: { code: "failed", message: "The address is not available.", hint: "Look for it in the terminal where Zooscope was started." } };
 }

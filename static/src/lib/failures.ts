@@ -34,7 +34,7 @@ const TURNED_OUT = {
 } as const;
 
 /** Nothing can be changed now, whatever is tried. The top bar shows this state. */
-export const CUT_OFF: ReadonlySet<string> = new Set(["bridge-gone", "not-live", "no-quorum", "read-only"]);
+export const CUT_OFF: ReadonlySet<string> = new Set(["bridge-unavailable", "not-live", "no-quorum", "read-only"]);
 
 /**
  * Shows a toast if `what` failed, or if its result is unknown, in place of earlier ones on it. Call this also after a success, which only
@@ -43,7 +43,7 @@ export const CUT_OFF: ReadonlySet<string> = new Set(["bridge-gone", "not-live", 
 export async function tellFailure(actions: Actions, toasts: Toasts, what: string, { ok, problem, row }: Outcome): Promise<Verdict | null> {
   toasts.answered(what);
   if (ok) return null;
-  const { code = "failed", text = "", hint = "" } = problem ?? {};
+  const { code = "failed", message: text = "", hint = "" } = problem ?? {};
   const words = `${text} ${hint}`.trim();
   if (code !== "unknown") {
     toasts.add("problem", `${what}: not done.`, words, { passing: CUT_OFF.has(code) });

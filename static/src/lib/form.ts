@@ -118,7 +118,7 @@ export function tick(label: unknown, words: unknown, on: boolean, change: (on: b
 export function problemNote(problem: Problem | null, appeared?: (note?: Element) => void): TemplateResult | typeof nothing {
   if (!problem) return nothing;
   return html`<p ${ref(appeared)} class="note" role="alert" data-tone=${problem.code === "unknown" ? "unknown" : "problem"}>
-    ${icon("i-warn")}<span><b>${problem.text}</b> ${problem.hint ?? ""}</span>
+    ${icon("i-warn")}<span><b>${problem.message}</b> ${problem.hint ?? ""}</span>
   </p>`;
 }
 

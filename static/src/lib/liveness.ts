@@ -109,7 +109,7 @@ export function sourceOf({ transactions }: Status): { what: string; more: string
 }
 
 function whyOf(status: Status): string {
-  if (status.problem) return [status.problem.text, status.problem.hint].filter(Boolean).join(" ");
+  if (status.problem) return [status.problem.message, status.problem.hint].filter(Boolean).join(" ");
   switch (status.state) {
     case "connecting":
       return status.read

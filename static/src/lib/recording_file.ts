@@ -26,7 +26,7 @@ function unpack(line: string): Response {
 }
 
 function refusal(text: string, hint = ""): Response {
-  return Response.json({ problem: { code: "not-recorded", text, hint } }, { status: 404 });
+  return Response.json({ problem: { code: "not-recorded", message: text, hint } }, { status: 404 });
 }
 
 export class RecordingFile {

@@ -136,7 +136,7 @@ export class LiveSocket {
       return;
     }
     // A problem without a topic is about the page itself. If the page is closed next, this is the reason.
-    if (frame.type === "trouble" && !frame.topic) this.said = `${frame.problem.text} ${frame.problem.hint ?? ""}`.trim();
+    if (frame.type === "trouble" && !frame.topic) this.said = `${frame.problem.message} ${frame.problem.hint ?? ""}`.trim();
     // Only a frame proves that the attempt succeeded. A proxy can accept a connection and close it at once.
     if (frame.type === "hello") {
       this.tries = 0;

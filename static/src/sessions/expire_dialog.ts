@@ -59,7 +59,7 @@ export class ExpireDialog extends FormDialog {
     const refused = parting?.refusal;
     return html`<h2 id="dialog-title">${this.name}?</h2>
       ${parting ? this.words(parting) : html`<p>Reading.</p>`}
-      ${refused ? note("problem", html`<b>${refused.text}</b> ${refused.hint ?? ""}`) : nothing}
+      ${refused ? note("problem", html`<b>${refused.message}</b> ${refused.hint ?? ""}`) : nothing}
       ${parting && !refused && this.grave
         ? field({
             label: "To confirm, type the end of its id", value: this.confirm, first: true, hint: html`<b class="mono">${this.tail}</b>`,

@@ -70,7 +70,7 @@ class SessionList {
 
   get problem(): string {
     const problem = this.view?.store.problem(this.topic);
-    return problem ? `${problem.text} ${problem.hint ?? ""}` : "";
+    return problem ? `${problem.message} ${problem.hint ?? ""}` : "";
   }
 
   ask(what: Partial<SessionsQuery>): void {
@@ -177,7 +177,7 @@ const asking = new WeakMap<SessionList, { id: string; watching: Watching }>();
 
 function detail(view: FullView, list: SessionList, session: Session): TemplateResult {
   const { parting } = list;
-  if (!parting) return html`<p class="ss-note">${view.store.problem(sessionTopic(session.id))?.text ?? "Reading."}</p>`;
+  if (!parting) return html`<p class="ss-note">${view.store.problem(sessionTopic(session.id))?.message ?? "Reading."}</p>`;
   if (!parting.exists) return html`<p class="ss-note">It is gone.</p>`;
   return html`<div class="ss-full">
     <section>
@@ -209,8 +209,8 @@ function owns(view: View, { owns = [], session }: Parting): TemplateResult {
 
 function ending(view: FullView, session: Session, { refusal }: Parting): TemplateResult | typeof nothing {
   if (!view.may.has("session.expire")) return nothing;
-  if (refusal?.code === "too-large") return note("problem", `${refusal.text} ${refusal.hint ?? ""}`);
-  if (refusal) return html`<p class="ss-note">${refusal.text}</p>`;
+  if (refusal?.code === "too-large") return note("problem", `${refusal.message} ${refusal.hint ?? ""}`);
+  if (refusal) return html`<p class="ss-note">${refusal.message}</p>`;
   const cut = view.liveness.held;
   return html`<button type="button" class="ss-expire" ?disabled=${cut} @click=${() => view.znodes.open(new ExpireDialog(view.znodes, session.id))}>${icon("i-x")}Expire…</button>
     <p class="ss-note">${cut ? "Not possible while the page is offline." : "Ends the session at once, even if its client is connected."}</p>`;

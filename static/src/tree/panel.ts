@@ -47,7 +47,7 @@ export function treePanel(view: FullView): TemplateResult {
   const untold = past && store.topics.filter((topic) => topic.startsWith("children")).map((topic) => store.problem(topic)).find(Boolean);
   return html`<section class="tree" aria-label="Tree of znodes">
     ${seekView(tree)}
-    ${rootBar(view)} ${untold ? html`<p class="tree-untold" role="status">${untold.text} ${untold.hint}</p>` : nothing}
+    ${rootBar(view)} ${untold ? html`<p class="tree-untold" role="status">${untold.message} ${untold.hint}</p>` : nothing}
     <div class="tree-rows" ${ref(tree.attach)} @scroll=${{ handleEvent: tree.onScroll, passive: true }}></div>
     ${bulkBar(view)}
     <p class="kinds">

@@ -200,7 +200,7 @@ export class Seek {
   private ask(): void {
     const { length } = [...this.text];
     if (length > LONGEST) {
-      this.problem = { code: "bad-query", text: `This has ${count(length)} characters. At most ${count(LONGEST)} are allowed.` };
+      this.problem = { code: "bad-query", message: `This has ${count(length)} characters. At most ${count(LONGEST)} are allowed.` };
       return;
     }
     this.stops = this.places.map((place) => this.store.subscribe(this.topic(place), () => this.take()));
@@ -338,7 +338,7 @@ function deletedView({ view, seek, finder }: Tree): TemplateResult | typeof noth
   deleted.follow(view, ready ? seek.sought.trim() : "");
   if (deleted.busy) return html`<p class="seek-past">Searching deleted znodes.</p>`;
   if (deleted.problem && deleted.problem.code !== "no-recording")
-    return html`<p class="seek-past failed">Deleted znodes were not searched. ${visible(deleted.problem.text)}</p>`;
+    return html`<p class="seek-past failed">Deleted znodes were not searched. ${visible(deleted.problem.message)}</p>`;
   const found = deleted.found.filter(({ path }) => !seek.hits.some((hit) => hit.path === path)).slice(0, SHOWN);
   if (!found.length) return nothing;
   const open = (path: string) => () => view.send({ want: "select", what: { kind: "znode", path } });
@@ -355,7 +355,7 @@ function deletedView({ view, seek, finder }: Tree): TemplateResult | typeof noth
 function told(tree: Tree): TemplateResult {
   const { seek } = tree;
   const { problem, places, values } = seek;
-  if (problem) return html`<span class="failed">${visible(problem.text)} ${problem.hint ?? ""}</span>`;
+  if (problem) return html`<span class="failed">${visible(problem.message)} ${problem.hint ?? ""}</span>`;
   // The one that is behind says how far it is.
   const slowest = places.map((place) => values[place]).reduce((one, other) => (one && other && (other.searched ?? 0) < (one.searched ?? 0) ? other : one));
   const far = slowest ? `searched ${count(slowest.searched ?? 0)} of ${count(slowest.of ?? 0)}` : "asking";
@@ -383,7 +383,7 @@ function beyond({ seek, view }: Tree): TemplateResult | typeof nothing {
   const bytes = values.data?.preview;
   if (!bytes) return nothing;
   if (whole?.busy) return html`<span>Searching all data.</span><progress aria-label="Searching all data"></progress>`;
-  if (whole?.problem) return html`<span class="failed">${visible(whole.problem.text)} ${whole.problem.hint ?? ""}</span>`;
+  if (whole?.problem) return html`<span class="failed">${visible(whole.problem.message)} ${whole.problem.hint ?? ""}</span>`;
   if (whole) return html`<span>${whole.partly ? `Of ${plural(whole.partly, "znode")}, only the first ${count(bytes)} bytes were searched, because the rest takes too long.` : "All data were searched."}</span>`;
   return view ? html`<button type="button" class="seek-do" @click=${() => void seek.further(view.znodes.actions)}>Search all data</button>` : nothing;
 }

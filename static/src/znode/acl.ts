@@ -169,7 +169,7 @@ export interface Acl {
 export async function readAcl(actions: Actions, path: string): Promise<{ acl: Acl | null; problem: Problem | null }> {
   const { ok, problem, value } = await actions.request("GET", withQuery("/api/acl", { path }));
   const acl = ok ? aclIn(value) : null;
-  return { acl, problem: ok && !acl ? { code: "failed", text: "Zooscope could not read the answer.", hint: "" } : problem };
+  return { acl, problem: ok && !acl ? { code: "failed", message: "Zooscope could not read the answer.", hint: "" } : problem };
 }
 
 /** An ACL in an answer, or in what a refusal says is there now. */
@@ -354,7 +354,7 @@ export class AclReading {
 
   /** Why the data of a znode cannot be changed; '' if they can, as far as is known. */
   whyDataFixed(path: string): string {
-    return path === this.path ? (this.acl?.dataFixed?.text ?? "") : "";
+    return path === this.path ? (this.acl?.dataFixed?.message ?? "") : "";
   }
 
   async read(view: FullView): Promise<void> {
@@ -379,7 +379,7 @@ export class AclReading {
             <button type="button" class="zn-quiet" aria-busy=${this.busy} @click=${() => void this.read(view)}>Reload</button>
           </p>`
         : nothing}
-      ${may && acl?.fixed ? note("plain", acl.fixed.text) : nothing}
+      ${may && acl?.fixed ? note("plain", acl.fixed.message) : nothing}
       ${may && acl && target && !target.locked && !target.redacted && !acl.entries.some(({ scheme, perms }) => scheme === "world" && perms.includes("r")) ? note("plain", SEEN_HERE) : nothing}
       <div class="acl-acts">
         ${may && !acl?.fixed ? html`<button type="button" class="btn-quiet" @click=${() => view.znodes.act("acl", [target!], view)}>Change ACL…</button>` : nothing}

@@ -11,7 +11,7 @@ import type { DialogContext } from "./dialog";
 /** Bytes that have the last line of an export. */
 const END = 400;
 
-const CUT: Problem = { code: "failed", text: "The export was cut off.", hint: "Nothing was deleted. Try again." };
+const CUT: Problem = { code: "failed", message: "The export was cut off.", hint: "Nothing was deleted. Try again." };
 
 export class Backup {
   private state: "offered" | "running" | "saved" = "offered";

@@ -103,7 +103,7 @@ export class BringBackDialog extends TransferForm {
   private ask(dry: boolean): Promise<Outcome> {
     const { path, before, rules } = this;
     if (before) return this.begin("/api/jobs/bring-back", {}, { path, before, ...rules, dry_run: dry });
-    const problem = { code: "not-recorded", text: "The history does not have this deletion.", hint: "Zooscope may not have heard of it yet. Try again soon." };
+    const problem = { code: "not-recorded", message: "The history does not have this deletion.", hint: "Zooscope may not have heard of it yet. Try again soon." };
     return Promise.resolve({ ok: false, problem, value: {}, row: null });
   }
 

@@ -26,7 +26,7 @@ interface Step {
 }
 
 /** Problems that the next znode would meet as well. */
-const HOPELESS: ReadonlySet<string> = new Set([...CUT_OFF, "unknown", "not-joined"]);
+const HOPELESS: ReadonlySet<string> = new Set([...CUT_OFF, "unknown", "not-authenticated"]);
 
 class Batch {
   steps: readonly Step[];
@@ -70,7 +70,7 @@ class Batch {
 }
 
 function words(problem: Problem | null): string {
-  return problem ? `${problem.text} ${problem.hint ?? ""}`.trim() : "";
+  return problem ? `${problem.message} ${problem.hint ?? ""}`.trim() : "";
 }
 
 // The progress of a batch: the result of each znode, and one sentence about all.
@@ -246,7 +246,7 @@ export class DeleteManyDialog extends BatchForm {
     if (!outcome.ok) return outcome;
     const { state, problem, words } = await jobs.settled(jobId(outcome.value));
     if (state === "done") return outcome;
-    return { ok: false, problem: problem ?? { code: state, text: words, hint: "" }, value: {}, row: null };
+    return { ok: false, problem: problem ?? { code: state, message: words, hint: "" }, value: {}, row: null };
   }
 
   private warning(deep: readonly string[]): TemplateResult {
@@ -268,8 +268,8 @@ export class DeleteManyDialog extends BatchForm {
 
 /** What ZooKeeper takes for "any version", even where it is the znode's. */
 const ANY = -1;
-const UNGUARDED = { code: "unsupported", text: "Its version is -1, so ZooKeeper cannot check whether it has changed.", hint: "Delete it on its own." };
-const GONE = { code: "no-znode", text: "It was already deleted.", hint: "" };
+const UNGUARDED = { code: "unsupported", message: "Its version is -1, so ZooKeeper cannot check whether it has changed.", hint: "Delete it on its own." };
+const GONE = { code: "no-znode", message: "It was already deleted.", hint: "" };
 
 /** Those that have something below them. */
 function deepIn(counted: ReadonlyMap<string, Counted> | null): string[] {

@@ -96,7 +96,7 @@ function guessed(state: ZnodeState) {
 
 function problem(state: ZnodeState): string {
   const found = state.problem;
-  return found ? `Not decoded: ${found.text}` : "";
+  return found ? `Not decoded: ${found.message}` : "";
 }
 
 function exactly(bytes: number): string {

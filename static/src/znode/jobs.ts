@@ -105,7 +105,7 @@ export class Jobs {
     const { ok, value, problem } = await this.begin(address, {}, body);
     if (!ok) return problem;
     const { state, words, problem: why } = await this.settled(jobId(value));
-    return state === "done" ? null : (why ?? { code: "failed", text: words, hint: "" });
+    return state === "done" ? null : (why ?? { code: "failed", message: words, hint: "" });
   }
 
   async cancel(id: string): Promise<Outcome> {

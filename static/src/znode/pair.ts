@@ -128,8 +128,8 @@ export class Pair {
       this.wrote(`Saved ${brief(path)}.`, edit ? () => edit(path, to.data) : undefined);
     }
     if (this.sameAcls(from, to)) return null;
-    if (from.acl.some(isMasked)) return { code: "not-permitted", text: "Its ACL has passwords, which this page does not know.", hint: "Copy the subtree to take them over too." };
-    if (!permits.may("znode.acl", path)) return { code: "not-permitted", text: "You may not change its ACL.", hint: "" };
+    if (from.acl.some(isMasked)) return { code: "not-permitted", message: "Its ACL has passwords, which this page does not know.", hint: "Copy the subtree to take them over too." };
+    if (!permits.may("znode.acl", path)) return { code: "not-permitted", message: "You may not change its ACL.", hint: "" };
     const acl = from.acl.map(({ scheme, id, perms }) => ({ scheme, id, perms }));
     const { problem } = await actions.request("PUT", withQuery("/api/acl", { path }), { acl, aversion });
     if (!problem) this.wrote(`Changed the ACL of ${brief(path)}.`);
@@ -155,7 +155,7 @@ export class Pair {
 
   private async present(path: string): Promise<Side> {
     const { value, problem } = await this.context.actions.request("GET", withQuery("/api/znodes", { path }));
-    return sideOf(value as Partial<Read>, path, problem?.text ?? "", "now");
+    return sideOf(value as Partial<Read>, path, problem?.message ?? "", "now");
   }
 
   private async exported(path: string, file: File): Promise<Side> {
@@ -172,7 +172,7 @@ export class Pair {
     const { value, problem } = await this.context.actions.request("GET", withQuery("/api/recording/topic", { topic: znodeTopic(path), at }));
     const { preview = 0, unseen, ...found } = (value["value"] ?? {}) as Partial<Znode>;
     const cut = (found.stat?.data_length ?? 0) > preview;
-    const side = sideOf(found as Partial<Read>, path, problem?.text ?? (unseen ? MISSING_VALUE_MESSAGES[unseen] : cut ? "This value is too large to compare here. See the History tab." : ""), "past");
+    const side = sideOf(found as Partial<Read>, path, problem?.message ?? (unseen ? MISSING_VALUE_MESSAGES[unseen] : cut ? "This value is too large to compare here. See the History tab." : ""), "past");
     return { ...side, of: `${moment(at, Date.now())}: ${side.of}` };
   }
 }

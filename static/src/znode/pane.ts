@@ -176,7 +176,7 @@ function panel(view: FullView, state: ZnodeState) {
 function missing(view: FullView, state: ZnodeState): TemplateResult {
   if (state.answered) return html`<p class="zn-why">There is no znode at this path.</p>${historyTab(view, state)}`;
   const problem = view.store.problem(znodeTopic(state.path));
-  if (problem) return html`<p class="zn-why">${problem.text} ${problem.hint}</p>`;
+  if (problem) return html`<p class="zn-why">${problem.message} ${problem.hint}</p>`;
   return html`<p class="zn-why">Reading.</p>`;
 }
 

@@ -115,7 +115,7 @@ function told(view: View, value: Watches): TemplateResult {
 }
 
 function failed({ problem }: Watching): TemplateResult | typeof nothing {
-  return problem ? html`<p class="ww-problem" role="alert">${icon("i-warn")}<span><b>${problem.text}</b> ${problem.hint ?? ""}</span></p>` : nothing;
+  return problem ? html`<p class="ww-problem" role="alert">${icon("i-warn")}<span><b>${problem.message}</b> ${problem.hint ?? ""}</span></p>` : nothing;
 }
 
 /** Of those that told nothing: why, and the setting that would change it. */

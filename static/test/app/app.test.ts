@@ -159,7 +159,7 @@ describe("App", () => {
     app.send({ want: "dismiss", ids: ["node-1", "node-2"] });
     await vi.waitFor(() => expect(posts).toEqual(["/api/nodes/node-1/dismiss", "/api/nodes/node-2/dismiss"]));
     posts.length = 0;
-    answer = () => Promise.resolve(new Response(JSON.stringify({ problem: { code: "not-possible", text: "No.", hint: "" } }), { status: 409 }));
+    answer = () => Promise.resolve(new Response(JSON.stringify({ problem: { code: "not-possible", message: "No.", hint: "" } }), { status: 409 }));
     app.send({ want: "dismiss", ids: ["node-3", "node-4"] });
     await vi.waitFor(() => expect(toasts.shown).toMatchObject([{ title: "Dismiss node-3: not done." }]));
     expect(posts).toEqual(["/api/nodes/node-3/dismiss"]);
@@ -215,7 +215,7 @@ describe("App", () => {
     });
 
     it("is asked about when only the bridge knew it, and sent again with force", async () => {
-      answer = () => Promise.resolve(new Response(JSON.stringify({ problem: { code: "would-lose-quorum", text: COST, hint: "" } }), { status: 409 }));
+      answer = () => Promise.resolve(new Response(JSON.stringify({ problem: { code: "would-lose-quorum", message: COST, hint: "" } }), { status: 409 }));
       app.send({ want: "act", method: "link.cut", id: "server-1>ensemble", body });
       await vi.waitFor(() => expect(znodes.dialog).toMatchObject({ kind: "confirm", method: "link.cut", id: "server-1>ensemble", body, told: COST }));
       expect(toasts.shown).toEqual([]);
@@ -241,7 +241,7 @@ describe("App", () => {
   });
 
   it("closes a refusal when its cause is over, or when the same was done", async () => {
-    const refuse = (code: string) => (answer = () => Promise.resolve(new Response(JSON.stringify({ problem: { code, text: "Why.", hint: "" } }), { status: 503 })));
+    const refuse = (code: string) => (answer = () => Promise.resolve(new Response(JSON.stringify({ problem: { code, message: "Why.", hint: "" } }), { status: 503 })));
     const status = (seq: number, state: string) => snapshot("status", { state, since: Date.now(), cluster: "demo", epoch: 1, lab: true }, seq);
     refuse("not-possible");
     app.send({ want: "act", method: "node.add", id: "" });

@@ -108,7 +108,7 @@ describe("taking part", () => {
 
   it("forgets that the class could not be reached, as soon as it is there again", async () => {
     const { means, phone } = begin();
-    means.post.mockResolvedValueOnce({ ok: false, problem: { code: "no-lab", text: "The class cannot be reached now, so nothing was done." }, value: {}, row: null } as never);
+    means.post.mockResolvedValueOnce({ ok: false, problem: { code: "no-lab", message: "The class cannot be reached now, so nothing was done." }, value: {}, row: null } as never);
     await phone.act("join");
     expect(phone.problem?.code).toBe("no-lab");
     phone.take({ door: "" });

@@ -113,7 +113,7 @@ describe("The dialog of members", () => {
     let up = false;
     const bench = await sheet(({ address, body }) => {
       if (address !== "/api/ensemble/preview" || up || !(body as { remove?: string[] }).remove?.length) return undefined;
-      return { ...(members()({ address, body } as Request) as object), refused: { code: "would-lose-quorum", text: "Server 1 is down.", hint: "" } };
+      return { ...(members()({ address, body } as Request) as object), refused: { code: "would-lose-quorum", message: "Server 1 is down.", hint: "" } };
     });
     await click(bench, of(bench, 3, "Remove"));
     expect([bench.text(".note"), bench.button("Remove server 3").disabled]).toEqual(["Server 1 is down.", true]);

@@ -61,7 +61,7 @@ describe("Actions", () => {
   });
 
   it("tells the problem in the web process's words", async () => {
-    const problem = { code: "would-lose-quorum", text: "1 of 3 would be left.", hint: "Start server 3 first." };
+    const problem = { code: "would-lose-quorum", message: "1 of 3 would be left.", hint: "Start server 3 first." };
     const { actions } = answering(() => json(409, { problem }));
     expect(await actions.run("server.kill", "1")).toMatchObject({ ok: false, problem });
   });
@@ -93,7 +93,7 @@ describe("Actions", () => {
   });
 
   it("keeps what a refusal tells besides its problem", async () => {
-    const problem = { code: "wrong-version", text: "It was changed.", hint: "" };
+    const problem = { code: "wrong-version", message: "It was changed.", hint: "" };
     const { actions } = answering(() => json(409, { problem, now: { version: 8 } }));
     expect(await actions.request("PUT", "/api/znodes?path=%2Fa", {})).toMatchObject({ ok: false, problem, value: { now: { version: 8 } } });
   });
@@ -109,7 +109,7 @@ describe("an unknown result", () => {
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => void vi.useRealTimers());
 
-  const problem = { code: "unknown", text: "The connection was lost.", hint: "Look." };
+  const problem = { code: "unknown", message: "The connection was lost.", hint: "Look." };
 
   it("is asked for until it is known, and said in the same place", async () => {
     const verdicts = [{ verdict: "" }, { verdict: "applied", found: "It is there, made in the same transaction." }];

@@ -55,7 +55,7 @@ describe("livenessOf", () => {
   });
 
   it("warns of a live cluster that was restored, or has no such chroot", () => {
-    const problem = { code: "restored", text: "The ensemble has lost changes.", hint: "It was restored." };
+    const problem = { code: "restored", message: "The ensemble has lost changes.", hint: "It was restored." };
     const said = livenessOf(signs({ status: status("live", { problem }) }));
     expect(said).toMatchObject({ word: "LIVE", warned: true, why: "The ensemble has lost changes. It was restored." });
     expect(livenessOf(signs())).not.toHaveProperty("warned");
@@ -105,7 +105,7 @@ describe("livenessOf", () => {
   });
 
   it("gives the problem's own words as the reason", () => {
-    const said = livenessOf(signs({ status: status("stale", { problem: { code: "x", text: "Nothing listens on zk1:2181.", hint: "Start it." } }) }));
+    const said = livenessOf(signs({ status: status("stale", { problem: { code: "x", message: "Nothing listens on zk1:2181.", hint: "Start it." } }) }));
     expect(said.why).toBe("Nothing listens on zk1:2181. Start it.");
   });
 });

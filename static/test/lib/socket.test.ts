@@ -123,7 +123,7 @@ describe("LiveSocket", () => {
 
   it("does not try again where it is not let in, and says why in the hub's words", () => {
     last().open();
-    last().say({ type: "trouble", problem: { code: "not-joined", text: "Your session has ended.", hint: "Open a join link again." } });
+    last().say({ type: "trouble", problem: { code: "not-authenticated", message: "Your session has ended.", hint: "Open a join link again." } });
     last().drop(4401);
     expect(socket.state).toMatchObject({ kind: "refused", why: "Your session has ended. Open a join link again." });
     vi.advanceTimersByTime(60_000);
@@ -132,7 +132,7 @@ describe("LiveSocket", () => {
 
   it("says in the web process' words that the address is not one of its own, and does not try again", () => {
     last().open();
-    last().say({ type: "trouble", problem: { code: "bad-request", text: "Not this address.", hint: "See ZOOSCOPE_ORIGINS." } });
+    last().say({ type: "trouble", problem: { code: "bad-request", message: "Not this address.", hint: "See ZOOSCOPE_ORIGINS." } });
     last().drop(4403);
     expect(socket.state).toMatchObject({ kind: "refused", why: "Not this address. See ZOOSCOPE_ORIGINS." });
   });
@@ -151,7 +151,7 @@ describe("LiveSocket", () => {
     last().open();
     last().say({ type: "hello", run: "a", cluster: "c", at: 0 });
     const turnedAway = () => {
-      last().say({ type: "trouble", problem: { code: "not-joined", text: "Your session has ended.", hint: "" } });
+      last().say({ type: "trouble", problem: { code: "not-authenticated", message: "Your session has ended.", hint: "" } });
       last().drop(4401);
     };
     turnedAway();

@@ -223,7 +223,7 @@ describe("the end of a session", () => {
   });
 
   it("keeps the dialog and says what went wrong", async () => {
-    const room = new Room(3, "", ({ verb }) => (verb === "POST" ? [409, { problem: { code: "not-now", text: "The session owns 5 now.", hint: "Look again." } }] : undefined));
+    const room = new Room(3, "", ({ verb }) => (verb === "POST" ? [409, { problem: { code: "invalid-state", message: "The session owns 5 now.", hint: "Look again." } }] : undefined));
     await open(room);
     await room.submit();
     expect(room.text(".dialog .note")).toContain("The session owns 5 now.");
@@ -231,7 +231,7 @@ describe("the end of a session", () => {
 
   it("asks for the end of one that changes all the time only where somebody says so", async () => {
     const posted: unknown[] = [];
-    const changed = { problem: { code: "wrong-version", text: "It owns ephemeral znodes that were not there when you looked.", hint: "" } };
+    const changed = { problem: { code: "wrong-version", message: "It owns ephemeral znodes that were not there when you looked.", hint: "" } };
     const room = new Room(3, "", ({ verb, body }) => (verb !== "POST" ? undefined : (posted.push(body), posted.length < 2 ? [409, changed] : { result: "ok" })));
     await open(room);
     expect(room.root.querySelector(".dialog .tick")).toBeNull();

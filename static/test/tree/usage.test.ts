@@ -80,7 +80,7 @@ describe("what fills an ensemble", () => {
 
   it("tells sizes without a history, and why there is none", async () => {
     const { since: _, ...rest } = USAGE;
-    const room = new Room({ ...rest, whole: { path: "/", bytes: 5, znodes: 1 }, places: [{ path: "/a", bytes: 5 }], problem: { code: "unsupported", text: "This Zooscope keeps no history." } });
+    const room = new Room({ ...rest, whole: { path: "/", bytes: 5, znodes: 1 }, places: [{ path: "/a", bytes: 5 }], problem: { code: "unsupported", message: "This Zooscope keeps no history." } });
     await room.draw();
     expect(room.rows()[0]).toContain("/a");
     await room.press("Growing");

@@ -336,11 +336,11 @@ describe("Change ACL", () => {
   });
 
   it("offers no form where Zooscope cannot change the ACL, and says why", async () => {
-    const fixed = { code: "acl-denied", text: "The ACL does not give Zooscope the permission 'admin'.", hint: "" };
+    const fixed = { code: "acl-denied", message: "The ACL does not give Zooscope the permission 'admin'.", hint: "" };
     const bench = await Bench.operator(({ address }) => (address === "/api/acl" ? { acl, aversion: 3, fixed } : undefined));
     await bench.open("acl", "/app");
     expect(bench.text()).toContain("Zooscope cannot change this ACL.");
-    expect(bench.text()).toContain(fixed.text);
+    expect(bench.text()).toContain(fixed.message);
     expect(bench.root.querySelectorAll("form, input, select")).toHaveLength(0);
   });
 

@@ -36,7 +36,7 @@ describe("looking as somebody else", () => {
   });
 
   it("says why it was refused, and keeps what was typed", async () => {
-    const bench = await Bench.operator(({ address }) => (address === "/api/identity" ? [429, problem("slow-down", "Too many.")] : undefined));
+    const bench = await Bench.operator(({ address }) => (address === "/api/identity" ? [429, problem("rate-limited", "Too many.")] : undefined));
     await bench.open("identity", "/app");
     await bench.type("User", "eve");
     await bench.type("Password", "guess");

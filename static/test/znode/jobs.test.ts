@@ -70,7 +70,7 @@ describe("Jobs", () => {
   });
 
   it("are never begun twice, and say what kept them", async () => {
-    office.answers.unshift(({ verb }) => (verb === "POST" ? [409, { problem: { code: "too-many", text: "Three run.", hint: "" } }] : undefined));
+    office.answers.unshift(({ verb }) => (verb === "POST" ? [409, { problem: { code: "too-many", message: "Three run.", hint: "" } }] : undefined));
     const { ok, problem } = await jobs.begin("/api/jobs/delete", {}, {});
     expect(ok).toBe(false);
     expect(problem?.code).toBe("too-many");

@@ -40,7 +40,7 @@ describe("Several without children", () => {
   });
 
   it("are not deleted before they are counted, nor where they cannot be", async () => {
-    const bench = await picked([pick("/a"), pick("/b")], weigh("/a", 1), ({ address }) => (address === "/api/subtree" ? [503, problem("bridge-gone", "The bridge does not answer.")] : undefined));
+    const bench = await picked([pick("/a"), pick("/b")], weigh("/a", 1), ({ address }) => (address === "/api/subtree" ? [503, problem("bridge-unavailable", "The bridge does not answer.")] : undefined));
     expect(bench.text('[role="alert"]')).toContain("The bridge does not answer.");
     await bench.press("Delete");
     expect(changes(bench)).toEqual([]);

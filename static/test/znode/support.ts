@@ -112,4 +112,4 @@ export function target(path: string, more: Partial<Target> = {}): Target {
   return { path, children: 0, ephemeral: false, locked: false, ...more };
 }
 
-export const problem = (code: string, text = "No.", more: object = {}): object => ({ problem: { code, text, hint: "" }, ...more });
+export const problem = (code: string, text = "No.", more: object = {}): object => ({ problem: { code, message: text, hint: "" }, ...more });

@@ -357,7 +357,7 @@ async def test_only_one_runs_and_none_while_something_is_broken(demo: Command, p
         tell = at("Start a node", lambda _: running.append(asyncio.create_task(meanwhile())))
         assert (await player.play("chain", tell)).state == "cancelled"
         await asyncio.gather(*running)
-        assert [refusal.problem.code for refusal in refusals] == ["not-now"]
+        assert [refusal.problem.code for refusal in refusals] == ["invalid-state"]
         assert "The scenario 'Build the chain' is running." in str(refusals[0])
     lab = LabClient(description.read(demo.path).endpoint)
     node = next(name for name in demo.running() if name.startswith("node-"))

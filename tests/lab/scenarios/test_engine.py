@@ -524,7 +524,7 @@ async def test_a_refusal_does_not_keep_the_rest_from_being_put_back() -> None:
     async def answer(call: Call) -> Result:
         if call.method == "server.start" and call.params["id"] == "1":
             bench.lab.down.discard("1")  # somebody was faster
-            return Result(call.id, problem=Problem("not-now", "It runs."))
+            return Result(call.id, problem=Problem("invalid-state", "It runs."))
         return await real(call)
 
     bench = Bench(adds)

@@ -187,21 +187,23 @@ class Engine:
             assert self._play is not None
             if self._play.state == "holding":
                 words = f"The scenario '{self._play.title}' has not put everything back yet."
-                raise Refused("not-now", words, "Put everything back first.")
+                raise Refused("invalid-state", words, "Put everything back first.")
             words = f"The scenario '{self._play.title}' is running."
-            raise Refused("not-now", words, "Wait until it ends, or cancel it.")
+            raise Refused("invalid-state", words, "Wait until it ends, or cancel it.")
         conditions = self._conditions()
         hindered = self._hindered(scenario, conditions)
         if hindered:
             hint = "" if scenario.fits(conditions.servers) else f"Type this there: {' or '.join(scenario.commands)}"
-            raise Refused("not-now", f"'{scenario.title}' cannot run now. {hindered}", hint)
+            raise Refused("invalid-state", f"'{scenario.title}' cannot run now. {hindered}", hint)
         by = call.by or "somebody"
         world = World(self._around, f"scenario {scenario.name}, for {by}")
         play = Play(uuid.uuid4().hex[:12], scenario.name, scenario.title, "running", by, world.began)
         before = lab_state(world)
         lock = self._around.lock()
         if lock is None:
-            raise Refused("not-now", "Another bridge of this lab is running a scenario.", "Wait until it has ended.")
+            raise Refused(
+                "invalid-state", "Another bridge of this lab is running a scenario.", "Wait until it has ended."
+            )
         earlier, self._play = self._play, play
         record = Record(world.began, WHO, "playing", action=scenario.name, by=by, run=play.run, before=before)
         try:
@@ -234,16 +236,16 @@ class Engine:
         """End the hold. A second call does no harm, because two people may press the button at the same time."""
         play = self._under_way(_read(call, PutBack).name)
         if play.state == "running":
-            raise Refused("not-now", f"The scenario '{play.title}' has not ended yet.", "Wait, or cancel it.")
+            raise Refused("invalid-state", f"The scenario '{play.title}' has not ended yet.", "Wait, or cancel it.")
         self._hold.let_go()
         return Begun(play.run)
 
     def _under_way(self, name: str) -> Play:
         """The current run. Raise `Refused` if there is none, or if it is of another scenario than ``name``."""
         if not self.running or self._play is None:
-            raise Refused("not-now", "No scenario is running.")
+            raise Refused("invalid-state", "No scenario is running.")
         if name not in ("", self._play.name):
-            raise Refused("not-now", f"Another scenario is running: '{self._play.title}'.")
+            raise Refused("invalid-state", f"Another scenario is running: '{self._play.title}'.")
         return self._play
 
     # ── a run ───────────────────────────────────────────────────────────────

@@ -194,7 +194,7 @@ class World:
             await asyncio.wait([doing])
             raise
         if result.problem is not None:
-            raise Denied(result.problem.code, f"{method} was refused: {result.problem.text}")
+            raise Denied(result.problem.code, f"{method} was refused: {result.problem.message}")
         return result.value or {}
 
     async def refusal(self, method: str, /, **params: Any) -> str:

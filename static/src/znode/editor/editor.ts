@@ -156,7 +156,7 @@ function notes(editing: Editing) {
       : moved
         ? note("unknown", html`<b>${moved.anew ? `It was deleted and created again, as version ${moved.version}` : `Somebody has changed it to version ${moved.version}`}</b>, ${ago(Math.max(0, Date.now() - moved.at))}.`, button(conflict ? "Show it" : "Show both", () => void session.look()))
         : nothing}
-    ${problem ? note("problem", html`<b>${problem.text}</b> ${problem.hint ?? ""}`) : nothing} ${unknown ? doubt(editing) : nothing}
+    ${problem ? note("problem", html`<b>${problem.message}</b> ${problem.hint ?? ""}`) : nothing} ${unknown ? doubt(editing) : nothing}
     ${editing.unkept && editing.dirty ? note("plain", "The browser has no space left to save this draft.") : nothing}
     ${editing.length !== null && editing.length > LARGEST && !(opened?.wraps.length && editing.pack)
       ? note("problem", html`<b>It has ${count(editing.length)} bytes.</b> At most ${count(LARGEST)} are allowed here. Use an import for more.`)

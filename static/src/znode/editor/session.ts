@@ -59,7 +59,7 @@ export class Session {
     const found = await this.read();
     if (found === null) return false;
     if (found === "gone") {
-      this.problem = { code: "no-znode", text: "There is no znode at this path.", hint: "It may have been deleted." };
+      this.problem = { code: "no-znode", message: "There is no znode at this path.", hint: "It may have been deleted." };
       return false;
     }
     this.resume(found);
@@ -172,7 +172,7 @@ export class Session {
       if (this.moved?.version === this.conflict?.version) this.moved = null;
     } else if (problem?.code === "no-znode") this.gone = true;
     else if (problem?.code === "unknown") {
-      this.unknown = { words: `${problem.text} ${problem.hint ?? ""}`.trim(), verdict: row === null ? "cannot-tell" : "asking" };
+      this.unknown = { words: `${problem.message} ${problem.hint ?? ""}`.trim(), verdict: row === null ? "cannot-tell" : "asking" };
       if (row !== null) void this.judge(row, data);
     } else this.problem = problem;
     this.parts.changed();
@@ -209,11 +209,11 @@ export class Session {
     }
     if (value["exists"] !== true) return "gone";
     if (value["redacted"] === true) {
-      this.problem = { code: "not-permitted", text: REDACTED, hint: "" };
+      this.problem = { code: "not-permitted", message: REDACTED, hint: "" };
       return null;
     }
     if (value["locked"] === true || typeof value["data"] !== "string") {
-      this.problem = { code: "acl-denied", text: "The ACL does not allow Zooscope to read this znode.", hint: "" };
+      this.problem = { code: "acl-denied", message: "The ACL does not allow Zooscope to read this znode.", hint: "" };
       return null;
     }
     if (typeof value["kind"] === "string") this.kind = value["kind"];
@@ -257,7 +257,7 @@ export async function decoded(actions: Actions, path: string, data: Uint8Array):
 export function encoder(actions: Actions): Encode {
   return async (text, decoder) => {
     const { ok, value, problem } = await actions.request("POST", "/api/encode", { text, as: decoder });
-    if (!ok || typeof value["data"] !== "string") throw new CannotWrite(problem ? `${problem.text} ${problem.hint}` : "Zooscope did not answer.");
+    if (!ok || typeof value["data"] !== "string") throw new CannotWrite(problem ? `${problem.message} ${problem.hint}` : "Zooscope did not answer.");
     return fromBase64(value["data"]);
   };
 }

@@ -258,7 +258,7 @@ export function compacted(text: string, like = ""): Formatted {
 
 async function xml(text: string, actions: Actions): Promise<Formatted> {
   const { ok, value, problem } = await actions.request("POST", "/api/decode", { data: { encoding: "text", value: text }, as: "xml" });
-  if (!ok) return { why: problem?.text ?? "Zooscope did not answer." };
+  if (!ok) return { why: problem?.message ?? "Zooscope did not answer." };
   const decoded = decodedOf(value);
   if (decoded?.decoder !== "xml" || decoded.text === null || decoded.warning) return { why: decoded?.warning || "It cannot be formatted." };
   return { text: decoded.text + (text.endsWith("\n") ? "\n" : "") };

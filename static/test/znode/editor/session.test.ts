@@ -11,7 +11,7 @@ import type { Decoded } from "../../../src/znode/content";
 const encoded = (text: string): Uint8Array => new TextEncoder().encode(text);
 const stat = (version: number, mzxid: string) => ({ version, mzxid, czxid: "0x1", pzxid: "0x1", ctime: 0, mtime: 0, cversion: 0, aversion: 0, owner: "0x0", data_length: 1, children: 0 });
 const wrong = (text: string, version: number, mzxid: string): [number, object] => [
-  409, { problem: { code: "wrong-version", text: "It was changed since.", hint: "" }, now: { version, mzxid, data: btoa(text), length: text.length } },
+  409, { problem: { code: "wrong-version", message: "It was changed since.", hint: "" }, now: { version, mzxid, data: btoa(text), length: text.length } },
 ];
 
 let office: Office;
@@ -129,7 +129,7 @@ describe("saving", () => {
 
   test("a refusal is told, and editing goes on", async () => {
     await session.open();
-    put = () => [403, { problem: { code: "protected", text: "Nobody changes this from here.", hint: "" } }];
+    put = () => [403, { problem: { code: "protected", message: "Nobody changes this from here.", hint: "" } }];
     await session.save(encoded("new"));
     expect([session.phase, session.problem?.code]).toEqual(["editing", "protected"]);
     await session.save(encoded("new"));
@@ -138,7 +138,7 @@ describe("saving", () => {
 
   test.each(["applied", "not-applied", "cannot-tell"] as const)("whose result is lost is unknown, then %s; it is never sent again", async (verdict) => {
     await session.open();
-    put = () => [504, { problem: { code: "unknown", text: "No answer.", hint: "Look." }, row: 12 }];
+    put = () => [504, { problem: { code: "unknown", message: "No answer.", hint: "Look." }, row: 12 }];
     office.answers.unshift(({ address }) => (address === "/api/actions/12" ? { result: "unknown", verdict, found: "It holds what was written." } : undefined));
     await session.save(encoded("new"));
     expect(session.unknown).toMatchObject({ verdict: "asking" });
@@ -166,7 +166,7 @@ describe("saving", () => {
 test("what is redacted is not opened, and not said to be what its ACL does", async () => {
   office.answers.unshift(({ address }) => (address === "/api/znodes" ? { path: "/a", exists: true, kind: "persistent", redacted: true, length: 3, stat: stat(3, "0x10") } : undefined));
   expect(await session.open()).toBe(false);
-  expect(session.problem?.text).toBe("Data of znodes here is not shown to you.");
+  expect(session.problem?.message).toBe("Data of znodes here is not shown to you.");
 });
 
 describe("a znode that is gone", () => {
@@ -182,7 +182,7 @@ describe("a znode that is gone", () => {
     expect(session.gone).toBe(true);
     session.hear(heard(3, "0x10"), 1);
     expect(session.gone).toBe(false);
-    put = () => [404, { problem: { code: "no-znode", text: "There is none.", hint: "" } }];
+    put = () => [404, { problem: { code: "no-znode", message: "There is none.", hint: "" } }];
     await session.save(encoded("new"));
     expect(session.gone).toBe(true);
     put = () => ({ result: "ok", path: "/a", stat: stat(0, "0x50") });
@@ -213,7 +213,7 @@ describe("a znode that is gone", () => {
     await session.open();
     session.hear({ path: "/a", exists: false } as Znode, 1);
     now = { text: "theirs", version: 0, mzxid: "0x60" };
-    put = () => [409, { problem: { code: "exists", text: "There is one.", hint: "" } }];
+    put = () => [409, { problem: { code: "exists", message: "There is one.", hint: "" } }];
     await session.recreate(encoded("new"));
     expect([session.gone, session.conflict?.version]).toEqual([false, 0]);
   });
