@@ -18,7 +18,7 @@ GROUPS = (
     ("Sessions and watches", ("session.", "watches.", "identity.")),
     ("The ensemble", ("ensemble.",)),
     ("A lab", ("node.", "server.", "link.", "lab.", "scenario.", "workload.")),
-    ("Other", ("metrics.", "audit.", "alerts.", "people.", "cluster.")),
+    ("Other", ("metrics.", "audit.", "alerts.", "users.", "cluster.")),
 )
 """Titles for groups of permissions, and how the names in each group begin."""
 
