@@ -176,7 +176,9 @@ async def test_the_list_of_changes_and_the_history_say_who_made_them(ensemble: R
                     return [(one["kind"], one.get("session", "")) for one in changes.values() if one["path"] == "/a"]
 
                 operator = Person(stack.links["operator"])
-                await until("the history has the tree", lambda: operator.send("GET", "/api/history?path=/")[1])
+                await until(
+                    "the history has the tree", lambda: operator.send("GET", "/api/history?path=/&below=true")[1]
+                )
                 await asyncio.to_thread(change)
                 assert client.client_id is not None
                 session = hexadecimal(client.client_id[0])
