@@ -128,7 +128,7 @@ def test_separate_installations_raise_a_critical_alert_and_a_status_problem() ->
     world.cluster_state.on_foreign_addresses([("other", 2181)])
     world.seconds(5, **UP)
     assert world.value("alerts").firing["separate-installations:"].severity == "critical"
-    assert "other:2181" in world.value("status").problem.text
+    assert "other:2181" in world.value("status").problem.message
 
 
 def test_start_of_a_role_is_exact_only_if_the_change_was_seen() -> None:

@@ -109,7 +109,7 @@ def add_foreign_addresses(problem: Problem | None, addresses: Sequence[str]) -> 
     message = describe_foreign_addresses(addresses)
     if problem is None:
         return Problem("separate-installations", message, SEPARATE_INSTALLATIONS_HINT)
-    return Problem(problem.code, f"{problem.text} {message}", problem.hint)
+    return Problem(problem.code, f"{problem.message} {message}", problem.hint)
 
 
 SECOND = 1_000.0
