@@ -78,7 +78,8 @@ FIELDS: dict[type[Message], str] = {
     ),
     groups.Member: "path session number label shares note",
     groups.Away: "name since",
-    groups.Leadership: "leader since until session found",
+    groups.Leadership: "leader since until session found failover",
+    groups.FailoverTiming: "election_ms reason detection_ms session_timeout_ms",
     groups.Stage: (
         "nodes group layout leader role next slots failover expiry_low expiry_high unheld listed leaderless followed"
     ),

@@ -47,7 +47,7 @@ function nine(): Groups {
       UNKNOWN,
     ],
     {
-      "/service/orders-db": led(["pg1", 21], ["", 6.71], ["pg3", 6.7]), "/kafka": led(["kafka-2", 19], ["", 0.3]), "/solr": led(["10.0.0.12:8983_solr", 24], ["10.0.0.11:8983_solr", 14]),
+      "/service/orders-db": led(["pg1", 21], ["", 6.71], ["pg3", 6.7]).map((term) => (term.leader === "pg3" ? { ...term, failover: { election_ms: 36_000, reason: "expired", session_timeout_ms: 30_000 } } : term)), "/kafka": led(["kafka-2", 19], ["", 0.3]), "/solr": led(["10.0.0.12:8983_solr", 24], ["10.0.0.11:8983_solr", 14]),
       "/hbase": led(["hmaster-1", 30]), "/hadoop-ha/nameservice1": led(["nn2", 3]), "/apps/payments": led(["worker-4", 26], ["worker-2", 22], ["worker-7", 11]),
     },
   );

@@ -164,6 +164,7 @@ async def test_a_failover_is_told_in_the_words_of_the_system(
         await asyncio.to_thread(bob.create, f"{db}/leader", b"pg2", ephemeral=True)
         await page.until("pg2 leads", lambda: led()[-3:] == ["pg1", "", "pg2"])
         told = r"(pg1's session ended|pg1 closed its session) 1 and pg2 became the primary of orders-db .+ later 2\."
+        told += r"( The election took .+ If the previous leader crashed, .+)?"  # Only if no server lists sessions.
         await page.until("the story tells it", lambda: re.fullmatch(told, story()))
         (away,) = page.values["groups"]["groups"][db]["away"]
         assert away["name"] == "pg1" and away["since"]

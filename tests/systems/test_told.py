@@ -63,6 +63,9 @@ def test_a_failover_is_told_in_the_words_of_the_system(case: Case) -> None:
     take_over(world, case)
     known = group(world.wait(20_000), case)
     end = f"(1) and {known.leads} became the {known.role} of {known.name}{later} (2)."
+    if later:
+        end += " The election took 1.2 s. If the previous leader crashed, detection took additional time,"
+        end += " which is unknown and not included."
     before = begins(before)
     assert world.story[1:] in ([f"{before}'s session ended {end}"], [f"{before} left {known.name} {end}"])
 

@@ -15,6 +15,7 @@ from typing import Any, TypeVar
 import msgspec
 
 from zkbridge.events import types as ev
+from zkbridge.events.detection import LeadershipLoss, LossTracker
 from zkbridge.events.log import Key, Log, causes, follow
 from zkbridge.events.names import Names, keep
 from zkbridge.events.process import Process
@@ -115,6 +116,9 @@ class Chronicle:
         """Of each group, the member that leads, whose it is, and `led_by_one`, as the log tells it."""
         self._began: dict[Path, Event] = {}
         """The event by which that began."""
+        self.losses = LossTracker(owned)
+        self._vacancies: dict[Path, LeadershipLoss] = {}
+        """For each leaderless group, how its last term ended."""
         self._again = False
         self._whose: dict[Hex, str] = {}
         self._owners: dict[Path, str] = {}
@@ -223,6 +227,7 @@ class Chronicle:
                 self.groups.pop(path, None)
                 self._leading.pop(path, None)
                 self._began.pop(path, None)
+                self._vacancies.pop(path, None)
                 continue
             self.groups[path] = group
             differ = _differ(before[path], group)
@@ -349,10 +354,15 @@ class Chronicle:
         event = self.log.get(cause) if cause is not None and cause[0] != "vacant" else None
         at = event.at if event is not None and now - event.at < _AFTER else now
         previous = self.who(old.leading) if old is not None and old.leader else ""
+        if old is not None and old.leading and known[0] and self.gap is None:
+            if self._asked(old.leading, at) is not None:
+                self.losses.record_closure(old.leading, "released")
+            self._vacancies[group] = self.losses.record_loss(old.leading, at)
         if path:
             elected = ev.LeaderElected(
                 at, who, path, group, found=first, previous_leader=previous, vacancy_ms=vacancy_ms
             )
+            elected.previous_loss = self._vacancies.pop(group, None)
             self._began[group] = self.log.add(elected, cause, ("leads", path))
         else:
             lost = ev.LeaderLost(at, previous, group=group, found=first)
@@ -687,6 +697,8 @@ class Chronicle:
             if back is not None and isinstance(back.cause, ev.QuorumLost) and epoch == self._epoch and quorum.size > 1:
                 back.is_unconfirmed = True
                 back.cause.is_unconfirmed = True
+            if self._epoch and epoch != self._epoch:
+                self.losses.record_timer_reset(now)
             self._epoch = epoch
 
     def members(self, change: Shift, at: Ms) -> None:
@@ -701,6 +713,8 @@ class Chronicle:
         """The servers list a session no more. ``seen``: why, as far as their lists tell. Returns why it ended, and the
         person who ended it."""
         ended, went = self.log.get(("ended", session)), self.log.get(("left", session))
+        if seen in ("closed", "expired"):
+            self.losses.record_closure(session, "expired" if seen == "expired" else "released")
         if seen in ("closed", "expired") and not self.lab:  # a lab's nodes tell more themselves
             if ended is None and went is not None:
                 ended = self._add(
@@ -727,6 +741,7 @@ class Chronicle:
     # ---- Zooscope itself ----
 
     def disconnected(self, at: Ms) -> None:
+        self._vacancies.clear()
         if self.gap is None:
             self.gap = self._add(ev.BridgeDisconnected, at, "zooscope", key=("gap", ""))
 
@@ -746,6 +761,7 @@ class Chronicle:
         if self.gap is not None or (first and self.ended is not None):
             self._back = self._add(ev.BridgeReconnected, at, "zooscope", cause=("gap", ""), count=0)
             self.gap = None
+            self.losses.record_timer_reset(at)  # The ensemble may have restarted during the gap.
 
     @property
     def unseen(self) -> Collection[Path]:

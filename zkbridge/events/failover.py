@@ -1,13 +1,13 @@
-"""How the last change of a group's leader went, read off the log. Pure."""
+"""Measures failovers from the event log, with detection and election reported separately."""
 
 from __future__ import annotations
 
 from zkbridge.events import types as ev
-from zkbridge.events.chronicle import Chronicle
+from zkbridge.events.chronicle import AT_ONCE, Chronicle
 from zkbridge.events.log import causes
 from zkbridge.events.types import Event
 from zkbridge.protocol.base import Path
-from zkbridge.protocol.groups import Failover, Way
+from zkbridge.protocol.groups import Failover, FailoverTiming, Way
 
 _WAYS: dict[type[Event], Way] = {
     ev.ProcessKilled: "killed",
@@ -20,17 +20,37 @@ _WAYS: dict[type[Event], Way] = {
 
 
 def failover(chronicle: Chronicle, group: Path) -> Failover | None:
-    """None where nobody was seen to lead after another."""
-    known = chronicle.groups.get(group)
-    leads = chronicle.log.get(("leads", known.leader)) if known is not None else None
-    gone = (
-        next((one for one in causes(leads) if isinstance(one, ev.EphemeralDeleted)), None)
-        if leads is not None
-        else None
-    )
-    if not isinstance(leads, ev.LeaderElected) or gone is None:
+    """Return the last change of a group's leader, or None if none was observed."""
+    current = chronicle.groups.get(group)
+    election = chronicle.log.get(("leads", current.leader)) if current is not None else None
+    return _trace_failover(election) if isinstance(election, ev.LeaderElected) else None
+
+
+def measure_failover(election: ev.LeaderElected) -> FailoverTiming | None:
+    """Return the timing of the failover that ended with this election, or None if its start was not observed."""
+    traced = _trace_failover(election)
+    if traced is not None and traced.detect is not None:
+        election_ms = round(election.at - traced.at, 1)
+        if traced.way in ("stopped", "ended"):
+            return FailoverTiming(election_ms, "released")
+        return FailoverTiming(election_ms, "expired", detection_ms=traced.detect)
+    loss = election.previous_loss
+    if loss is None:
         return None
-    began: list[Event] = [one for one in causes(gone) if type(one) in _WAYS and not gone.found]
-    detect = round(gone.at - began[-1].at, 1) if began else None
-    elect = round(leads.at - gone.at, 1) if leads.is_confirmed else None
-    return Failover(gone.at, gone.who, leads.who, detect, elect, _WAYS[type(began[-1])] if began else "")
+    timeout_ms = None if loss.reason == "released" else loss.session_timeout_ms
+    return FailoverTiming(round(max(0.0, election.at - loss.at), 1), loss.reason, session_timeout_ms=timeout_ms)
+
+
+def _trace_failover(election: ev.LeaderElected) -> Failover | None:
+    """Follow the causes of an election back to the fault that started it. Only the lab records faults."""
+    deletion = next((event for event in causes(election) if isinstance(event, ev.EphemeralDeleted)), None)
+    if deletion is None:
+        return None
+    elect_ms = round(election.at - deletion.at, 1) if election.is_confirmed else None
+    faults = [event for event in causes(deletion) if type(event) in _WAYS]
+    if not faults or deletion.found:
+        return Failover(deletion.at, deletion.who, election.who, elect=elect_ms)
+    fault = faults[-1]
+    is_clean_exit = isinstance(fault, ev.ProcessExited) and fault.reason is ev.ExitReason.STOPPED
+    way: Way = "stopped" if is_clean_exit and deletion.at - fault.at < AT_ONCE else _WAYS[type(fault)]
+    return Failover(deletion.at, deletion.who, election.who, round(deletion.at - fault.at, 1), elect_ms, way)

@@ -12,6 +12,7 @@ import msgspec
 
 from zkbridge.events import types as ev
 from zkbridge.events.chronicle import Chronicle, lasting
+from zkbridge.events.failover import measure_failover
 from zkbridge.events.types import Event
 from zkbridge.model.text import begins, count, listing
 from zkbridge.protocol.base import Ms, Path, Sources
@@ -37,6 +38,8 @@ class Leaderships:
     def __init__(self, chronicle: Chronicle) -> None:
         self._chronicle = chronicle
         self._of: dict[Path, deque[Leadership]] = {}
+        self._elections: dict[Path, dict[Ms, ev.LeaderElected]] = {}
+        """By the start of the term. Evidence about a failover can arrive after its election."""
         self._unseen: dict[Path, tuple[Leadership, Ms | None]] = {}
         """How it was when Zooscope lost its connection, of groups of which nothing was heard since; and since when, as
         the leader's znode told."""
@@ -57,6 +60,7 @@ class Leaderships:
             self._unseen = {}
         elif isinstance(event, ev.GroupRemoved):
             self._of.pop(event.group, None)
+            self._elections.pop(event.group, None)
             self._unseen.pop(event.group, None)
         elif isinstance(event, (ev.LeaderElected, ev.LeaderLost)):
             self._end(event.group, event.at)
@@ -71,6 +75,11 @@ class Leaderships:
                 self._find(event.group, one, event.at)
             else:
                 self._begin(event.group, one)
+                if isinstance(event, ev.LeaderElected):
+                    elections = self._elections.setdefault(event.group, {})
+                    elections[event.at] = event
+                    if len(elections) > MOST:
+                        del elections[next(iter(elections))]
 
     def value(self, now: Ms) -> dict[Path, list[Leadership]]:
         """By path, of groups that are there; the first first."""
@@ -80,7 +89,11 @@ class Leaderships:
                 self._of[path] = deque(map(self._named, fresh), MOST)
             else:
                 del self._of[path]
-        return {path: list(known) for path, known in sorted(self._of.items())}
+        return {path: [self._add_timing(path, term) for term in terms] for path, terms in sorted(self._of.items())}
+
+    def _add_timing(self, group: Path, term: Leadership) -> Leadership:
+        election = self._elections.get(group, {}).get(term.since) if term.leader else None
+        return msgspec.structs.replace(term, failover=measure_failover(election)) if election is not None else term
 
     def _named(self, one: Leadership) -> Leadership:
         """By the name that its leader has now, or had last."""

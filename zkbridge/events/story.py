@@ -13,10 +13,21 @@ import msgspec
 
 from zkbridge.events import types as ev
 from zkbridge.events.chronicle import AT_ONCE, Chronicle
+from zkbridge.events.failover import measure_failover
 from zkbridge.events.log import causes, when
 from zkbridge.events.sentence import Sentence
 from zkbridge.events.types import Event
-from zkbridge.events.words import Teller, event_sources, format_detail, label, leads, part_sources, phrase, silent
+from zkbridge.events.words import (
+    Teller,
+    event_sources,
+    format_detail,
+    format_failover,
+    label,
+    leads,
+    part_sources,
+    phrase,
+    silent,
+)
 from zkbridge.model.process_log import is_node
 from zkbridge.model.text import begins, clean, count, timeout
 from zkbridge.model.znode import parent_of
@@ -398,6 +409,7 @@ class Storyteller:
             awaited = self._tell_opening(told, draft)
         else:
             self._tell_events(told, draft)
+            self._add_failover_timing(told, draft)
             if draft is self._outage():
                 self._tell_outage(told, draft)
             awaited = self._tell_since(told, draft)
@@ -578,6 +590,20 @@ class Storyteller:
         told.sources |= event_sources(event, self._chronicle)
 
     # ---- how things stand since ----
+
+    def _add_failover_timing(self, text: Sentence, draft: Draft) -> None:
+        """Qualify an application's failover. In the lab, the events themselves show the detection time."""
+        elections = [
+            event
+            for event in draft.events
+            if isinstance(event, ev.LeaderElected)
+            and (system := self._chronicle.system(event.group)) is not None
+            and system.kind != "lock"
+        ]
+        # One crash can cause elections in several groups. The slowest one ends the outage.
+        timings = [timing for timing in map(measure_failover, elections) if timing is not None]
+        if timings and (sentences := format_failover(max(timings, key=lambda timing: timing.election_ms))):
+            text.go_on().text(sentences)
 
     def _tell_since(self, told: Sentence, draft: Draft) -> bool:
         """Whether more is to come."""

@@ -11,6 +11,7 @@ from typing import Literal
 
 import msgspec
 
+from zkbridge.events.detection import LeadershipLoss
 from zkbridge.model.members import Shift
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
 
@@ -211,6 +212,8 @@ class JoinReported(Event):
 
 class LeaderElected(Event, kw_only=True):
     previous_leader: str = ""
+    previous_loss: LeadershipLoss | None = None
+    """None if the end of the previous term was not observed."""
     vacancy_ms: float | None = None
     """Set if the group was leaderless for so long that this election is reported separately."""
     is_confirmed: bool = False

@@ -14,10 +14,10 @@ from zkbridge.model.dynamic_config import told as format_quorum_change
 from zkbridge.model.members import Shift
 from zkbridge.model.process_log import format_slowdown, is_node
 from zkbridge.model.quorum import ENSEMBLE
-from zkbridge.model.text import clean, count, duration, listing
+from zkbridge.model.text import clean, count, duration, listing, timeout
 from zkbridge.protocol.base import Ms, Path, Sources
 from zkbridge.protocol.events import MomentKind, Part
-from zkbridge.protocol.groups import Group
+from zkbridge.protocol.groups import FailoverTiming, Group
 
 
 class Phrase(NamedTuple):
@@ -278,6 +278,19 @@ def format_detail(event: Event) -> str:
         case ev.WorkloadUpdated():
             return _format_workload(event)
     return ""
+
+
+def format_failover(timing: FailoverTiming) -> str:
+    """Return the sentences that separate detection from election, or '' if the election time needs no qualification."""
+    if timing.reason == "released" or (timing.reason == "unknown" and timing.election_ms < 1):
+        return ""
+    election = f"The election took {duration(timing.election_ms)}. " if timing.election_ms >= 1 else ""
+    subject = "Detecting the failure" if timing.reason == "expired" else "If the previous leader crashed, detection"
+    if timing.session_timeout_ms is None:
+        return f"{election}{subject} took additional time, which is unknown and not included."
+    return (
+        f"{election}{subject} took up to about {timeout(timing.session_timeout_ms)} before that (the session timeout)."
+    )
 
 
 def _format_reconfiguration(change: Shift) -> str:

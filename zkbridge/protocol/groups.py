@@ -100,6 +100,22 @@ class Group(Message, frozen=True):
         return next((member.called for member in self.members if self.leader and member.path == self.leader), "")
 
 
+LossReason = Literal["unknown", "expired", "released"]
+"""``released``: the leader resigned or closed its session, or a user ended it, so no session timeout was involved."""
+
+
+class FailoverTiming(Message, frozen=True):
+    """How long a change of leader took. The outage is the detection time plus the election time."""
+
+    election_ms: float
+    """From the deletion of the previous leader's znode until the new leader took over."""
+    reason: LossReason
+    detection_ms: float | None = None
+    """From the failure until that deletion. It is known only in the lab, which records when a process fails."""
+    session_timeout_ms: int | None = None
+    """The previous leader's. Detection takes at most this long, rounded up to the servers' next tick."""
+
+
 class Leadership(Message, frozen=True):
     """A time in which one session led a group, or nobody."""
 
@@ -112,6 +128,8 @@ class Leadership(Message, frozen=True):
     found: bool = False
     """It was so already when Zooscope looked, at ``since``: it may have begun earlier."""
     sources: Sources | None = None
+    failover: FailoverTiming | None = None
+    """The failover that started this term, if Zooscope observed all of it."""
 
 
 class Groups(Message, frozen=True):

@@ -231,6 +231,8 @@ class ClusterState:
             self._chronicle.members(self._ensemble_state.shift, at)
         self._roles(differ, now)
         self._server_details.on_round(now)
+        leader_sessions = (group.leading for group in self._chronicle.groups.values() if group.leading)
+        self._chronicle.losses.add_probes(probes, leader_sessions)
         self.session_topics.on_probes(probes, now)
         if self._lab is None:
             self._finder.locate(self._sessions.host)
@@ -307,6 +309,7 @@ class ClusterState:
     def on_transactions(self, heard: Sequence[Transaction | Missed], chroot: Path, now: Ms) -> None:
         """The leader told these. Their paths have the ``chroot``."""
         self._authors.take(heard, chroot)
+        self._chronicle.losses.add_transactions(heard)
         self.session_topics.churn.add_transactions(heard, now)
         self._stamps.touch("changes")
 
@@ -397,6 +400,8 @@ class ClusterState:
             self._roles(roles, now)
             self._stamps.touch("ensemble", "servers", "status")
         self._regroup(now)
+        if self._chronicle.losses.update(now):
+            self._stamps.touch("groups")
         self.session_topics.tick(now)
         if self._workload.refresh(self._facts.state == "live", now):
             self._stamps.touch("workload")

@@ -160,7 +160,7 @@ function failoverBar(failover: Failover, brief: boolean): TemplateResult | typeo
   return html`<p class="failover" title=${says}>
     <span class="sr">${says}</span>
     <span class="failover-name" aria-hidden="true">${name}</span>
-    <span aria-hidden="true"><b>${duration(detect)}</b> to detect</span>
+    <span aria-hidden="true"><b>${duration(detect)}</b> ${way === "stopped" || way === "ended" ? "to release" : "to detect"}</span>
     <svg width="98" height="10" viewBox="0 0 98 10" aria-hidden="true"><rect class="detect" x="0.5" y="0.5" width=${97 - chosen - 1} height="9"></rect><rect class="elect" x=${97 - chosen} y="0.5" width=${chosen} height="9"></rect></svg>
     <span aria-hidden="true"><b>${duration(elect)}</b> to elect</span>
   </p>`;

@@ -4,7 +4,7 @@ import { age, count, duration, moment, narrow, plural, timeOfDay, visible, znode
 import { icon } from "../lib/icons";
 import { nameOf } from "../lib/paths";
 import type { View } from "../lib/view";
-import type { Group, Leadership, Member } from "../protocol";
+import type { FailoverTiming, Group, Leadership, Member } from "../protocol";
 import { disc, systemKind, memberName, saying, type Seat, seatsOf, stateGlyph, systemName } from "./systems";
 
 /** So many members, and failovers, are listed at first. */
@@ -30,7 +30,7 @@ export function systemPane(view: View, path: string): TemplateResult {
       <dt>Znode</dt><dd><button class="li" @click=${show}>${znodePath(path)}</button></dd>
     </dl>
     ${members(view, group)}
-    ${failovers(group, led, view.now)}
+    ${failovers(led, view.now)}
     ${group.kind ? nothing : unknown(group)}
     ${group.kind && group.members.length
       ? html`<button class="btn-line" title="Its members, their sessions and watches, and the servers (p)" @click=${() => view.send({ want: "present" })}>${icon("i-screen")}Show its figure</button>`
@@ -60,12 +60,12 @@ function missing(group: Group, seat: Seat): TemplateResult {
   return html`<div>${disc(seat)}<span><b>${visible(seat.name)}</b> <small class="bad">${since === undefined ? "away" : `away since ${timeOfDay(since)}`}</small></span></div>`;
 }
 
-/** A change of who leads: at `at`, after `without` ms in which nobody did. */
+/** A change of leader. `timing` is missing if Zooscope did not observe all of it. */
 export interface Change {
   at: number;
   before: string;
   after: string;
-  without: number;
+  timing: FailoverTiming | undefined;
 }
 
 /** The newest first. */
@@ -74,20 +74,31 @@ export function changesOf(led: readonly Leadership[]): Change[] {
   let last: Leadership | null = null;
   for (const one of led) {
     if (!one.leader) continue;
-    if (last && last.session !== one.session) found.push({ at: one.since, before: last.leader, after: one.leader, without: Math.max(0, one.since - (last.until ?? one.since)) });
+    if (last && last.session !== one.session) found.push({ at: one.since, before: last.leader, after: one.leader, timing: one.failover });
     last = one;
   }
   return found.reverse();
 }
 
-function failovers(group: Group, led: readonly Leadership[], now: number): TemplateResult | typeof nothing {
+export function formatTiming(timing: FailoverTiming | undefined): string {
+  if (!timing) return "Duration unknown";
+  const election = timing.election_ms >= 1 ? `Election: ${duration(timing.election_ms)}` : "Election: no gap observed";
+  return `${formatDetection(timing)}. ${election}`;
+}
+
+function formatDetection({ reason, detection_ms: measured, session_timeout_ms: timeout }: FailoverTiming): string {
+  if (reason === "released") return "Handover without a session timeout";
+  if (measured !== undefined) return `Detection: ${duration(measured)}`;
+  const label = reason === "expired" ? "Detection" : "Detection, if it crashed";
+  return timeout === undefined ? `${label}: unknown, not included` : `${label}: up to about ${duration(timeout)} (session timeout)`;
+}
+
+function failovers(led: readonly Leadership[], now: number): TemplateResult | typeof nothing {
   if (!led.length) return nothing;
   const found = changesOf(led);
-  const role = visible(group.role || "leader");
-  const one = `${/^[aeiou]/i.test(role) ? "an" : "a"} ${role}`;
   return html`<h3 class="part">Failovers</h3>
     ${found.length
-      ? html`<ul class="failovers">${found.slice(0, FAILOVERS).map(({ at, before, after, without }) => html`<li><time>${timeOfDay(at)}</time><span>${before === after ? html`<b>${narrow(after)}</b> again` : html`${narrow(before, [after])} to <b>${narrow(after, [before])}</b>`}${without >= 1 ? `, ${duration(without)} without ${one}` : nothing}</span></li>`)}</ul>
+      ? html`<ul class="failovers">${found.slice(0, FAILOVERS).map(({ at, before, after, timing }) => html`<li><time>${timeOfDay(at)}</time><span>${before === after ? html`<b>${narrow(after)}</b> again` : html`${narrow(before, [after])} to <b>${narrow(after, [before])}</b>`}<small>${formatTiming(timing)}</small></span></li>`)}</ul>
         ${found.length > FAILOVERS ? html`<p class="aside">and ${count(found.length - FAILOVERS)} more in the last 24 hours</p>` : nothing}`
       : html`<p class="aside">No failover since ${moment(led[0]!.since, now)}. What was before is not known.</p>`}`;
 }

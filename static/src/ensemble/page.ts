@@ -219,7 +219,7 @@ function standings(view: View, ensemble: Ensemble, servers: Servers): TemplateRe
       ? html`<div><dt>${ensemble.servers[leader]?.role === "standalone" ? "Serves" : "Leader"}</dt><dd><b>server ${visible(leader)}</b> <small>${since(view, reign)}</small></dd></div>`
       : html`<div><dt>Leader</dt><dd><b>${isLost(ensemble.quorum) ? "nobody" : "unknown"}</b>${servers.vacant === undefined ? nothing : html` <small>since ${timeOfDay(servers.vacant)}, ${ago(view.now - servers.vacant)}</small>`}</dd></div>`}
     ${ensemble.epoch === undefined ? nothing : html`<div><dt>Epoch</dt> <dd><b>${ensemble.epoch}</b></dd></div>`}
-    ${leader && reign && !reign.found ? html`<div><dt>Last election</dt><dd><b>${took(reign)}</b></dd></div>` : nothing}
+    ${leader && reign && !reign.found ? html`<div><dt>Last election</dt><dd><b>${took(reign)}</b>${reign.outage === undefined ? nothing : html` <small>excluding detection</small>`}</dd></div>` : nothing}
   </dl>`;
 }
 

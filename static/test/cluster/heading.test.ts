@@ -58,7 +58,7 @@ it("tells how the leader was lost beside how long that took", () => {
   expect(told).toContain("leader paused 4.5 s to detect");
   expect(told).toContain("3 ms to elect");
   const ended = text(failing({ at: NOW - 5_000, before: "node-2", after: "node-5", detect: 20, elect: 3, way: "ended" }));
-  expect(ended).toContain("session ended 20 ms to detect");
+  expect(ended).toContain("session ended 20 ms to release");
 });
 
 it("says that the stage shows now while an earlier chapter is told", () => {

@@ -4,7 +4,7 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { sample } from "../../gallery/samples";
 import { system } from "../../gallery/systems";
 import { brief, narrow, narrowed } from "../../src/lib/format";
-import { changesOf, declaration, systemPane } from "../../src/cluster/system";
+import { changesOf, declaration, formatTiming, systemPane } from "../../src/cluster/system";
 import { headWords, hoursOf, inPlace, listsSystems, memberName, quorumLine, rowsOf, systemName, systemsPanel } from "../../src/cluster/systems";
 import { numeralsOf } from "../../src/cluster/words";
 import type { Intent, View } from "../../src/lib/view";
@@ -172,7 +172,7 @@ describe("one system", () => {
   it("tells its members by name with their notes, who is next, and its failovers", () => {
     const said = text(systemPane(view, "/service/orders-db"));
     expect(said).toMatch(/pg3 primary, 10\.0\.3\.13:5432.*pg1 replica, 3\.2 GB behind/);
-    expect(said).toMatch(/pg1 to pg3, 36 s without a primary/);
+    expect(said).toMatch(/pg1 to pg3 ?Detection: up to about 30 s \(session timeout\)\. Election: 36 s/);
     expect(text(systemPane(view, "/apps/payments"))).toMatch(/worker-2 next in line/);
     expect(text(systemPane(view, "/gone"))).toContain("There is no such system now.");
   });
@@ -183,9 +183,16 @@ describe("one system", () => {
     expect(declaration({ ...unknown, path: "/x/jobs", members })).toContain('"jobs/.+"');
   });
 
+  it("never presents the election time as the whole outage", () => {
+    expect(formatTiming({ election_ms: 49, reason: "expired" })).toBe("Detection: unknown, not included. Election: 49 ms");
+    expect(formatTiming({ election_ms: 49, reason: "unknown", session_timeout_ms: 30_000 })).toContain("if it crashed: up to about 30 s");
+    expect(formatTiming({ election_ms: 49, reason: "released" })).toBe("Handover without a session timeout. Election: 49 ms");
+    expect(formatTiming(undefined)).toBe("Duration unknown");
+  });
+
   it("takes another session under the same name for a failover", () => {
     const led = [{ leader: "a", since: 0, until: 10, session: "0x1" }, { leader: "", since: 10, until: 14 }, { leader: "a", since: 14, session: "0x2" }];
-    expect(changesOf(led)).toEqual([{ at: 14, before: "a", after: "a", without: 4 }]);
+    expect(changesOf(led)).toEqual([{ at: 14, before: "a", after: "a", timing: undefined }]);
     expect(changesOf(led.slice(0, 2))).toEqual([]);
   });
 });

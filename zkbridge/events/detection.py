@@ -1,0 +1,129 @@
+"""Determines how a leader was lost, which decides whether a failover includes failure detection.
+
+After a crash, nothing changes in ZooKeeper until the session expires. The tree therefore shows only the election.
+Whether a session timeout came before it follows from the learner's transactions, the servers' connection lists, or the
+fact that the session outlived its leadership. That evidence can arrive before or after the change in the tree.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Collection, Iterable
+from dataclasses import dataclass
+
+from zkbridge.model.observations import Probe, hexadecimal, signed
+from zkbridge.model.transactions import Missed, Transaction
+from zkbridge.protocol.base import Hex, Ms, Path
+from zkbridge.protocol.groups import LossReason
+
+# The deletions of one transaction, and the reports of it from different sources, arrive within this time.
+CORRELATION_WINDOW_MS = 1_500
+# A server's connection list can show the end of a session this much later than the tree does.
+MAX_EVIDENCE_DELAY_MS = 10_000
+MAX_PENDING_LOSSES = 1_000
+MAX_TRACKED_SESSIONS = 20_000
+
+
+@dataclass
+class LeadershipLoss:
+    """The end of a session's leadership. ``reason`` is updated as evidence arrives."""
+
+    session: Hex
+    at: Ms
+    session_timeout_ms: int | None
+    """None if it is unknown, or if it does not bound the detection time."""
+    reason: LossReason = "unknown"
+
+
+class LossTracker:
+    """Collect evidence about the sessions of leaders.
+
+    Args:
+        get_ephemerals: Returns the ephemerals that a session owns now.
+    """
+
+    def __init__(self, get_ephemerals: Callable[[Hex], Collection[Path]]) -> None:
+        self._get_ephemerals = get_ephemerals
+        self._timeouts_ms: dict[int, int] = {}
+        self._earliest_expiries: dict[int, Ms] = {}
+        self._closures: dict[int, LossReason] = {}
+        self._pending: deque[LeadershipLoss] = deque(maxlen=MAX_PENDING_LOSSES)
+        self._timers_reset_at: Ms = 0
+        self._has_changed = False
+
+    def record_loss(self, session: Hex, at: Ms) -> LeadershipLoss:
+        timeout_ms = self._timeouts_ms.get(signed(session))
+        if timeout_ms is not None and at - self._timers_reset_at < timeout_ms + MAX_EVIDENCE_DELAY_MS:
+            timeout_ms = None
+        loss = LeadershipLoss(session, at, timeout_ms)
+        if signed(session) in self._closures:
+            loss.reason = self._closures[signed(session)]
+        elif at < self._earliest_expiries.get(signed(session), 0) - CORRELATION_WINDOW_MS:
+            loss.reason = "released"  # The session was active too recently to have expired.
+        else:
+            self._pending.append(loss)
+        return loss
+
+    def record_timer_reset(self, at: Ms) -> None:
+        """A new ensemble leader restarts every session's timer, so a crash before it takes longer to detect."""
+        self._timers_reset_at = at
+
+    def record_closure(self, session: Hex, reason: LossReason) -> None:
+        """Record that a session has ended. The first evidence wins: the learner is both faster and more exact."""
+        self._closures.setdefault(signed(session), reason)
+        _evict_oldest(self._closures)
+        for loss in self._pending:
+            if loss.session == session and loss.reason == "unknown":
+                self._resolve(loss, reason)
+
+    def add_transactions(self, transactions: Iterable[Transaction | Missed]) -> None:
+        for transaction in transactions:
+            if isinstance(transaction, Missed):
+                continue
+            if transaction.opened:
+                self._timeouts_ms[transaction.session] = transaction.opened
+                _evict_oldest(self._timeouts_ms)
+            elif transaction.closed:
+                self.record_closure(hexadecimal(transaction.session), "expired" if transaction.expired else "released")
+
+    def add_probes(self, probes: Iterable[Probe], leader_sessions: Iterable[Hex]) -> None:
+        """Read the timeouts of current leaders, and signs of life of former ones, from the connection lists."""
+        leaders = {signed(session) for session in leader_sessions}
+        self._earliest_expiries = {key: at for key, at in self._earliest_expiries.items() if key in leaders}
+        losses = {signed(loss.session): loss for loss in self._pending if loss.reason == "unknown"}
+        for probe in probes:
+            for connection in probe.sessions or ():
+                if connection.session in leaders and connection.timeout:
+                    self._timeouts_ms.pop(connection.session, None)
+                    self._timeouts_ms[connection.session] = connection.timeout
+                    _evict_oldest(self._timeouts_ms)
+                    if connection.heard is not None:
+                        self._earliest_expiries[connection.session] = connection.heard + connection.timeout
+                loss = losses.get(connection.session)
+                if loss is not None and probe.at - loss.at > CORRELATION_WINDOW_MS:
+                    self._resolve(loss, "released")
+
+    def update(self, now: Ms) -> bool:
+        """Resolve the losses whose session still owns ephemerals, and stop waiting for evidence about old ones.
+
+        Returns:
+            Whether the reason of any loss has changed since the last call.
+        """
+        for loss in self._pending:
+            is_settled = now - loss.at > CORRELATION_WINDOW_MS
+            if loss.reason == "unknown" and is_settled and self._get_ephemerals(loss.session):
+                self._resolve(loss, "released")
+        while self._pending and now - self._pending[0].at > MAX_EVIDENCE_DELAY_MS:
+            self._pending.popleft()
+        has_changed = self._has_changed
+        self._has_changed = False
+        return has_changed
+
+    def _resolve(self, loss: LeadershipLoss, reason: LossReason) -> None:
+        loss.reason = reason
+        self._has_changed = True
+
+
+def _evict_oldest(by_session: dict[int, int] | dict[int, LossReason]) -> None:
+    if len(by_session) > MAX_TRACKED_SESSIONS:
+        del by_session[next(iter(by_session))]
