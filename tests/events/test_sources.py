@@ -31,3 +31,11 @@ def test_member_name_declares_the_znode_it_was_read_from() -> None:
     named = [record for record in records if "broker 1" in repr(record).lower()]
     assert len(named) >= 3
     assert all(BROKER in record.sources.data for record in named)
+
+
+def test_missing_optional_znodes_are_not_sources() -> None:
+    world = World(lab=False)
+    world.put("/service/db/initialize", b"7")
+    world.put("/service/db/members/pg1", b"{}", 0x1001)
+    sources = world.wait(1_000).value("groups").groups["/service/db"].sources
+    assert "/service/db/members/pg1" in sources.data and "/service/db/config" not in sources.data

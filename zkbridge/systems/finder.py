@@ -419,7 +419,9 @@ class Finder:
             del self._tallies[path]
             self._uncounted.pop(path, None)
             self._reading.forget_parts(path)
-        return msgspec.structs.replace(group, sources=Sources.of(data=look.used)) if group is not None else None
+        # A declaration also reads optional znodes. One that does not exist has no ACL that could allow an export.
+        sources = Sources.of(data=(source for source in look.used if self._tree.get(source) is not None))
+        return msgspec.structs.replace(group, sources=sources) if group is not None else None
 
     def _candidates(self, path: str) -> list[System]:
         """Systems that may be at ``path``, the best first. Anybody may put a znode beside those of a system: one that
