@@ -39,12 +39,14 @@ TOPICS: dict[str, type[Message]] = {
 FIELDS: dict[type[Message], str] = {
     status.Status: "state since cluster epoch lab zxid server session timeout znodes rate rates read transactions cost",
     status.Cost: "watches requests received checked mismatches last_mismatch",
-    ensemble.Ensemble: "servers quorum leader epoch tick missing processes answered",
+    ensemble.Ensemble: (
+        "servers quorum leader epoch tick missing processes answered lost_since unidentified_outside foreign"
+    ),
     ensemble.Server: (
         "id address role since voter decisive group weight version zxid behind latency connections outstanding znodes"
-        " process pid reason guessed recent requests link link_since actions"
+        " process pid reason guessed recent requests link link_since actions since_or_earlier contact"
     ),
-    ensemble.Quorum: "size needs up can_lose held words of unsure",
+    ensemble.Quorum: "size needs up can_lose held words of unsure unknown lower_bound",
     ensemble.Servers: "details quorum reigns began vacant restart",
     ensemble.Detail: (
         "latency_min latency_max source watches ephemerals data_size serving open_files max_files followers observers"
@@ -73,8 +75,8 @@ FIELDS: dict[type[Message], str] = {
     sessions.SessionChurn: "ended complete estimated",
     groups.Groups: "groups led more",
     groups.Group: (
-        "path kind layout members leader leading since sure why line role name state says wrong next no_failover "
-        "lasting away failed critical incomplete"
+        "path kind layout members leader leading since sure why line role name state says wrong critical next "
+        "no_failover lasting away failed incomplete"
     ),
     groups.Member: "path session number label shares note",
     groups.Away: "name since",
@@ -128,7 +130,19 @@ FIELDS: dict[type[Message], str] = {
 }
 
 # Rules of these kinds, and their alerts, describe only servers and Zooscope's own connection.
-SERVER_RULE_KINDS = frozenset({"no-quorum", "no-spare", "server-down", "lag", "latency", "sessions", "stale"})
+SERVER_RULE_KINDS = frozenset(
+    {
+        "no-quorum",
+        "no-spare",
+        "server-down",
+        "lag",
+        "latency",
+        "sessions",
+        "stale",
+        "outside-quorum",
+        "separate-installations",
+    }
+)
 
 MAX_CACHED_RECORDS = 50_000
 

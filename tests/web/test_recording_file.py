@@ -123,7 +123,19 @@ def test_names_from_data_with_an_unknown_acl_are_removed() -> None:
     assert "secret" not in repr((groups, stage))
 
 
-def test_allow_list_includes_every_required_field() -> None:
-    for record_type, allowed in FIELDS.items():
-        required = {field.encode_name for field in msgspec.structs.fields(record_type) if field.required}
-        assert required <= set(allowed.split()), record_type
+def test_every_protocol_field_is_exported_or_deliberately_omitted() -> None:
+    """A new field is omitted from files by default. Add it to `FIELDS` if it is safe, and otherwise to this list."""
+    omitted = {
+        f"{record_type.__name__}.{field.encode_name}"
+        for record_type, allowed in FIELDS.items()
+        for field in msgspec.structs.fields(record_type)
+        if field.encode_name not in (*allowed.split(), "sources")
+    }
+    assert omitted == {
+        "Status.problem",
+        "Alerts.delivery",
+        "Alerts.notices",
+        "Stage.followed_leader",
+        "Node.wrong",
+        "Class.shows",
+    }
