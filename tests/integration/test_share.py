@@ -124,6 +124,7 @@ def test_file_excludes_everything_derived_from_protected_znodes(ensemble: Runnin
             stack.start()
             operator = Person(stack.links["operator"])
             wait_for("the baseline is recorded", lambda: recorded(operator, deleted_later), 60 * SCALE)
+            wait_for("recording has started", lambda: shown_after(operator, 0), 60 * SCALE)
             wait_until_recorded("public-member")
             begin = time.time() * 1000
             register(second, protected_group, f"{HUSH}-protected", ANYONE)
