@@ -54,7 +54,7 @@ help:
 
 demo: .venv/.zooscope .venv/.java $(DIST)
 	@exec .venv/bin/python manage.py demo $(if $(HOST),--host '$(HOST)') $(if $(PORT),--port '$(PORT)') \
-		$(if $(SERVERS),--servers '$(SERVERS)') $(if $(NODES),--nodes '$(NODES)') $(if $(PREVIEW),--preview '$(PREVIEW)')
+		$(if $(SERVERS),--servers '$(SERVERS)') $(if $(NODES),--nodes '$(NODES)') $(if $(PREVIEW),--preview-bytes '$(PREVIEW)')
 
 # The version includes the commit, because pip does not replace an installed package with one of the same version.
 # build/ is removed first, because setuptools would package stale files from it.

@@ -92,7 +92,7 @@ def headers(scope: dict[str, Any]) -> list[tuple[bytes, bytes]]:
 
 
 def has_password(headers: list[tuple[bytes, bytes]]) -> bool:
-    """Whether ZOOSCOPE_REMOTE_PASSWORD_FILE has the password of ``Authorization: Basic``. The name does not matter."""
+    """Whether ``Authorization: Basic`` has the password in ZOOSCOPE_AUTH_PROXY_PASSWORD_FILE, with any username."""
     scheme, _, text = dict(headers).get(b"authorization", b"").partition(b" ")
     try:
         _, _, password = b64decode(text).partition(b":")
@@ -105,7 +105,7 @@ def has_password(headers: list[tuple[bytes, bytes]]) -> bool:
 def tell_no_password(peer: str) -> None:
     """Log this once for each address."""
     logger.warning(
-        "%s says who somebody is, without the password in ZOOSCOPE_REMOTE_PASSWORD_FILE. It is not believed.", peer
+        "%s says who somebody is, without the password in ZOOSCOPE_AUTH_PROXY_PASSWORD_FILE. It is not believed.", peer
     )
 
 
@@ -123,8 +123,8 @@ def client(scope: dict[str, Any]) -> tuple[str, int] | None:
 def tell_unlisted(peer: str) -> None:
     """Log this once for each address."""
     logger.warning(
-        "%s sends X-Forwarded-For, and is not in ZOOSCOPE_PROXIES. If it is your reverse proxy, add it. Until then, "
-        "everybody who comes through it seems to have its address.",
+        "%s sends X-Forwarded-For, and is not in ZOOSCOPE_TRUSTED_PROXIES. If it is your reverse proxy, add it. "
+        "Until then, everybody who comes through it seems to have its address.",
         peer,
     )
 

@@ -74,24 +74,24 @@ def with_redis(cluster: Cluster, file: str = "") -> Cluster:
     """``cluster`` with the address of its Redis from where it is kept. Raise `BadConfig`. ``file``: where the settings
     are, if not where ZOOSCOPE_CONFIG says."""
     bridges = cluster.bridges
-    key = next((key for key in ("publish_env", "publish_file", "publish") if getattr(bridges, key, "")), "")
+    key = next((key for key in ("redis_url_env", "redis_url_file", "redis_url") if getattr(bridges, key, "")), "")
     if bridges is None or not key:
         return cluster
     where = setting(file or os.environ.get("ZOOSCOPE_CONFIG", ""), cluster.name, key, "bridges")
     try:
         address = {
-            "publish_env": lambda: os.environ.get(bridges.publish_env, ""),
-            "publish_file": lambda: Path(bridges.publish_file).read_text(),
-            "publish": lambda: bridges.publish,
+            "redis_url_env": lambda: os.environ.get(bridges.redis_url_env, ""),
+            "redis_url_file": lambda: Path(bridges.redis_url_file).read_text(),
+            "redis_url": lambda: bridges.redis_url,
         }[key]().strip()
     except (OSError, UnicodeDecodeError) as error:
         words = getattr(error, "strerror", None) or "it is not text"
-        raise BadConfig(f"{where}: {bridges.publish_file} cannot be read: {words}.") from None
+        raise BadConfig(f"{where}: {bridges.redis_url_file} cannot be read: {words}.") from None
     if not is_redis(address):
         raise BadConfig(f"{where}: must name an address redis://… or rediss://….")
     if importlib.util.find_spec("redis") is None:
         raise BadConfig(f"{where}: needs the Python package redis: install zooscope[redis].")
-    return replace(cluster, bridges=replace(bridges, publish=address))
+    return replace(cluster, bridges=replace(bridges, redis_url=address))
 
 
 def read(file: Path) -> tuple[Cluster, ...]:

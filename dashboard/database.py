@@ -66,7 +66,7 @@ def _name() -> str:
 def _nothing() -> str:
     return (
         f"Zooscope has stored nothing in the database {_name()} yet. If it has another one, use its settings, "
-        f"ZOOSCOPE_RUN or DATABASE_URL. If it is new, run '{COMMAND} migrate'."
+        f"ZOOSCOPE_STATE_DIR or DATABASE_URL. If it is new, run '{COMMAND} migrate'."
     )
 
 

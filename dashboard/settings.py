@@ -1,34 +1,4 @@
-"""Everything that can be set, read from the environment and checked here.
-
-ZOOSCOPE_HOME             directory in which `demo` and `serve` keep theirs; when unset see `_home`
-ZOOSCOPE_RUN              directory of the database and the secret key; ZOOSCOPE_HOME when unset
-ZOOSCOPE_SECRET_KEY_FILE  file of the secret key; ``secret-key`` in ZOOSCOPE_RUN when unset
-ZOOSCOPE_URL              address at which people open Zooscope, such as https://tools.example/zooscope/
-ZOOSCOPE_ORIGINS          further origins that pages are opened at, separated by commas
-ZOOSCOPE_PROXIES          reverse proxies whose X-Forwarded-For is believed: addresses or networks, separated by commas
-ZOOSCOPE_REMOTE_USER      header in which these proxies name the person who is logged in (docs/operations/sso.md)
-ZOOSCOPE_REMOTE_GROUPS    header with the person's groups; X-Forwarded-Groups when unset
-ZOOSCOPE_REMOTE_PASSWORD_FILE  file with the password that these proxies send with both headers
-ZOOSCOPE_ROLES            roles of these groups, separated by commas: zk-admins=admin, staff=viewer
-ZOOSCOPE_OIDC_URL         issuer of an OpenID Connect provider with which people log in
-ZOOSCOPE_OIDC_CLIENT      what the provider calls Zooscope; zooscope when unset
-ZOOSCOPE_OIDC_SECRET_FILE file with the secret that the provider gave Zooscope
-ZOOSCOPE_OIDC_NAME        what the button for this login says; 'your company' when unset
-ZOOSCOPE_OIDC_GROUPS      claim with the person's groups; groups when unset
-ZOOSCOPE_SIGN_OUT         address at which people log out of their company's single sign-on
-ZOOSCOPE_CONFIG           cluster config file (docs/operations/clusters.md); when unset there is one cluster:
-ZOOSCOPE_BRIDGE           path of its bridge's Unix socket; ``bridge.sock`` in ZOOSCOPE_RUN when unset
-ZOOSCOPE_NAME             its name, as pages show it
-ZOOSCOPE_ALLOW_CHANGES    'true': those who are permitted to may change its znodes; 'false' when unset
-ZOOSCOPE_PROTECTED        paths of znodes, separated by commas, that nobody may change, nor what is below them
-ZOOSCOPE_MAX_UPLOAD       bytes of the largest export that is imported or compared with; 1000000000 when unset
-DATABASE_URL              database, where it is not the file in ZOOSCOPE_RUN: postgres://…, sqlite:////…
-ZOOSCOPE_DATABASE_PASSWORD_FILE  file of its password
-ZOOSCOPE_LOG              level of the log: DEBUG, INFO, WARNING or ERROR
-ZOOSCOPE_LOG_FORMAT       'json': each line of the log is a JSON object; 'text' when unset
-
-Importing this file writes nothing: ``zooscope links`` makes the secret key on first use.
-"""
+"""Django settings."""
 
 from __future__ import annotations
 
@@ -278,24 +248,24 @@ def _password_of(name: str) -> str:
 
 def _openid() -> dict[str, Any]:
     """The OpenID Connect provider, as allauth wants it; empty if there is none."""
-    issuer = _text("ZOOSCOPE_OIDC_URL", "", 300)
+    issuer = _text("ZOOSCOPE_OIDC_ISSUER", "", 300)
     if not issuer:
         return {}
     if not _origin("/".join(issuer.split("/")[:3])):
-        raise ImproperlyConfigured(f"ZOOSCOPE_OIDC_URL must be a full address, not {issuer!r}.")
-    secret = _password_of("ZOOSCOPE_OIDC_SECRET_FILE")
+        raise ImproperlyConfigured(f"ZOOSCOPE_OIDC_ISSUER must be a full address, not {issuer!r}.")
+    secret = _password_of("ZOOSCOPE_OIDC_CLIENT_SECRET_FILE")
     if not (URL and ROLES and secret):
         raise ImproperlyConfigured(
-            "ZOOSCOPE_OIDC_URL also needs ZOOSCOPE_URL, where people come back to, ZOOSCOPE_ROLES, the groups that may "
-            "use Zooscope, and ZOOSCOPE_OIDC_SECRET_FILE."
+            "ZOOSCOPE_OIDC_ISSUER also needs ZOOSCOPE_URL, ZOOSCOPE_GROUP_ROLES, the groups that may "
+            "use Zooscope, and ZOOSCOPE_OIDC_CLIENT_SECRET_FILE."
         )
     if importlib.util.find_spec("allauth") is None:
-        raise ImproperlyConfigured("ZOOSCOPE_OIDC_URL needs packages: pip install 'zooscope[sso]'.")
+        raise ImproperlyConfigured("ZOOSCOPE_OIDC_ISSUER needs packages: pip install 'zooscope[sso]'.")
     return {
         # It is stored with each person. At another provider, somebody else can have the same number.
         "provider_id": hashlib.sha256(issuer.encode()).hexdigest()[:16],
         "name": _text("ZOOSCOPE_OIDC_NAME", "your company", 60),
-        "client_id": _text("ZOOSCOPE_OIDC_CLIENT", "zooscope", 200),
+        "client_id": _text("ZOOSCOPE_OIDC_CLIENT_ID", "zooscope", 200),
         "secret": secret,
         "settings": {"server_url": issuer},
     }
@@ -313,7 +283,7 @@ def _secret(path: Path) -> str:
     try:
         key = path.read_text().strip()
     except FileNotFoundError:
-        configured = "ZOOSCOPE_RUN" in os.environ or "ZOOSCOPE_SECRET_KEY_FILE" in os.environ
+        configured = "ZOOSCOPE_STATE_DIR" in os.environ or "ZOOSCOPE_SECRET_KEY_FILE" in os.environ
         return "" if configured else secrets.token_urlsafe(48)
     except (OSError, UnicodeDecodeError) as error:
         raise ImproperlyConfigured(f"The secret key in {path} cannot be read: {error}.") from error
@@ -335,11 +305,11 @@ def _home() -> Path:
 
 # Where things are
 HOME = Path(os.environ.get("ZOOSCOPE_HOME") or _home()).absolute()
-RUN = _path("ZOOSCOPE_RUN", HOME)
+RUN = _path("ZOOSCOPE_STATE_DIR", HOME)
 SECRET_KEY_FILE = _path("ZOOSCOPE_SECRET_KEY_FILE", RUN / "secret-key")
 try:
     CLUSTERS = clusters.load(
-        os.environ, _text("ZOOSCOPE_NAME", "zookeeper", 60), _path("ZOOSCOPE_BRIDGE", RUN / "bridge.sock"), RUN
+        os.environ, _text("ZOOSCOPE_NAME", "zookeeper", 60), _path("ZOOSCOPE_BRIDGE_SOCKET", RUN / "bridge.sock"), RUN
     )
 except clusters.BadConfig as error:
     raise ImproperlyConfigured(str(error)) from None
@@ -348,23 +318,23 @@ _ORIGIN, PREFIX = _url("ZOOSCOPE_URL")
 URL = _ORIGIN + PREFIX
 ORIGINS = list(dict.fromkeys(filter(None, [_ORIGIN, *_origins("ZOOSCOPE_ORIGINS")])))
 ORIGINS = ORIGINS or ["http://127.0.0.1:8000", "http://localhost:8000"]
-PROXIES = _proxies("ZOOSCOPE_PROXIES")
+PROXIES = _proxies("ZOOSCOPE_TRUSTED_PROXIES")
 
 # Single sign-on
-REMOTE_USER = _header("ZOOSCOPE_REMOTE_USER", "")
-REMOTE_GROUPS = _header("ZOOSCOPE_REMOTE_GROUPS", "X-Forwarded-Groups")
-ROLES = _roles("ZOOSCOPE_ROLES")
-SIGN_OUT = _sign_out("ZOOSCOPE_SIGN_OUT")
-REMOTE_PASSWORD = _password_of("ZOOSCOPE_REMOTE_PASSWORD_FILE")
+REMOTE_USER = _header("ZOOSCOPE_AUTH_PROXY_USER_HEADER", "")
+REMOTE_GROUPS = _header("ZOOSCOPE_AUTH_PROXY_GROUPS_HEADER", "X-Forwarded-Groups")
+ROLES = _roles("ZOOSCOPE_GROUP_ROLES")
+SIGN_OUT = _sign_out("ZOOSCOPE_SIGN_OUT_URL")
+REMOTE_PASSWORD = _password_of("ZOOSCOPE_AUTH_PROXY_PASSWORD_FILE")
 if REMOTE_USER and not (PROXIES and ROLES and REMOTE_PASSWORD):
     raise ImproperlyConfigured(
-        "ZOOSCOPE_REMOTE_USER also needs ZOOSCOPE_PROXIES, the proxies that may say who somebody is, "
-        "ZOOSCOPE_REMOTE_PASSWORD_FILE, a password that only they know, and ZOOSCOPE_ROLES, the groups that may use "
+        "ZOOSCOPE_AUTH_PROXY_USER_HEADER also needs ZOOSCOPE_TRUSTED_PROXIES, "
+        "ZOOSCOPE_AUTH_PROXY_PASSWORD_FILE, and ZOOSCOPE_GROUP_ROLES, the groups that may use "
         "Zooscope."
     )
 OIDC = _openid()
 OIDC_NAME = OIDC.get("name", "")
-OIDC_GROUPS = _text("ZOOSCOPE_OIDC_GROUPS", "groups", 60)
+OIDC_GROUPS = _text("ZOOSCOPE_OIDC_GROUPS_CLAIM", "groups", 60)
 
 # Django
 DEBUG = False
@@ -490,7 +460,7 @@ MAX_BODIES = {
 }
 UPLOADS = frozenset({"/api/jobs/import", "/api/jobs/compare-file"})
 """Addresses with a file as the body, which is written to the disk."""
-MAX_UPLOAD = _number("ZOOSCOPE_MAX_UPLOAD", 1_000_000_000)
+MAX_UPLOAD = _number("ZOOSCOPE_MAX_UPLOAD_BYTES", 1_000_000_000)
 DATA_UPLOAD_MAX_MEMORY_SIZE = max(MAX_BODY, *MAX_BODIES.values())
 
 # The front end: vite writes it to static/dist with a hash in each name below assets/.
@@ -514,7 +484,7 @@ LOGGING = {
     },
     "root": {
         "handlers": ["terminal"],
-        "level": _choice("ZOOSCOPE_LOG", "INFO", ("DEBUG", "INFO", "WARNING", "ERROR")),
+        "level": _choice("ZOOSCOPE_LOG_LEVEL", "INFO", ("DEBUG", "INFO", "WARNING", "ERROR")),
     },
     "loggers": {
         "django": {"handlers": [], "propagate": True},

@@ -1,7 +1,7 @@
 """Login with OpenID Connect. django-allauth talks to the identity provider, and stores which user belongs to which of
 its people. Only the two addresses below are served, and none of allauth's own pages.
 
-Import this only if ZOOSCOPE_OIDC_URL is set.
+Import this only if ZOOSCOPE_OIDC_ISSUER is set.
 """
 
 from __future__ import annotations
@@ -108,7 +108,7 @@ def _explain(request: HttpRequest, error: Exception | None, *, unknown: bool = F
         words, hint = "The identity provider does not answer.", "Try again later, or use a link."
     elif isinstance(cause, InvalidIssuerError):
         words = "The answer came from another identity provider than the one that Zooscope knows."
-        hint = "Whoever runs Zooscope can compare ZOOSCOPE_OIDC_URL with the issuer of the provider."
+        hint = "Whoever runs Zooscope can compare ZOOSCOPE_OIDC_ISSUER with the issuer of the provider."
     elif error is not None:
         words = "The identity provider did not confirm this login. Perhaps it took too long."
     elif unknown:

@@ -1,6 +1,6 @@
 """Single sign-on: an identity provider of the company says who somebody is, and in which groups.
 
-ZOOSCOPE_ROLES says which role a group gives. The role is stored as a group of Django, as if an administrator had given
+ZOOSCOPE_GROUP_ROLES maps groups to roles. The role is stored as a group of Django, as if an administrator had given
 it. So open pages, jobs and tokens follow it like every other right.
 """
 
@@ -29,7 +29,7 @@ BY = "single sign-on"
 """Who gives these roles, in the audit log."""
 
 ANYBODY = "*"
-"""In ZOOSCOPE_ROLES: everybody whom the provider knows, whatever their groups."""
+"""In ZOOSCOPE_GROUP_ROLES: everybody whom the provider knows, whatever their groups."""
 
 NAME_CONFLICT = problem(
     "not-permitted",
@@ -135,7 +135,7 @@ def is_named(user: Any, scope: Mapping[str, Any]) -> bool:
 
 def tell_groups(user: AbstractUser, groups: Collection[str], how: str) -> None:
     """Log who has come, and with which groups of the provider. If none of them gives a role, the audit log has them
-    too, once: admins can read it, and see what is missing in ZOOSCOPE_ROLES."""
+    too, once: admins can read it, and see what is missing in ZOOSCOPE_GROUP_ROLES."""
     name, listed = user.get_username(), ", ".join(sorted(filter(None, groups)))[:1_000] or "none"
     logger.info("%s logged in %s. Groups from the provider: %r", name, how, listed)
     if not settings.ROLES.keys() & {ANYBODY, *groups}:

@@ -101,7 +101,7 @@ class BridgeConnection:
         self._on_frame = on_frame
         self._on_state = on_state
         self._topics: dict[str, int] = {}
-        self._redis = cluster.bridges.publish if cluster.bridges is not None else ""
+        self._redis = cluster.bridges.redis_url if cluster.bridges is not None else ""
         self._channel: Channel | None = None
         """Hears what the bridge publishes for all web processes."""
         self._hearing: asyncio.Task[None] | None = None

@@ -12,17 +12,17 @@ from zkbridge.launcher.run_dir import webs
 
 
 class RunCommand(ZooscopeCommand):
-    """Uses the run in ZOOSCOPE_RUN, or the only one in ZOOSCOPE_HOME that is running or kept."""
+    """Uses the run in ZOOSCOPE_STATE_DIR, or the only one in ZOOSCOPE_HOME that is running or kept."""
 
     def execute(self, *arguments: Any, **options: Any) -> str | None:
-        if "ZOOSCOPE_RUN" not in os.environ:
+        if "ZOOSCOPE_STATE_DIR" not in os.environ:
             found, running = webs(settings.HOME)
             if len(found) > 1:
-                listed = "\n".join(f"  ZOOSCOPE_RUN={path}" for path in found)
+                listed = "\n".join(f"  ZOOSCOPE_STATE_DIR={path}" for path in found)
                 state = "running" if running else "stopped"
                 raise CommandError(f"Found several {state} Zooscope instances. Select one by setting:\n{listed}")
             if found:
                 # Settings are read once, so this starts again with the right ones.
-                environment = {**os.environ, "ZOOSCOPE_RUN": str(found[0])}
+                environment = {**os.environ, "ZOOSCOPE_STATE_DIR": str(found[0])}
                 os.execve(sys.executable, [sys.executable, *sys.argv], environment)  # noqa: S606
         return super().execute(*arguments, **options)

@@ -122,7 +122,7 @@ def add_trace_port_argument(parser: CommandParser) -> None:
 
 
 def add_preview_argument(parser: CommandParser) -> None:
-    add_option(parser, "--preview", "BYTES", "bytes of each znode's data to keep in memory for search", PREVIEW)
+    add_option(parser, "--preview-bytes", "BYTES", "bytes of each znode's data to keep in memory for search", PREVIEW)
 
 
 def add_cluster_arguments(parser: CommandParser) -> None:
@@ -144,13 +144,13 @@ def add_cluster_arguments(parser: CommandParser) -> None:
     add_preview_argument(parser)
     add_option(
         parser,
-        "--history",
+        "--history-dir",
         "DIR",
         "directory for the change history and chart data",
         "history in Zooscope's data directory, charts in memory",
     )
-    add_option(parser, "--history-size", "MB", "disk limit of the change history; 0 disables it", HISTORY_SIZE)
-    add_option(parser, "--history-days", "DAYS", "retention of the change history", 30)
+    add_option(parser, "--history-size-mb", "MB", "disk limit of the change history; 0 disables it", HISTORY_SIZE)
+    add_option(parser, "--history-retention-days", "DAYS", "retention of the change history", 30)
 
 
 def read_host(flag_value: str) -> str:
@@ -169,29 +169,31 @@ def one(
     *,
     zookeeper: str,
     name: str,
-    preview: str,
-    history: str = "",
-    history_size: str = "",
-    history_days: str = "",
+    preview_bytes: str,
+    history_dir: str = "",
+    history_size_mb: str = "",
+    history_retention_days: str = "",
     learner: Literal["", "plain", "tls"] = "",
     allow_changes: bool = False,
     **_: Any,
 ) -> Cluster:
     """The cluster from the options and the environment. Raise `BadConfig`, `BadHosts` or `BadOption`."""
     where = connect_string.parse(zookeeper)
-    kept = options.parse_integer("--preview", preview, PREVIEWS) if preview else None
+    kept = options.parse_integer("--preview-bytes", preview_bytes, PREVIEWS) if preview_bytes else None
     title = (name or os.environ.get("ZOOSCOPE_NAME", "").strip() or spell_address(*where.servers[0]))[:60]
     found = replace(from_variables(os.environ, title, str(Path.cwd())), zookeeper=zookeeper)
     if kept is not None:
-        found = replace(found, preview=kept)
-    if history:
-        found = replace(found, history=str(Path(history).absolute()))
-    if history_size:
-        size = 0 if history_size == "0" else options.parse_integer("--history-size", history_size, HISTORY_SIZES)
-        found = replace(found, history_size=size)
-    if history_days:
-        days = options.parse_integer("--history-days", history_days, HISTORY_DAYS)
-        found = replace(found, history_days=days)
+        found = replace(found, preview_bytes=kept)
+    if history_dir:
+        found = replace(found, history_dir=str(Path(history_dir).absolute()))
+    if history_size_mb:
+        size = (
+            0 if history_size_mb == "0" else options.parse_integer("--history-size-mb", history_size_mb, HISTORY_SIZES)
+        )
+        found = replace(found, history_size_mb=size)
+    if history_retention_days:
+        days = options.parse_integer("--history-retention-days", history_retention_days, HISTORY_DAYS)
+        found = replace(found, history_retention_days=days)
     if learner:
         found = replace(found, learner=learner)
     return replace(found, allow_changes=found.allow_changes or allow_changes)
@@ -199,7 +201,16 @@ def one(
 
 def reject_cluster_options(given: Mapping[str, Any], beside: str) -> None:
     """Raise `BadConfig` if an option for one cluster is given, because the option ``beside`` would override it."""
-    for key in ("zookeeper", "name", "preview", "history", "history_size", "history_days", "learner", "allow_changes"):
+    for key in (
+        "zookeeper",
+        "name",
+        "preview_bytes",
+        "history_dir",
+        "history_size_mb",
+        "history_retention_days",
+        "learner",
+        "allow_changes",
+    ):
         if given.get(key):
             option = f"--{key.replace('_', '-')}"
             raise BadConfig(f"{option} cannot be used with {beside}. Set it in the file, for each cluster.")
@@ -235,14 +246,14 @@ def monitoring(cluster: Cluster, alerts: str = "") -> Monitoring:
             raise BadSetting("webhook.url_env", f"{webhook.url_env} must be an http:// or https:// URL.")
     addresses = _addresses(cluster.notices) if cluster.notices is not None else ()
     book = str(_own(cluster, alerts)) if alerts else ""
-    return Monitoring(cluster.name, rules, cluster.history, book, url, addresses, cluster.election)
+    return Monitoring(cluster.name, rules, cluster.history_dir, book, url, addresses, cluster.election_path)
 
 
 def kept(cluster: Cluster, alerts: str) -> Kept:
     """Where the history of changes is: in the folder of the setting, or beside the ``alerts``."""
-    folder = plots.folder_of(cluster.history, cluster.name).parent if cluster.history else _own(cluster, alerts)
-    known = str(folder / "changes") if cluster.history or alerts else ""
-    return Kept(known, cluster.history_size * 1_000_000, cluster.history_days)
+    folder = plots.folder_of(cluster.history_dir, cluster.name).parent if cluster.history_dir else _own(cluster, alerts)
+    known = str(folder / "changes") if cluster.history_dir or alerts else ""
+    return Kept(known, cluster.history_size_mb * 1_000_000, cluster.history_retention_days)
 
 
 def _own(cluster: Cluster, alerts: str) -> Path:
@@ -262,10 +273,10 @@ def _addresses(wanted: Notices) -> tuple[notices.Address, ...]:
 def attempt(cluster: Cluster) -> None:
     """Raise `BadSetting` if the folder for plots cannot be written."""
     try:
-        if cluster.history:
-            plots.attempt(cluster.history, cluster.name)
+        if cluster.history_dir:
+            plots.attempt(cluster.history_dir, cluster.name)
     except plots.UnusableFolder as unusable:
-        raise BadSetting("history", f"{unusable}.") from None
+        raise BadSetting("history_dir", f"{unusable}.") from None
 
 
 def examine(cluster: Cluster, file: str) -> None:

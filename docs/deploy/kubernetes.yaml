@@ -57,11 +57,11 @@ spec:
           image: &image zooscope:0.1.0
           args: [migrate, --verbosity, "0"]
           env: &environment
-            - {name: ZOOSCOPE_RUN, value: /data/zooscope}
+            - {name: ZOOSCOPE_STATE_DIR, value: /data/zooscope}
             - {name: ZOOSCOPE_CONFIG, value: /etc/zooscope/zooscope.toml}
             - {name: ZOOSCOPE_URL, value: "https://zoo.example/"}
             # The network of the ingress controller.
-            - {name: ZOOSCOPE_PROXIES, value: 10.0.0.0/8}
+            - {name: ZOOSCOPE_TRUSTED_PROXIES, value: 10.0.0.0/8}
           securityContext: &locked
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -72,7 +72,7 @@ spec:
       containers:
         - name: bridge
           image: *image
-          args: [bridge, --cluster, prod, --alerts, /data/zooscope/alerts]
+          args: [bridge, --cluster, prod, --data-dir, /data/zooscope/alerts]
           env: *environment
           envFrom:
             - secretRef: {name: zooscope}

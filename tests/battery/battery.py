@@ -281,7 +281,7 @@ async def battery(
     """
     kept = folder if follow else None
     if follow:
-        options = (*options, "--history", str(folder / "kept"))
+        options = (*options, "--history-dir", str(folder / "kept"))
     async with contextlib.AsyncExitStack() as rest:
         relays: dict[str, Proxy] = {}
         for server, ports in zip(ensemble.processes, ensemble.plan.ports, strict=True):

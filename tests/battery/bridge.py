@@ -1,10 +1,10 @@
 """The real bridge, with additions for the battery. It can write down its tree, and can be made to lose events.
 
-    python -m tests.battery.bridge HOSTS SOCKET DUMP [--drop N] [--no-self-check] [--history FOLDER]
+    python -m tests.battery.bridge HOSTS SOCKET DUMP [--drop N] [--no-self-check] [--history-dir FOLDER]
 
 After SIGUSR1, it writes its state to DUMP. SIGUSR2 switches the self-check on. SIGHUP sets its clock: first an hour
 forwards, then two back, then to the right time. With ``--drop N``, the mirror does not get every N-th watch event.
-With ``--history``, it records the leader's transactions in this folder, and ``--drop N`` means these.
+With ``--history-dir``, it records the leader's transactions in this folder, and ``--drop N`` means these.
 """
 
 from __future__ import annotations
@@ -161,7 +161,7 @@ def main() -> None:
     parser.add_argument("dump", type=Path)
     parser.add_argument("--drop", type=int, default=0)
     parser.add_argument("--no-self-check", action="store_true")
-    parser.add_argument("--history", default="")
+    parser.add_argument("--history-dir", dest="history", default="")
     given = parser.parse_args()
 
     async def run() -> None:

@@ -25,7 +25,7 @@ class WatchedStack(Stack):
     def __init__(self, hosts: str, *options: str) -> None:
         super().__init__(hosts)
         self._options = options
-        self._socket = Path(self.environment["ZOOSCOPE_BRIDGE"])
+        self._socket = Path(self.environment["ZOOSCOPE_BRIDGE_SOCKET"])
 
     def launch_bridge(self) -> subprocess.Popen[bytes]:
         self._socket.unlink(missing_ok=True)
@@ -35,7 +35,7 @@ class WatchedStack(Stack):
             "-m",
             "tests.battery.bridge",
             self.hosts,
-            self.environment["ZOOSCOPE_BRIDGE"],
+            self.environment["ZOOSCOPE_BRIDGE_SOCKET"],
             str(self.folder / "dump"),
             *self._options,
         )

@@ -28,7 +28,7 @@ KILLS = 10
 def recording(folder: Path, size: int, *options: str) -> Iterator[tuple[RunningEnsemble, WatchedStack]]:
     """An ensemble, and a bridge that follows its leader."""
     ensemble = servers(folder, size)
-    stack = WatchedStack(ensemble.hosts, "--history", str(folder / "kept"), *options)
+    stack = WatchedStack(ensemble.hosts, "--history-dir", str(folder / "kept"), *options)
     try:
         ensemble.start()
         stack.launch_bridge()

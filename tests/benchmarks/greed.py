@@ -62,7 +62,7 @@ def part(measure: Measure) -> Callable[[], Rounds]:
                 client = ends.enter_context(ensemble.client())
                 plant(client, [("/seen", b""), ("/wide", b""), *((f"/wide/n{n:05}", TEXT) for n in range(WIDE))])
                 stack = Stack(ensemble.hosts)
-                stack.environment["ZOOSCOPE_MAX_UPLOAD"] = str(LARGEST)
+                stack.environment["ZOOSCOPE_MAX_UPLOAD_BYTES"] = str(LARGEST)
                 ends.callback(stack.stop)
                 stack.start()
                 yield asyncio.run(measure(stack, client))

@@ -66,7 +66,7 @@ async def measured(redis: str) -> float:
             epoch=lambda: 1,
             answer=answer,
             clock=lambda: time.time() * 1000,
-            bridges=Bridges("", "", "", publish=redis),
+            bridges=Bridges("", "", "", redis_url=redis),
         )
         await server.open()
         command = (sys.executable, "-m", "tests.benchmarks.publishing", str(server.path), redis)
@@ -103,7 +103,7 @@ async def follow(socket: str, redis: str) -> None:
         taken += '"delta"' in text
         ended += "the end" in text
 
-    cluster = Cluster("here", socket=socket, bridges=Bridges("", "", "", publish=redis))
+    cluster = Cluster("here", socket=socket, bridges=Bridges("", "", "", redis_url=redis))
     connections = [BridgeConnection(cluster, take, lambda state: None) for _ in range(HUBS)]
     running = [asyncio.create_task(connection.run()) for connection in connections]
     for connection in connections:

@@ -162,7 +162,7 @@ def changing(count: int) -> Seen:
         ends.callback(writer.wait)
         ends.callback(writer.kill)
         web, cookies = stack.process("web").pid, sessions(stack, count)
-        with Tap(stack.environment["ZOOSCOPE_BRIDGE"]) as tap:
+        with Tap(stack.environment["ZOOSCOPE_BRIDGE_SOCKET"]) as tap:
             seen = crowd(web, stack.origin, cookies, count, "change", "status", "changes", PROBED)
         seen.ages["frame"] = [
             (at - tap.came[value]) * 1000 for value, times in seen.came.items() if value in tap.came for at in times

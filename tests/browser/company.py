@@ -110,10 +110,10 @@ class _Processes(TwoBridges):
         (folder / "secret").write_text(SECRET)
         self.environment |= database | {
             "ZOOSCOPE_URL": f"https://{HOST}:{self.nginx.passing}/zooscope",
-            "ZOOSCOPE_PROXIES": "127.0.0.1",
-            "ZOOSCOPE_ROLES": "zk-admins=admin, staff=viewer",
-            "ZOOSCOPE_OIDC_URL": provider.address,
-            "ZOOSCOPE_OIDC_SECRET_FILE": str(folder / "secret"),
+            "ZOOSCOPE_TRUSTED_PROXIES": "127.0.0.1",
+            "ZOOSCOPE_GROUP_ROLES": "zk-admins=admin, staff=viewer",
+            "ZOOSCOPE_OIDC_ISSUER": provider.address,
+            "ZOOSCOPE_OIDC_CLIENT_SECRET_FILE": str(folder / "secret"),
         }
         self.environment.pop("ZOOSCOPE_ORIGINS")
 

@@ -46,8 +46,8 @@ class Stack(Running):
         self.origin = f"http://127.0.0.1:{self.port}"
         self.environment = {
             **os.environ,
-            "ZOOSCOPE_RUN": str(self.folder / "web"),
-            "ZOOSCOPE_BRIDGE": str(self.folder / "bridge.sock"),
+            "ZOOSCOPE_STATE_DIR": str(self.folder / "web"),
+            "ZOOSCOPE_BRIDGE_SOCKET": str(self.folder / "bridge.sock"),
             "ZOOSCOPE_ORIGINS": self.origin,
             "ZOOSCOPE_NAME": "tested",
             "ZOOSCOPE_ALLOW_CHANGES": "true",
@@ -76,7 +76,7 @@ class Stack(Running):
     def launch_bridge(self, cluster: str = "", *options: str) -> subprocess.Popen[bytes]:
         """``cluster``: its name in the file ZOOSCOPE_CONFIG, if there is one."""
         which = ["--cluster", cluster] if cluster else ["--zookeeper", self.hosts]
-        socket = self.environment["ZOOSCOPE_BRIDGE"]
+        socket = self.environment["ZOOSCOPE_BRIDGE_SOCKET"]
         return self._launch("bridge", *MANAGE, "bridge", *which, "--socket", socket, *options)
 
     def launch_web(self, port: int = 0) -> subprocess.Popen[bytes]:
@@ -141,7 +141,7 @@ def _empty() -> tuple[Path, dict[str, str]]:
     atexit.register(shutil.rmtree, folder, ignore_errors=True)
     run, base = Path(folder) / "web", "http://127.0.0.1:8000"
     run.mkdir(mode=0o700)
-    environment = {**os.environ, "ZOOSCOPE_RUN": str(run)}
+    environment = {**os.environ, "ZOOSCOPE_STATE_DIR": str(run)}
     links: dict[str, str] = {}
     for line in _manage(environment, "links", "--migrate", "--base", base).splitlines():
         links |= json.loads(line)

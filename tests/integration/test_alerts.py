@@ -35,7 +35,7 @@ def broken(make_ensemble: Factory) -> RunningEnsemble:
 @pytest.fixture
 def watching(broken: RunningEnsemble, receiver: Receiver, tmp_path: Path) -> Iterator[Stack]:
     stack = Stack(broken.hosts)
-    stack.environment |= {"ZOOSCOPE_WEBHOOK_URL": receiver.url, "ZOOSCOPE_HISTORY": str(tmp_path / "kept")}
+    stack.environment |= {"ZOOSCOPE_WEBHOOK_URL": receiver.url, "ZOOSCOPE_HISTORY_DIR": str(tmp_path / "kept")}
     with stack:
         yield stack
 

@@ -70,7 +70,7 @@ class TwoBridges(Stack):
     def begin(self, name: str) -> None:
         (self.folder / f"{name}.log").unlink(missing_ok=True)
         self.environment["ZOOSCOPE_CONFIG"] = str(self.folder / f"{name}.toml")
-        own = ("--socket", str(self.folder / f"{name}.sock"), "--alerts", str(self.folder / f"{name}-alerts"))
+        own = ("--socket", str(self.folder / f"{name}.sock"), "--data-dir", str(self.folder / f"{name}-alerts"))
         self._launch(name, *MANAGE, "bridge", "--cluster", "tested", *own, *self.options)
 
     def listens(self, name: str) -> bool:
@@ -144,7 +144,7 @@ async def test_topics_come_through_redis_from_the_bridge_that_is_used(
     redis = RedisServer()
     monkeypatch.setenv("REDIS", redis.address)
     try:
-        with started(TwoBridges(ensemble.hosts, tmp_path, 'publish_env = "REDIS"')) as stack:
+        with started(TwoBridges(ensemble.hosts, tmp_path, 'redis_url_env = "REDIS"')) as stack:
             async with Page(stack, "status", "children?path=%2F") as page:
                 for turn, name in enumerate(("first", "second"), 1):
                     await page.until("it is live", lambda: page.values.get("status", {}).get("state") == "live", 60)

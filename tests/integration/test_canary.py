@@ -184,7 +184,7 @@ class Deployment:
 def deployment(request: pytest.FixtureRequest, ensemble: RunningEnsemble, tmp_path: Path) -> Iterator[Deployment]:
     with ExitStack() as cleanup:
         stack = Stack(ensemble.hosts)
-        stack.environment["ZOOSCOPE_HISTORY"] = str(tmp_path / "history")
+        stack.environment["ZOOSCOPE_HISTORY_DIR"] = str(tmp_path / "history")
         stack.environment["ZOOSCOPE_LEARNER"] = "plain" if request.param == "learner" else ""
         cleanup.callback(stack.stop)
         stack.start(bridge=False)

@@ -74,7 +74,7 @@ def serve(shared_ensemble: RunningEnsemble, tmp_path: Path) -> Iterator[Command]
         "--config",
         str(tmp_path / "zooscope.toml"),
         ZOOSCOPE_PORT="28540",
-        ZOOSCOPE_LOG="DEBUG",
+        ZOOSCOPE_LOG_LEVEL="DEBUG",
         SPARE_DIGEST=f"ann:{IN_THE_ENVIRONMENT}",
     )
     yield command

@@ -125,7 +125,7 @@ class Shell:
 @pytest.fixture
 def stack(ensemble: RunningEnsemble) -> Iterator[Stack]:
     stack = Stack(ensemble.hosts)
-    stack.environment["ZOOSCOPE_HISTORY"] = str(stack.folder / "kept")
+    stack.environment["ZOOSCOPE_HISTORY_DIR"] = str(stack.folder / "kept")
     with stack:
         yield stack
 

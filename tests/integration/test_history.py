@@ -31,7 +31,7 @@ MINE = [ACL(Permissions.READ, Id("world", "anyone")), ACL(Permissions.ALL, Id("i
 @pytest.fixture
 def stack(ensemble: RunningEnsemble) -> Iterator[Stack]:
     stack = Stack(ensemble.hosts)
-    stack.environment |= {"ZOOSCOPE_HISTORY": str(stack.folder / "kept"), "ZOOSCOPE_REDACTED": "/app/secret"}
+    stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.folder / "kept"), "ZOOSCOPE_REDACTED": "/app/secret"}
     with ensemble.client() as client:
         client.create("/app/old", b"0", makepath=True)
         client.set("/app/old", b"1")
@@ -104,7 +104,7 @@ def test_it_tells_who_changed_a_znode_when_and_what_was_in_it(stack: Stack, ense
 def learning(shared_ensemble: RunningEnsemble) -> Iterator[Stack]:
     """Hears every transaction from the leader. For several tests, of which the last deletes its history."""
     stack = Stack(shared_ensemble.hosts)
-    stack.environment |= {"ZOOSCOPE_HISTORY": str(stack.folder / "kept"), "ZOOSCOPE_LEARNER": "plain"}
+    stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.folder / "kept"), "ZOOSCOPE_LEARNER": "plain"}
     with stack:
         yield stack
 
@@ -278,7 +278,7 @@ def test_after_a_kill_in_mid_load_it_has_everything_or_a_gap(stack: Stack, ensem
 
 def make_stack(ensemble: RunningEnsemble, learner: str) -> Stack:
     stack = Stack(ensemble.hosts)
-    stack.environment["ZOOSCOPE_HISTORY"] = str(stack.folder / "kept")
+    stack.environment["ZOOSCOPE_HISTORY_DIR"] = str(stack.folder / "kept")
     if learner:
         stack.environment["ZOOSCOPE_LEARNER"] = learner
     return stack

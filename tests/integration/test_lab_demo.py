@@ -39,7 +39,7 @@ def run(tmp_path: Path) -> Iterator[Run]:
 
 def test_a_demo_shows_each_step_and_survives_the_loss_of_bridge_web_and_relay(run: Run) -> None:
     began = time.monotonic()
-    demo = run("demo", "--nodes", "3", "--preview", "2048")
+    demo = run("demo", "--nodes", "3", "--preview-bytes", "2048")
     demo.wait_until_ready()
     claims.hold("`make demo`, until its address is said", time.monotonic() - began, 20)
     steps = ("  servers ", "  quorum ", "  nodes ", "  bridge ", "  web ")

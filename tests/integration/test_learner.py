@@ -161,7 +161,7 @@ async def test_the_list_of_changes_and_the_history_say_who_made_them(ensemble: R
     with ensemble.client() as client:
         client.create("/app")
         stack = Stack(f"{ensemble.hosts}/app")
-        stack.environment |= {"ZOOSCOPE_LEARNER": "plain", "ZOOSCOPE_HISTORY": str(stack.folder / "kept")}
+        stack.environment |= {"ZOOSCOPE_LEARNER": "plain", "ZOOSCOPE_HISTORY_DIR": str(stack.folder / "kept")}
         with stack:
             async with Page(stack, "changes", "status") as page:
                 await page.until("live", lambda: page.values.get("status", {}).get("state") == "live", 40)

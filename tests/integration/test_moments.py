@@ -52,7 +52,7 @@ def listed(changes: Any) -> list[Any]:
 @pytest.mark.thorough
 async def test_a_moment_is_shown_as_live_pages_showed_it(ensemble: RunningEnsemble) -> None:
     stack = Stack(ensemble.hosts)
-    stack.environment |= {"ZOOSCOPE_HISTORY": str(stack.folder / "kept")}
+    stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.folder / "kept")}
     moments: list[tuple[float, dict[str, Any]]] = []
     try:
         with ensemble.client() as client:

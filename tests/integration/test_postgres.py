@@ -119,7 +119,7 @@ def test_commands_say_in_one_line_why_the_database_cannot_be_used(tmp_path: Path
     commands = (["migrate"], ["users", "list"], ["audit"], ["links"], ["web", "--socket", str(tmp_path / "web.sock")])
 
     def said(settings: dict[str, str], *command: str) -> str:
-        environment = {**os.environ, "ZOOSCOPE_RUN": str(tmp_path), **settings}
+        environment = {**os.environ, "ZOOSCOPE_STATE_DIR": str(tmp_path), **settings}
         done = subprocess.run([*MANAGE, *command], env=environment, capture_output=True, text=True, timeout=60 * SCALE)
         assert done.returncode == 1 and len(done.stderr.splitlines()) == 1, done.stderr
         return done.stderr
@@ -130,7 +130,7 @@ def test_commands_say_in_one_line_why_the_database_cannot_be_used(tmp_path: Path
             assert 'password authentication failed for user "zooscope"' in words and "migrate" not in words
         for command in commands[1:]:
             assert "If it is new, run" in said(database, *command)
-        migrated = {**os.environ, "ZOOSCOPE_RUN": str(tmp_path), **database}
+        migrated = {**os.environ, "ZOOSCOPE_STATE_DIR": str(tmp_path), **database}
         subprocess.run([*MANAGE, "migrate", "-v", "0", "dashboard", "0015"], env=migrated, check=True)
         assert "The database is not up to date. Run " in said(database, "web")
     assert "has stored nothing in the database" in said({}, "users", "list")

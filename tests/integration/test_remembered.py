@@ -1,4 +1,4 @@
-"""What outlives a run of the real command ``serve``: plots in the folder of ``--history``, and which alerts fire."""
+"""What outlives a run of the real command ``serve``: chart data in ``--history-dir``, and which alerts fire."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def numbers(folder: Path) -> list[int]:
 CLUSTERS = """
 [clusters.here]
 zookeeper = "{hosts}"
-history = "kept"
+history_dir = "kept"
 
 [clusters.away]
 zookeeper = "127.0.0.1:{port}"

@@ -45,7 +45,7 @@ async def test_learner_logs_no_acl_change_when_a_znode_turns_out_readable(ensemb
 async def test_skip_acl_produces_no_phantom_acl_change(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(3, skipACL="yes")
     stack = Stack(ensemble.hosts)
-    stack.environment |= {"ZOOSCOPE_LEARNER": "plain", "ZOOSCOPE_HISTORY": str(stack.folder / "history")}
+    stack.environment |= {"ZOOSCOPE_LEARNER": "plain", "ZOOSCOPE_HISTORY_DIR": str(stack.folder / "history")}
     with stack, ensemble.client(20) as client:
         caller = Caller(stack)
         async with Page(stack, "changes", "status", "story", "znode?path=%2Fa") as page:

@@ -43,7 +43,7 @@ def test_a_file_has_only_what_everybody_may_read(ensemble: RunningEnsemble, tmp_
     assert (Path(__file__).parents[2] / "static/dist/recording.html").exists(), "build the page: 'make test'"
     stack = Stack(ensemble.hosts)
     stack.environment |= {
-        "ZOOSCOPE_HISTORY": str(stack.folder / "kept"),
+        "ZOOSCOPE_HISTORY_DIR": str(stack.folder / "kept"),
         "ZOOSCOPE_LEARNER": "plain",
         "ZOOSCOPE_REDACTED": "/redacted",
     }
@@ -96,7 +96,7 @@ def test_a_file_has_only_what_everybody_may_read(ensemble: RunningEnsemble, tmp_
 @pytest.mark.parametrize("learner", ["", pytest.param("plain", marks=pytest.mark.thorough)], ids=["watches", "learner"])
 def test_file_excludes_everything_derived_from_protected_znodes(ensemble: RunningEnsemble, learner: str) -> None:
     stack = Stack(ensemble.hosts)
-    stack.environment["ZOOSCOPE_HISTORY"] = str(stack.folder / "history")
+    stack.environment["ZOOSCOPE_HISTORY_DIR"] = str(stack.folder / "history")
     if learner:
         stack.environment["ZOOSCOPE_LEARNER"] = learner
     root = f"/export-{learner}"

@@ -89,12 +89,12 @@ async def site(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Site]:
     stack = Stack("")
     stack.environment |= {
         "ZOOSCOPE_URL": f"{stack.origin}/",
-        "ZOOSCOPE_ROLES": "zk-admins=admin, staff=viewer",
-        "ZOOSCOPE_PROXIES": "127.0.0.1",
-        "ZOOSCOPE_REMOTE_USER": "X-Forwarded-Preferred-Username",
-        "ZOOSCOPE_OIDC_URL": provider.address,
-        "ZOOSCOPE_REMOTE_PASSWORD_FILE": str(secret),
-        "ZOOSCOPE_OIDC_SECRET_FILE": str(secret),
+        "ZOOSCOPE_GROUP_ROLES": "zk-admins=admin, staff=viewer",
+        "ZOOSCOPE_TRUSTED_PROXIES": "127.0.0.1",
+        "ZOOSCOPE_AUTH_PROXY_USER_HEADER": "X-Forwarded-Preferred-Username",
+        "ZOOSCOPE_OIDC_ISSUER": provider.address,
+        "ZOOSCOPE_AUTH_PROXY_PASSWORD_FILE": str(secret),
+        "ZOOSCOPE_OIDC_CLIENT_SECRET_FILE": str(secret),
         "ZOOSCOPE_OIDC_NAME": "Example Ltd",
     }
     try:

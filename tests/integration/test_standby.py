@@ -23,8 +23,8 @@ ELECTION, WORKERS = "/zooscope", "/workers"
 CONFIGURATION = """
 [clusters.tested]
 zookeeper = "{hosts}"
-history = "kept"
-election = "{election}"
+history_dir = "kept"
+election_path = "{election}"
 webhook.url = "{url}"
 
 [clusters.tested.alerts]

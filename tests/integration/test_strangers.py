@@ -28,7 +28,7 @@ STUDENTS = 100
 @pytest.fixture(scope="module")
 def stack() -> Iterator[Stack]:
     stack = Stack("")
-    stack.environment["ZOOSCOPE_MAX_UPLOAD"] = str(LARGEST)
+    stack.environment["ZOOSCOPE_MAX_UPLOAD_BYTES"] = str(LARGEST)
     try:
         stack.start(bridge=False)
         yield stack

@@ -24,7 +24,7 @@ pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(18
 @pytest.fixture(params=["plain", ""], ids=["learner", "watches"])
 def stack(ensemble: RunningEnsemble, request: pytest.FixtureRequest) -> Iterator[Stack]:
     stack = Stack(ensemble.hosts)
-    stack.environment |= {"ZOOSCOPE_HISTORY": str(stack.folder / "kept"), "ZOOSCOPE_LEARNER": request.param}
+    stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.folder / "kept"), "ZOOSCOPE_LEARNER": request.param}
     with ensemble.client() as client:
         client.create("/probe")
     with stack:
@@ -132,7 +132,7 @@ def ensemble_has(ensemble: RunningEnsemble, path: str) -> bool:
 
 def test_a_killed_client_is_told_to_have_expired(ensemble: RunningEnsemble, tmp_path: Path) -> None:
     stack = Stack(ensemble.hosts)
-    stack.environment |= {"ZOOSCOPE_HISTORY": str(stack.folder / "kept"), "ZOOSCOPE_LEARNER": "plain"}
+    stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.folder / "kept"), "ZOOSCOPE_LEARNER": "plain"}
     nodes = Nodes(ensemble.hosts, tmp_path)
     with ensemble.client() as client:
         client.create("/probe")

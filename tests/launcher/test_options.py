@@ -36,8 +36,8 @@ def test_flag_overrides_variable(flag: str, variable: str, expected: int, monkey
 
 @pytest.mark.parametrize("text", ["63", "65537", "-1", "1e3", "1,024", "all"])
 def test_the_bridge_keeps_no_more_and_no_less_of_data_than_is_allowed(text: str, tmp_path: Path) -> None:
-    with pytest.raises(CommandError, match=f"--preview must be an integer from 64 to 65536, not '{text}'"):
-        call_command("bridge", f"--preview={text}", "--zookeeper=zoo", f"--socket={tmp_path / 'socket'}")
+    with pytest.raises(CommandError, match=f"--preview-bytes must be an integer from 64 to 65536, not '{text}'"):
+        call_command("bridge", f"--preview-bytes={text}", "--zookeeper=zoo", f"--socket={tmp_path / 'socket'}")
 
 
 def test_a_busy_port_is_named_and_another_one_taken() -> None:

@@ -18,14 +18,16 @@ from zkbridge.launcher.supervisor import Ended, Program, Supervisor
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.clusters import Cluster, Sasl, Tls, Webhook
 
-ONE = Cluster("a", "zk1", "A", digest_env="DIGEST", tls=Tls("/ca"), allow_changes=True, protected=("/h",), preview=64)
+ONE = Cluster(
+    "a", "zk1", "A", digest_env="DIGEST", tls=Tls("/ca"), allow_changes=True, protected=("/h",), preview_bytes=64
+)
 TWO = Cluster(
     "b",
     "zk2",
     "B",
     sasl=Sasl("DIGEST-MD5", "u", password_env="PASSWORD"),  # noqa: S106
     webhook=Webhook(url_env="HOOK"),
-    history="/kept",
+    history_dir="/kept",
     alerts={"slow": Rule("latency", "info", hold=3, above=5), "none": Rule("no-quorum")},
 )
 

@@ -48,7 +48,7 @@ def test_daphne_makes_our_sockets() -> None:
 def port(tmp_path_factory: pytest.TempPathFactory) -> Iterator[int]:
     """Of a daphne whose application breaks."""
     (port,) = free_ports(1)
-    environment = {**os.environ, "ZOOSCOPE_RUN": str(tmp_path_factory.mktemp("run"))}
+    environment = {**os.environ, "ZOOSCOPE_STATE_DIR": str(tmp_path_factory.mktemp("run"))}
     process = subprocess.Popen(
         [sys.executable, "-m", "daphne", "-b", "127.0.0.1", "-p", str(port), "tests.live.breaking:application"],
         cwd=Path(__file__).parents[2],

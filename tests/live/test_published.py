@@ -28,7 +28,7 @@ class Published:
     def __init__(self, folder: Path, redis: str, hubs: int) -> None:
         self.state = ClusterState()
         self.state.put("status", a=0)
-        bridges = Bridges("", "", "", publish=redis)
+        bridges = Bridges("", "", "", redis_url=redis)
         self.server = StreamServer(
             folder / "run" / "bridge.sock",
             Values(self.state),

@@ -18,7 +18,7 @@ title = "Production"
 label = "production"
 allow_changes = true
 protected = ["/kafka"]
-preview = 4096
+preview_bytes = 4096
 admin_port = 8081
 digest_file = "digest"
 
@@ -57,7 +57,7 @@ def test_everything_that_can_be_said() -> None:
         "",
         True,
         ("/kafka",),
-        preview=4096,
+        preview_bytes=4096,
         admin_port=8081,
     )
     assert test == Cluster("test-1", "zk9", "test-1")
@@ -105,11 +105,11 @@ def wrong(text: str) -> str:
             "[clusters.a.alerts.few], path: is hidden on this cluster,",
         ),
         ("private = 1", "[clusters.a], private: must be true or false."),
-        ("preview = 63", "[clusters.a], preview: must be a whole number from 64 to 65536."),
+        ("preview_bytes = 63", "[clusters.a], preview_bytes: must be a whole number from 64 to 65536."),
         ("admin_port = 65536", "[clusters.a], admin_port: must be a port from 1 to 65535."),
         ("admin_port = -1", "[clusters.a], admin_port: must be a port from 1 to 65535."),
         ("admin_port = 'http'", "[clusters.a], admin_port: must be a whole number."),
-        ("preview = 1.5", "[clusters.a], preview: must be a whole number."),
+        ("preview_bytes = 1.5", "[clusters.a], preview_bytes: must be a whole number."),
         (r'title = "a\u0007"', "[clusters.a], title: must be at most 60 printable characters."),
         (f"label = '{'x' * 21}'", "[clusters.a], label: must be at most 20 printable characters."),
         ("name = 'b'", "[clusters.a], name: is not known"),
@@ -146,7 +146,7 @@ def test_what_cannot_be_used_is_refused_by_its_name(line: str, words: str) -> No
             "the name of an environment variable",
         ),
         ("[clusters.a.tls]\nkey_password = 's3cret'", "key_password_file"),
-        ("preview = 's3cret'", "whole number"),
+        ("preview_bytes = 's3cret'", "whole number"),
         ("[clusters.a.sasl]\nmechanism = 's3cret'", "must be DIGEST-MD5"),
     ],
 )
@@ -177,7 +177,7 @@ def test_variables_describe_one_cluster() -> None:
         "ZOOSCOPE_ZOOKEEPER": "zk:2281",
         "ZOOSCOPE_ALLOW_CHANGES": "true",
         "ZOOSCOPE_PROTECTED": "/a, /b",
-        "ZOOSCOPE_PREVIEW": "2048",
+        "ZOOSCOPE_PREVIEW_BYTES": "2048",
         "ZOOSCOPE_TLS_CA": "ca.pem",
         "ZOOSCOPE_SASL_MECHANISM": "GSSAPI",
         "HOME": "/root",
@@ -191,7 +191,7 @@ def test_variables_describe_one_cluster() -> None:
         sasl=Sasl("GSSAPI"),
         allow_changes=True,
         protected=("/a", "/b"),
-        preview=2048,
+        preview_bytes=2048,
     )
     assert from_variables({}, "Ärger", "/").name == "rger" and from_variables({}, "名", "/").name == "cluster"
 
@@ -211,7 +211,7 @@ def test_secrets_may_stand_in_variables() -> None:
     [
         ("ZOOSCOPE_ALLOW_CHANGES", "yes please"),
         ("ZOOSCOPE_PROTECTED", "/a,b"),
-        ("ZOOSCOPE_PREVIEW", "1e9"),
+        ("ZOOSCOPE_PREVIEW_BYTES", "1e9"),
         ("ZOOSCOPE_TLS_CERTIFICATE", "bridge.pem"),
         ("ZOOSCOPE_SASL_MECHANISM", "PLAIN"),
         ("ZOOSCOPE_DIGEST_ENV", "a:b"),
@@ -226,8 +226,8 @@ def test_a_variable_that_cannot_be_used_is_named(variable: str, value: str) -> N
 RULES = """
 [clusters.a]
 zookeeper = "zk"
-history = "plots"
-election = "/zooscope"
+history_dir = "plots"
+election_path = "/zooscope"
 
 [clusters.a.alerts.slow]
 kind = "latency"
@@ -256,8 +256,8 @@ def test_rules_of_alerts() -> None:
         "slow": Rule("latency", "critical", 60, 0, 50, 20.5),
         "few workers": Rule("members", path="/workers", fewer=3),
     }
-    assert found.webhook == Webhook(url_env="HOOK") and found.history == "/etc/zoo/plots"
-    assert found.notices == Notices("/etc/zoo/people") and found.election == "/zooscope"
+    assert found.webhook == Webhook(url_env="HOOK") and found.history_dir == "/etc/zoo/plots"
+    assert found.notices == Notices("/etc/zoo/people") and found.election_path == "/zooscope"
     assert (found.alerts["slow"].over, found.alerts["few workers"].over, Rule("lag", above=100).over) == (20.5, 3, 80)
     (silent,) = parse({"clusters": {"a": {"zookeeper": "zk", "alerts": {}}}}, "z.toml", "/")
     assert silent.alerts == {}
@@ -314,18 +314,21 @@ BRIDGES = "bridges = {ca = 'a', certificate = 'c', key = 'k', listen = 'here:1'"
             "notices = {urls_env = 'mailto://s3cret'}",
             "[clusters.a.notices], urls_env: must be the name of an environment variable",
         ),
-        (f"{BRIDGES}, publish = 'https://s3cret'}}", "[clusters.a.bridges], publish: must be an address redis://"),
+        (f"{BRIDGES}, redis_url = 'https://s3cret'}}", "[clusters.a.bridges], redis_url: must be an address redis://"),
         (
-            f"{BRIDGES}, publish = 'redis://s3cret', publish_env = 'R'}}",
-            "[clusters.a.bridges], publish: cannot be used together with publish_file or publish_env",
+            f"{BRIDGES}, redis_url = 'redis://s3cret', redis_url_env = 'R'}}",
+            "[clusters.a.bridges], redis_url: cannot be used together with redis_url_file or redis_url_env",
         ),
-        ("history = 1", "[clusters.a], history: must be a text."),
-        ("election = 'zoo'", "[clusters.a], election: must be the path of a znode. The path 'zoo' does not start"),
-        ("election = '/'", "[clusters.a], election: must be a znode of its own, such as /zooscope."),
-        ("election = '/a'\nhidden = ['/a/b']", "[clusters.a], election: must not be hidden or redacted"),
-        ("election = '/a'", "Add a table webhook or notices, or remove this key."),
-        ("history_size = 99", "[clusters.a], history_size: must be a whole number of MB from 100 to 99999, or 0"),
-        ("history_days = 0", "[clusters.a], history_days: must be a whole number from 1 to 36500."),
+        ("history_dir = 1", "[clusters.a], history_dir: must be a text."),
+        (
+            "election_path = 'zoo'",
+            "[clusters.a], election_path: must be the path of a znode. The path 'zoo' does not start",
+        ),
+        ("election_path = '/'", "[clusters.a], election_path: must be a znode of its own, such as /zooscope."),
+        ("election_path = '/a'\nhidden = ['/a/b']", "[clusters.a], election_path: must not be hidden or redacted"),
+        ("election_path = '/a'", "Add a table webhook or notices, or remove this key."),
+        ("history_size_mb = 99", "[clusters.a], history_size_mb: must be a whole number of MB from 100 to 99999, or 0"),
+        ("history_retention_days = 0", "[clusters.a], history_retention_days: must be a whole number from 1 to 36500."),
     ],
 )
 def test_where_alerts_go(lines: str, words: str) -> None:
@@ -335,14 +338,14 @@ def test_where_alerts_go(lines: str, words: str) -> None:
 
 
 def test_the_webhooks_address_may_stand_in_a_variable() -> None:
-    environ = {"ZOOSCOPE_WEBHOOK_URL": "https://h/s3cret", "ZOOSCOPE_HISTORY": "kept"}
+    environ = {"ZOOSCOPE_WEBHOOK_URL": "https://h/s3cret", "ZOOSCOPE_HISTORY_DIR": "kept"}
     found = from_variables(environ, "one", "/here")
-    assert found.webhook == Webhook(url_env="ZOOSCOPE_WEBHOOK_URL") and found.history == "/here/kept"
+    assert found.webhook == Webhook(url_env="ZOOSCOPE_WEBHOOK_URL") and found.history_dir == "/here/kept"
     assert from_variables({}, "one", "/").webhook is None
 
 
 def test_the_address_of_redis_may_have_a_password() -> None:
-    names = ("CA", "CERTIFICATE", "KEY", "PUBLISH")
+    names = ("CA", "CERTIFICATE", "KEY", "REDIS_URL")
     environ = {f"ZOOSCOPE_BRIDGES_{name}": "redis://:s3cret@h" for name in names} | {"ZOOSCOPE_BRIDGES_LISTEN": "h:1"}
     found = from_variables(environ, "one", "/").bridges
-    assert found is not None and (found.publish, found.publish_env) == ("", "ZOOSCOPE_BRIDGES_PUBLISH")
+    assert found is not None and (found.redis_url, found.redis_url_env) == ("", "ZOOSCOPE_BRIDGES_REDIS_URL")

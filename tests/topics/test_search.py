@@ -473,7 +473,7 @@ def test_a_slow_expression_is_matched_with_few_znodes_at_a_time() -> None:
 
 
 def test_a_step_looks_at_fewer_znodes_where_data_are_long() -> None:
-    """However much is kept of each (`--preview`), and however light those before them were."""
+    """However much is kept of each (`--preview-bytes`), and however light those before them were."""
     tree = build({f"/a/{n:05}": b"" for n in range(5_000)} | {f"/b/{n:03}": b"x" * 65_536 for n in range(200)})
     scan, steps = Scan(tree, Query("y", "data")), list[int]()
     while not scan.done:

@@ -294,7 +294,7 @@ def test_django_refuses_what_it_can_by_itself(database: None) -> None:
 
 
 def test_old_rows_are_pruned_at_the_shell_and_the_log_says_so(sealed: None, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("ZOOSCOPE_RUN", "/nowhere")
+    monkeypatch.setenv("ZOOSCOPE_STATE_DIR", "/nowhere")
     old = row(1)
     row(1, at=DAY + timedelta(days=2))
     Job.objects.create(kind="subtree.delete", who="ann", path="/a", parameters="{}", row=old)

@@ -142,7 +142,7 @@ def test_a_real_postgresql(tmp_path: Path) -> None:
     files = ("joining", "actions", "hidden", "lasting")
     chosen = (*(f"tests/web/test_{name}.py" for name in files), "-k", names)
     with postgres.running() as database:
-        environment = os.environ | database | {"ZOOSCOPE_RUN": str(tmp_path)}
+        environment = os.environ | database | {"ZOOSCOPE_STATE_DIR": str(tmp_path)}
 
         # A manage.py that somebody types beside a dashboard that runs, before and after the migration.
         def begin(*command: str) -> subprocess.Popen[str]:

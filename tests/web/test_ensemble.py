@@ -124,7 +124,7 @@ async def test_operators_accept_an_ensemble_as_it_is_though_nothing_may_be_chang
 async def test_the_command_accepts_too_and_says_why_not(
     database: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, settings: Any
 ) -> None:
-    monkeypatch.setenv("ZOOSCOPE_RUN", "/nowhere")
+    monkeypatch.setenv("ZOOSCOPE_STATE_DIR", "/nowhere")
     monkeypatch.chdir(tmp_path)
     settings.RUN, bridge = tmp_path, FakeBridge(Path("bridge.sock"))
     on_cluster(monkeypatch, zookeeper="host")

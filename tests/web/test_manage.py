@@ -46,8 +46,8 @@ def test_it_does_not_say_that_kept_folders_run(tmp_path: Path) -> None:
     for port in (8000, 8001):
         (tmp_path / f"kept-{port}/web").mkdir(parents=True)
         (tmp_path / f"kept-{port}/web/secret-key").touch()
-    environment = {name: value for name, value in os.environ.items() if name != "ZOOSCOPE_RUN"}
+    environment = {name: value for name, value in os.environ.items() if name != "ZOOSCOPE_STATE_DIR"}
     environment["ZOOSCOPE_HOME"] = str(tmp_path)
     ended = subprocess.run([*MANAGE, "users", "list"], env=environment, capture_output=True, text=True)
     assert "Found several stopped Zooscope instances" in ended.stderr
-    assert f"ZOOSCOPE_RUN={tmp_path}/kept-8001/web" in ended.stderr
+    assert f"ZOOSCOPE_STATE_DIR={tmp_path}/kept-8001/web" in ended.stderr

@@ -45,23 +45,23 @@ def load(**variables: str) -> subprocess.CompletedProcess[str]:
         ("ZOOSCOPE_URL", "https://tools.example/a?b"),
         ("ZOOSCOPE_URL", "https://tools.example/a/../b"),
         ("ZOOSCOPE_URL", "https://a@tools.example/"),
-        ("ZOOSCOPE_RUN", "relative"),
-        ("ZOOSCOPE_BRIDGE", "bridge.sock"),
+        ("ZOOSCOPE_STATE_DIR", "relative"),
+        ("ZOOSCOPE_BRIDGE_SOCKET", "bridge.sock"),
         ("ZOOSCOPE_SECRET_KEY_FILE", "key"),
         ("ZOOSCOPE_NAME", "x" * 61),
         ("ZOOSCOPE_NAME", "a\nb"),
-        ("ZOOSCOPE_LOG", "LOUD"),
+        ("ZOOSCOPE_LOG_LEVEL", "LOUD"),
         ("ZOOSCOPE_LOG_FORMAT", "xml"),
         ("ZOOSCOPE_ALLOW_CHANGES", "maybe"),
         ("ZOOSCOPE_PROTECTED", "kafka"),
-        ("ZOOSCOPE_ROLES", "zk-admins"),
-        ("ZOOSCOPE_ROLES", "zk-admins=root"),
-        ("ZOOSCOPE_REMOTE_USER", "X-Forwarded-User:"),
-        ("ZOOSCOPE_REMOTE_USER", "X-Forwarded-User"),
-        ("ZOOSCOPE_REMOTE_PASSWORD_FILE", "/none"),
-        ("ZOOSCOPE_OIDC_URL", "login.example"),
-        ("ZOOSCOPE_OIDC_URL", "https://login.example"),
-        ("ZOOSCOPE_SIGN_OUT", "javascript:alert(1)"),
+        ("ZOOSCOPE_GROUP_ROLES", "zk-admins"),
+        ("ZOOSCOPE_GROUP_ROLES", "zk-admins=root"),
+        ("ZOOSCOPE_AUTH_PROXY_USER_HEADER", "X-Forwarded-User:"),
+        ("ZOOSCOPE_AUTH_PROXY_USER_HEADER", "X-Forwarded-User"),
+        ("ZOOSCOPE_AUTH_PROXY_PASSWORD_FILE", "/none"),
+        ("ZOOSCOPE_OIDC_ISSUER", "login.example"),
+        ("ZOOSCOPE_OIDC_ISSUER", "https://login.example"),
+        ("ZOOSCOPE_SIGN_OUT_URL", "javascript:alert(1)"),
     ],
 )
 def test_a_bad_value_is_refused_by_name(name: str, value: str) -> None:
@@ -72,7 +72,7 @@ def test_a_bad_value_is_refused_by_name(name: str, value: str) -> None:
 
 def test_origins_decide_hosts_and_cookies(tmp_path: Path) -> None:
     def settings(origins: str) -> dict[str, object]:
-        return json.loads(load(ZOOSCOPE_RUN=str(tmp_path), ZOOSCOPE_ORIGINS=origins).stdout)
+        return json.loads(load(ZOOSCOPE_STATE_DIR=str(tmp_path), ZOOSCOPE_ORIGINS=origins).stdout)
 
     plain = settings("http://127.0.0.1:8000, http://[::1]:8000")
     assert plain["ALLOWED_HOSTS"] == ["127.0.0.1", "[::1]", "localhost"] and plain["SESSION_COOKIE_SECURE"] is False
@@ -91,7 +91,7 @@ def test_origins_decide_hosts_and_cookies(tmp_path: Path) -> None:
 def test_everything_follows_from_the_address(tmp_path: Path) -> None:
     def settings(run: str, **more: str) -> dict[str, object]:
         url = "https://Tools.example:443/zooscope/"
-        return json.loads(load(ZOOSCOPE_RUN=str(tmp_path / run), ZOOSCOPE_URL=url, **more).stdout)
+        return json.loads(load(ZOOSCOPE_STATE_DIR=str(tmp_path / run), ZOOSCOPE_URL=url, **more).stdout)
 
     found = settings("a", ZOOSCOPE_ORIGINS="http://localhost:9000")
     assert found["URL"] == "https://tools.example/zooscope"
@@ -101,7 +101,9 @@ def test_everything_follows_from_the_address(tmp_path: Path) -> None:
 
 
 def test_two_runs_do_not_share_cookies(tmp_path: Path) -> None:
-    names = {json.loads(load(ZOOSCOPE_RUN=str(tmp_path / run)).stdout)["SESSION_COOKIE_NAME"] for run in ("a", "b")}
+    names = {
+        json.loads(load(ZOOSCOPE_STATE_DIR=str(tmp_path / run)).stdout)["SESSION_COOKIE_NAME"] for run in ("a", "b")
+    }
     assert len(names) == 2
 
 
@@ -112,7 +114,7 @@ def no_database(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def manage(run: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
-    environment = {**os.environ, "ZOOSCOPE_RUN": str(run)}
+    environment = {**os.environ, "ZOOSCOPE_STATE_DIR": str(run)}
     command = [sys.executable, "manage.py", *arguments]
     return subprocess.run(command, env=environment, cwd=ROOT, capture_output=True, text=True)  # noqa: S603
 
@@ -134,7 +136,7 @@ for command in json.loads(sys.argv[1]):
 
 def several(run: Path, *commands: str) -> list[subprocess.CompletedProcess[str]]:
     """What each ends with, one after the other, in one process: most of a command's time is its start."""
-    environment = {**os.environ, "ZOOSCOPE_RUN": str(run)}
+    environment = {**os.environ, "ZOOSCOPE_STATE_DIR": str(run)}
     command = [sys.executable, "-c", SEVERAL, json.dumps([one.split() for one in commands])]
     ended = subprocess.run(command, env=environment, cwd=ROOT, capture_output=True, text=True)  # noqa: S603
     found = [json.loads(line) for line in ended.stdout.splitlines()]
@@ -173,7 +175,7 @@ def test_commands_make_what_is_needed(tmp_path: Path) -> None:
     assert all(found["operator"].startswith(f"{base}/enter/") for found in links)
     assert links[0]["operator"] != links[1]["operator"] and links[0]["viewer"] == links[1]["viewer"]
     assert json.loads(revoked.stdout.split("\n")[1])["viewer"] != links[0]["viewer"]
-    assert (run / "secret-key").read_text() == key and key.strip() not in load(ZOOSCOPE_RUN=str(tmp_path)).stdout
+    assert (run / "secret-key").read_text() == key and key.strip() not in load(ZOOSCOPE_STATE_DIR=str(tmp_path)).stdout
     *wrong, rows, all_of_them, once, twice, people = rest
     assert all(ended.returncode and ended.stderr for ended in wrong) and len(wrong) == len(bad)
     assert (rows.returncode, rows.stdout) == (0, "")
@@ -191,7 +193,7 @@ def test_commands_load_no_more_than_they_need(tmp_path: Path) -> None:
     for command in (["migrate"], ["links"], ["users", "list"], ["audit"]):
         ended = subprocess.run(
             [sys.executable, "-c", tell, *command],
-            env={**os.environ, "ZOOSCOPE_RUN": str(tmp_path)},
+            env={**os.environ, "ZOOSCOPE_STATE_DIR": str(tmp_path)},
             cwd=ROOT,
             capture_output=True,
             text=True,

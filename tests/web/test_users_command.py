@@ -25,7 +25,7 @@ PASSWORD = "correct horse battery"  # noqa: S105
 @pytest.fixture(autouse=True)
 def here(monkeypatch: pytest.MonkeyPatch, settings: Any) -> None:
     """The test's own database, whatever runs on this machine; and a hash that costs nothing."""
-    monkeypatch.setenv("ZOOSCOPE_RUN", "/nowhere")
+    monkeypatch.setenv("ZOOSCOPE_STATE_DIR", "/nowhere")
     settings.PASSWORD_HASHERS = ["django.contrib.auth.hashers.MD5PasswordHasher"]
 
 

@@ -15,7 +15,7 @@ from dashboard.management.commands import demo
 from zkbridge.model.connect_string import BadHosts
 from zkbridge.protocol.clusters import BadConfig, Cluster
 
-NOTHING: dict[str, Any] = {"config": "", "zookeeper": "", "name": "", "preview": "", "allow_changes": False}
+NOTHING: dict[str, Any] = {"config": "", "zookeeper": "", "name": "", "preview_bytes": "", "allow_changes": False}
 
 
 @pytest.fixture(autouse=True)
@@ -36,15 +36,15 @@ def refusal(**options: Any) -> str:
 
 def test_one_cluster_by_options_and_environment(monkeypatch: pytest.MonkeyPatch) -> None:
     assert chosen(zookeeper="zk1:2181/a") == (Cluster("zk1-2181", "zk1:2181/a", "zk1:2181"),)
-    (found,) = chosen(zookeeper="zk", name="My zoo", preview="64", allow_changes=True)
-    assert found == Cluster("My-zoo", "zk", "My zoo", allow_changes=True, preview=64)
-    assert chosen(zookeeper="zk", history="kept")[0].history == str(Path.cwd() / "kept")
-    (found,) = chosen(zookeeper="zk", history_size="0", history_days="7")
-    assert (found.history_size, found.history_days) == (0, 7)
+    (found,) = chosen(zookeeper="zk", name="My zoo", preview_bytes="64", allow_changes=True)
+    assert found == Cluster("My-zoo", "zk", "My zoo", allow_changes=True, preview_bytes=64)
+    assert chosen(zookeeper="zk", history_dir="kept")[0].history_dir == str(Path.cwd() / "kept")
+    (found,) = chosen(zookeeper="zk", history_size_mb="0", history_retention_days="7")
+    assert (found.history_size_mb, found.history_retention_days) == (0, 7)
     monkeypatch.setenv("ZOOSCOPE_ZOOKEEPER", "zk9")
     monkeypatch.setenv("ZOOSCOPE_DIGEST", "ann:hers")
-    monkeypatch.setenv("ZOOSCOPE_PREVIEW", "128")
-    assert chosen() == (Cluster("zk9-2181", "zk9", "zk9:2181", digest_env="ZOOSCOPE_DIGEST", preview=128),)
+    monkeypatch.setenv("ZOOSCOPE_PREVIEW_BYTES", "128")
+    assert chosen() == (Cluster("zk9-2181", "zk9", "zk9:2181", digest_env="ZOOSCOPE_DIGEST", preview_bytes=128),)
 
 
 def test_several_of_a_file(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
@@ -56,10 +56,10 @@ def test_several_of_a_file(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> N
     for option in (
         "zookeeper",
         "name",
-        "preview",
-        "history",
-        "history_size",
-        "history_days",
+        "preview_bytes",
+        "history_dir",
+        "history_size_mb",
+        "history_retention_days",
         "learner",
         "allow_changes",
     ):
@@ -87,8 +87,11 @@ BRIDGES = "zookeeper='zk'\nbridges={ca='a', certificate='c', key='k', listen='he
             "[clusters.a.webhook], url_env: the environment variable ABSENT",
         ),
         ("zookeeper='zk'\nwebhook={url_env='HOME'}", "[clusters.a.webhook], url_env: HOME must be an http"),
-        (f"{BRIDGES}, publish_env='HOME'}}", "[clusters.a.bridges], publish_env: must name an address redis://"),
-        (f"{BRIDGES}, publish_file='r'}}", "[clusters.a.bridges], publish_file: {folder}/r cannot be read: No such"),
+        (f"{BRIDGES}, redis_url_env='HOME'}}", "[clusters.a.bridges], redis_url_env: must name an address redis://"),
+        (
+            f"{BRIDGES}, redis_url_file='r'}}",
+            "[clusters.a.bridges], redis_url_file: {folder}/r cannot be read: No such",
+        ),
     ],
 )
 def test_what_the_file_names_is_looked_at(lines: str, words: str, tmp_path: Path) -> None:
@@ -133,14 +136,14 @@ def test_a_folder_of_plots_that_cannot_be_written_is_refused_before_anything_sta
     place = place.format(folder=tmp_path)
     why = "no such file or directory" if place.startswith("/proc") else "file exists"
     alternatives = (why, "not a directory")
-    told = refusal(zookeeper="zk", history=place)
-    assert told.startswith(f"ZOOSCOPE_HISTORY: the folder {place} cannot be written: ")
+    told = refusal(zookeeper="zk", history_dir=place)
+    assert told.startswith(f"ZOOSCOPE_HISTORY_DIR: the folder {place} cannot be written: ")
     assert any(words in told for words in alternatives)
     file = tmp_path / "z.toml"
-    file.write_text(f"[clusters.a]\nzookeeper='zk'\nhistory='{place}'")
-    assert f"[clusters.a], history: the folder {place} cannot be written" in refusal(config=str(file))
-    with pytest.raises(CommandError, match=f"history: the folder {place} cannot be written"):
-        call_command("bridge", zookeeper="zk", history=place, socket=tmp_path / "b.sock")
+    file.write_text(f"[clusters.a]\nzookeeper='zk'\nhistory_dir='{place}'")
+    assert f"[clusters.a], history_dir: the folder {place} cannot be written" in refusal(config=str(file))
+    with pytest.raises(CommandError, match=f"history_dir: the folder {place} cannot be written"):
+        call_command("bridge", zookeeper="zk", history_dir=place, socket=tmp_path / "b.sock")
 
 
 def test_a_full_disk_is_no_reason_not_to_begin(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
@@ -148,7 +151,7 @@ def test_a_full_disk_is_no_reason_not_to_begin(monkeypatch: pytest.MonkeyPatch, 
         raise OSError(errno.ENOSPC, "No space left on device")
 
     monkeypatch.setattr("tempfile.TemporaryFile", full)
-    assert chosen(zookeeper="zk", history=str(tmp_path / "kept"))[0].history == str(tmp_path / "kept")
+    assert chosen(zookeeper="zk", history_dir=str(tmp_path / "kept"))[0].history_dir == str(tmp_path / "kept")
 
 
 @pytest.mark.parametrize(
@@ -159,7 +162,7 @@ def test_a_full_disk_is_no_reason_not_to_begin(monkeypatch: pytest.MonkeyPatch, 
         ("ZOOSCOPE_PROTECTED", "/a"),
         ("ZOOSCOPE_PRIVATE", "true"),
         ("ZOOSCOPE_ALLOW_CHANGES", "false"),
-        ("ZOOSCOPE_HISTORY_SIZE", "0"),
+        ("ZOOSCOPE_HISTORY_SIZE_MB", "0"),
         ("ZOOSCOPE_TLS_CA", "ca.pem"),
     ],
 )
@@ -180,5 +183,5 @@ def test_demo_rejects_a_configuration_file(monkeypatch: pytest.MonkeyPatch) -> N
 
 
 def test_bridge_rejects_options_beside_a_named_cluster() -> None:
-    with pytest.raises(CommandError, match="--history-size cannot be used with --cluster"):
-        call_command("bridge", "--cluster", "prod", "--history-size", "0")
+    with pytest.raises(CommandError, match="--history-size-mb cannot be used with --cluster"):
+        call_command("bridge", "--cluster", "prod", "--history-size-mb", "0")

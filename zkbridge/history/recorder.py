@@ -437,7 +437,7 @@ class Recorder:
     async def _answer(self, question: messages.Question, patience: float) -> messages.Answer:
         if not self._kept:
             words = "This Zooscope keeps no history."
-            raise Refused("no-recording", words, "Whoever runs Zooscope can set 'history_size'.")
+            raise Refused("no-recording", words, "Whoever runs Zooscope can set 'history_size_mb'.")
         try:
             async with asyncio.timeout(patience):
                 self._flush()

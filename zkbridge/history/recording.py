@@ -194,7 +194,9 @@ class Recording:
 
     async def _asked(self, work: Callable[..., T], *arguments: object) -> T:
         if not self._kept:
-            raise Refused("no-recording", "This Zooscope records nothing.", "Whoever runs it can set 'history_size'.")
+            raise Refused(
+                "no-recording", "This Zooscope records nothing.", "Whoever runs it can set 'history_size_mb'."
+            )
         try:
             await self._withhold()
             return await self._apart(work, *arguments)

@@ -230,7 +230,7 @@ class Site(ABC):
         """Start a bridge for each cluster. They need not be ready yet."""
         write(self.run_dir.web, self.watched)
         # Beside what the web process keeps: whoever was told that something is wrong hears of its end from the next.
-        remembered = ("--alerts", str(self.run_dir.web.parent / "alerts"))
+        remembered = ("--data-dir", str(self.run_dir.web.parent / "alerts"))
         for one in self.watched:
             command = self._manage("bridge", "--cluster", one.cluster.name, *remembered, *options)
             self.supervisor.launch(self._helper(one.program, command, respawn=True, keeps=one.secrets))
@@ -316,7 +316,7 @@ class Site(ABC):
     ) -> Program:
         """``keeps``: variables of the environment that hold secrets and that it needs; others it does not get."""
         environment = {
-            "ZOOSCOPE_RUN": str(self.run_dir.web),
+            "ZOOSCOPE_STATE_DIR": str(self.run_dir.web),
             "ZOOSCOPE_CONFIG": str(self.run_dir.web / NAME),
             "ZOOSCOPE_ORIGINS": self.address.origins,
         }

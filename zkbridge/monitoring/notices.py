@@ -56,7 +56,7 @@ def check(addresses: Sequence[Address]) -> None:
     if not addresses:
         raise BadAddresses("has no address.")
     if importlib.util.find_spec("apprise") is None:
-        raise BadAddresses("needs the Python package apprise: install zooscope[notices].")
+        raise BadAddresses("needs the Python package apprise: install zooscope[notifications].")
     if any(address.name == WEBHOOK for address in addresses):
         raise BadAddresses(f"has an address with the name {WEBHOOK}, which is that of the webhook.")
     asked = json.dumps({"addresses": [address.url for address in addresses]})

@@ -83,10 +83,10 @@ class Bridges(msgspec.Struct, frozen=True, omit_defaults=True):
     """``host:port`` at which a bridge on this host listens, besides its Unix socket."""
     addresses: tuple[str, ...] = ()
     """``host:port`` of each bridge. A web process uses the first that answers. Without any, it uses the Unix socket."""
-    publish: str = ""
+    redis_url: str = ""
     """The address of a Redis through which bridges send topics to all web processes at once."""
-    publish_file: str = ""
-    publish_env: str = ""
+    redis_url_file: str = ""
+    redis_url_env: str = ""
     """A file or an environment variable with this address, if it has a password."""
 
 
@@ -116,26 +116,26 @@ class Cluster(msgspec.Struct, frozen=True, omit_defaults=True):
     """Lists of paths, each with everything below: protected from changes; hidden; and shown without data."""
     private: bool = False
     """Whether only people with a grant of ``cluster.view`` for exactly this cluster may look."""
-    preview: int = PREVIEW
+    preview_bytes: int = PREVIEW
     """One of `PREVIEWS`."""
     admin_port: int = 0
     """The port of AdminServer on every server; 0 if it is not known, and then AdminServer is not asked."""
     learner: Literal["", "plain", "tls"] = ""
     """Whether the bridge hears every transaction from the leader, and how the servers connect to each other there. ''
     for no."""
-    history: str = ""
+    history_dir: str = ""
     """The folder for plots and for the history of changes. With '', plots are kept in memory only, and the history is
     where Zooscope keeps its own files."""
-    history_size: int = HISTORY_SIZE
+    history_size_mb: int = HISTORY_SIZE
     """MB; one of `HISTORY_SIZES`, or 0 for no history."""
-    history_days: int = 30
+    history_retention_days: int = 30
     """One of `HISTORY_DAYS`."""
     alerts: dict[str, Rule] | None = None
     """The rules of alerts by name; None for `zkbridge.protocol.alert_rules.DEFAULTS`."""
     webhook: Webhook | None = None
     notices: Notices | None = None
     bridges: Bridges | None = None
-    election: str = ""
+    election_path: str = ""
     """The znode below which several bridges for this cluster elect the one that sends alerts. With '', each sends."""
 
     @property
@@ -172,9 +172,9 @@ _PATHS = (
     "key",
     "key_password_file",
     "password_file",
-    "history",
+    "history_dir",
     "urls_file",
-    "publish_file",
+    "redis_url_file",
 )
 _LISTS = ("protected", "hidden", "redacted")
 
@@ -242,7 +242,7 @@ def cluster_variables() -> list[str]:
     """
     names = [_variable(key) for key in Cluster.__struct_fields__ if key not in _NOT_FROM_VARIABLES]
     names += [_variable(key, part) for part, kind in _PARTS.items() for key in kind.__struct_fields__]
-    return [name for name in names if name not in ("ZOOSCOPE_WEBHOOK_URL", "ZOOSCOPE_BRIDGES_PUBLISH")]
+    return [name for name in names if name not in ("ZOOSCOPE_WEBHOOK_URL", "ZOOSCOPE_BRIDGES_REDIS_URL")]
 
 
 def reject_cluster_variables(environ: Mapping[str, str], context: str, advice: str) -> None:
@@ -275,8 +275,8 @@ def _put_secrets(table: dict[str, Any], environ: Mapping[str, str]) -> None:
     if webhook.pop("url", ""):
         webhook.setdefault("url_env", "ZOOSCOPE_WEBHOOK_URL")
     bridges = table.get("bridges", {})
-    if bridges.pop("publish", ""):
-        bridges.setdefault("publish_env", "ZOOSCOPE_BRIDGES_PUBLISH")
+    if bridges.pop("redis_url", ""):
+        bridges.setdefault("redis_url_env", "ZOOSCOPE_BRIDGES_REDIS_URL")
 
 
 def _value(key: str, text: str) -> Any:
@@ -284,7 +284,7 @@ def _value(key: str, text: str) -> Any:
         return [item.strip() for item in text.split(",")]
     if key in ("allow_changes", "private"):
         return {"true": True, "false": False}.get(text.lower(), text)
-    if key in ("preview", "admin_port", "history_size", "history_days"):
+    if key in ("preview_bytes", "admin_port", "history_size_mb", "history_retention_days"):
         return int(text) if text.isascii() and text.isdigit() and len(text) < 9 else text
     return text
 
@@ -378,13 +378,13 @@ def _check(cluster: Cluster) -> None:
                 "is hidden on this cluster, so its members are not known. Move this rule to a cluster that shows them."
             )
             raise _Wrong(words, "path", f"{_ALERTS}.{name}")
-    if cluster.preview not in PREVIEWS:
-        raise _Wrong(f"must be a whole number from {PREVIEWS[0]} to {PREVIEWS[-1]}.", "preview")
-    if cluster.history_size and cluster.history_size not in HISTORY_SIZES:
+    if cluster.preview_bytes not in PREVIEWS:
+        raise _Wrong(f"must be a whole number from {PREVIEWS[0]} to {PREVIEWS[-1]}.", "preview_bytes")
+    if cluster.history_size_mb and cluster.history_size_mb not in HISTORY_SIZES:
         words = f"must be a whole number of MB from {HISTORY_SIZES[0]} to {HISTORY_SIZES[-1]}, or 0 for no history."
-        raise _Wrong(words, "history_size")
-    if cluster.history_days not in HISTORY_DAYS:
-        raise _Wrong(f"must be a whole number from {HISTORY_DAYS[0]} to {HISTORY_DAYS[-1]}.", "history_days")
+        raise _Wrong(words, "history_size_mb")
+    if cluster.history_retention_days not in HISTORY_DAYS:
+        raise _Wrong(f"must be a whole number from {HISTORY_DAYS[0]} to {HISTORY_DAYS[-1]}.", "history_retention_days")
     if cluster.admin_port not in range(65_536):
         raise _Wrong("must be a port from 1 to 65535.", "admin_port")
     if cluster.digest_file and cluster.digest_env:
@@ -405,22 +405,22 @@ def _check(cluster: Cluster) -> None:
 
 
 def _check_election(cluster: Cluster) -> None:
-    path = cluster.election
+    path = cluster.election_path
     if not path:
         return
     try:
         check_path(path)
     except BadTopic as bad:
-        raise _Wrong(f"must be the path of a znode. {bad.problem.message}", "election") from None
+        raise _Wrong(f"must be the path of a znode. {bad.problem.message}", "election_path") from None
     if path == "/" or covers("/zookeeper", path):
-        raise _Wrong("must be a znode of its own, such as /zooscope.", "election")
+        raise _Wrong("must be a znode of its own, such as /zooscope.", "election_path")
     if at((*cluster.hidden, *cluster.redacted), path) or below((*cluster.hidden, *cluster.redacted), path):
-        raise _Wrong("must not be hidden or redacted, because Zooscope itself has to read it.", "election")
+        raise _Wrong("must not be hidden or redacted, because Zooscope itself has to read it.", "election_path")
     if cluster.webhook is None and cluster.notices is None:
         raise _Wrong(
             "elects which Zooscope sends alerts, and this cluster has no receiver for them. Add a table webhook or "
             "notices, or remove this key.",
-            "election",
+            "election_path",
         )
 
 
@@ -455,11 +455,13 @@ def _check_bridges(bridges: Bridges) -> None:
                 raise _Wrong(words, key, "bridges")
     if not bridges.listen and not bridges.addresses:
         raise _Wrong("is missing. It says where web processes find the bridges.", "addresses", "bridges")
-    if len([key for key in ("publish", "publish_file", "publish_env") if getattr(bridges, key)]) > 1:
-        raise _Wrong("cannot be used together with publish_file or publish_env, nor these two.", "publish", "bridges")
-    _check_variable(bridges.publish_env, "publish_env", "bridges")
-    if bridges.publish and not is_redis(bridges.publish):
-        raise _Wrong("must be an address redis://… or rediss://…", "publish", "bridges")
+    if len([key for key in ("redis_url", "redis_url_file", "redis_url_env") if getattr(bridges, key)]) > 1:
+        raise _Wrong(
+            "cannot be used together with redis_url_file or redis_url_env, nor these two.", "redis_url", "bridges"
+        )
+    _check_variable(bridges.redis_url_env, "redis_url_env", "bridges")
+    if bridges.redis_url and not is_redis(bridges.redis_url):
+        raise _Wrong("must be an address redis://… or rediss://…", "redis_url", "bridges")
 
 
 def host_and_port(address: str) -> tuple[str, int] | None:

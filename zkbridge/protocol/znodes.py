@@ -110,7 +110,7 @@ class Znode(Message, frozen=True):
     redacted: bool = False
     """Whether its data are hidden on this cluster."""
     data: str = ""
-    """The first ``preview`` bytes of its data in base64; at most 65,536. The bytes that Zooscope keeps (``--preview``,
+    """The first ``preview`` bytes of its data in base64; at most 65,536. The cached bytes (``--preview-bytes``,
     1,024) come at once, and the others when they have been read."""
     preview: int = 0
     unseen: Unseen = ""

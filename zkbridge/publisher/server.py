@@ -141,10 +141,10 @@ class StreamServer:
                 raise CannotListen(f"{words} It is 'listen' in the table 'bridges' of the cluster.") from None
             self._servers.append(await serve(self._serve, sock=port, ssl=context, open_timeout=HANDSHAKE, **usual))
             logger.info("web processes on other hosts can connect to %s", self._bridges.listen)
-        if self._bridges is not None and self._bridges.publish:
+        if self._bridges is not None and self._bridges.redis_url:
             from zkbridge.publisher.channel import Channel  # its library is installed only where it is used
 
-            self.channel = Channel(self._bridges.publish, self.hello().run, self.values, self.clock, self.epoch)
+            self.channel = Channel(self._bridges.redis_url, self.hello().run, self.values, self.clock, self.epoch)
             self._publishing = asyncio.create_task(self.channel.run())
 
     def wake(self) -> None:

@@ -41,10 +41,10 @@ class Command(ZooscopeCommand):
             "--socket", type=Path, metavar="PATH", help="Unix socket to listen on, in a directory with mode 0700"
         )
         parser.add_argument(
-            "--alerts",
+            "--data-dir",
             default="",
             metavar="DIR",
-            help="directory for alert state, and for the change history unless --history is set",
+            help="directory for alert state, and for the change history unless --history-dir is set",
         )
         start.add_cluster_arguments(parser)
         # Only the launcher passes these: the demo's run directory, and the tracing proxy's address and socket.
@@ -56,7 +56,7 @@ class Command(ZooscopeCommand):
         *,
         cluster: str,
         socket: Path | None,
-        alerts: str,
+        data_dir: str,
         lab: Path | None,
         trace: tuple[str, str] | None,
         **arguments: Any,
@@ -84,20 +84,20 @@ class Command(ZooscopeCommand):
             start.attempt(found)
 
             async def main() -> None:
-                identity, seen = Identity(found), start.monitoring(found, alerts)
+                identity, seen = Identity(found), start.monitoring(found, data_dir)
                 await Bridge(
                     where,
                     path,
                     found.title,
                     described,
-                    found.preview,
+                    found.preview_bytes,
                     tls,
                     identity,
                     Hidden(found.hidden, found.redacted),
                     found.admin_port,
                     seen,
                     found.allow_changes,
-                    start.kept(found, alerts),
+                    start.kept(found, data_dir),
                     found.learner,
                     ReadAlong(trace[0], Path(trace[1])) if trace is not None else None,
                     clusters.with_redis(found).bridges,

@@ -42,10 +42,10 @@ class Command(SiteCommand):
         if os.environ.get("ZOOSCOPE_CONFIG", "").strip():
             raise BadConfig(f"ZOOSCOPE_CONFIG would have no effect in the demo. {advice}")
         # The preview size is the one cluster setting that the demo applies.
-        reject_cluster_variables({**os.environ, "ZOOSCOPE_PREVIEW": ""}, "in the demo", advice)
+        reject_cluster_variables({**os.environ, "ZOOSCOPE_PREVIEW_BYTES": ""}, "in the demo", advice)
         servers = options.read_integer("--servers", arguments["servers"], SIZES, DEFAULT_SERVERS)
         nodes = options.read_integer("--nodes", arguments["nodes"], range(MOST_NODES + 1), DEFAULT_NODES)
-        preview = options.read_integer("--preview", arguments["preview"], PREVIEWS, PREVIEW)
+        preview = options.read_integer("--preview-bytes", arguments["preview_bytes"], PREVIEWS, PREVIEW)
         trace_port = start.read_trace_port(arguments["trace_port"])
         runtime = java.find()
         return lambda run, address, manage, terminal: Demo(

@@ -7,7 +7,7 @@ export type MissingReason = Exclude<Znode["unseen"], "" | undefined>;
 export const MISSING_VALUE_MESSAGES: Record<MissingReason, string> = {
   pending: "Zooscope has not fetched this value yet.",
   overwritten: "This value was overwritten or deleted before Zooscope could read it.",
-  "over-budget": "This value did not fit in the history's baseline budget (see history_size).",
+  "over-budget": "This value did not fit in the history's baseline budget (see history_size_mb).",
   expired: "This value was removed by the history's retention limits.",
   dropped: "This value was dropped because the history could not keep up with the writes.",
   "was-redacted": "This value is not in the history because its path was redacted.",
