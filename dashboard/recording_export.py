@@ -32,7 +32,7 @@ TOPICS: dict[str, type[Message]] = {
     "lab": lab.Lab,
     "workload": workload.Workload,
     "scenario": scenarios.Scenarios,
-    "class": phones.Class,
+    "classroom": phones.Classroom,
 }
 
 # Before adding a field that can hold a path, or text derived from a znode, handle it in `TopicExporter`.
@@ -100,33 +100,36 @@ FIELDS: dict[type[Message], str] = {
     events.Lane: "id name",
     events.Moment: "id lane at kind label zxid delta cause path short_label",
     events.Span: "id lane start kind end",
-    lab.Lab: "faults links processes nodes most network machine ended costs",
-    lab.Fault: "id kind who since undo to both until by words",
-    lab.Link: "origin to state words",
+    lab.Lab: "faults links processes nodes max_nodes network machine ended quorum_warnings",
+    lab.Fault: "id kind subject since undo to both until user message",
+    lab.Link: "origin to state message",
     lab.Process: "memory cpu",
     lab.Machine: "total free cores",
-    lab.EndedNode: "at how",
+    lab.EndedNode: "at reason",
     workload.Workload: (
-        "state stopped tasks pace work made waiting assigned done again oldest rate rates workers checked violations "
-        "violated"
+        "state stopped tasks target_rate work created waiting assigned done reassigned oldest rate rates workers "
+        "checked violations violation_count"
     ),
     workload.Worker: "node queue done rate gone",
-    workload.Violation: "task what at",
-    scenarios.Scenarios: "known order play past",
-    scenarios.Scenario: "name title shows needs hindered commands",
-    scenarios.Play: "run name title state by began steps facts tables questions ended words until group writes brief",
-    scenarios.Step: "words at state ms found spans",
+    workload.Violation: "task kind at",
+    scenarios.Scenarios: "available order current past",
+    scenarios.Scenario: "name title description requirements blocked_reason commands",
+    scenarios.ScenarioRun: (
+        "run name title state user started_at steps checks tables questions ended_at message until group writes "
+        "highlight_at"
+    ),
+    scenarios.Step: "description at state duration_ms result spans",
     scenarios.ResultSpan: "text kind ref event",
-    scenarios.Fact: "words expected found holds at step",
-    scenarios.Table: "title head rows step shown",
-    scenarios.Asked: "text options at step right why",
-    scenarios.Write: "by token verdict",
-    scenarios.Ended: "run name title state by began ended words",
-    phones.Class: "door timeout phones leader last wave question unanswered",
-    phones.Phone: "state since number why watches fired after",
-    phones.Departure: "who number at why led silent woken line",
-    phones.Wave: "gone woken since until why",
-    phones.Question: "id text options answers people open right why by",
+    scenarios.Check: "description expected actual passed at step",
+    scenarios.Table: "title columns rows step shown",
+    scenarios.ScenarioQuestion: "text options at step correct explanation",
+    scenarios.Write: "node token verdict",
+    scenarios.FinishedRun: "run name title state user started_at ended_at message",
+    phones.Classroom: "admission timeout phones leader last wave question unreachable",
+    phones.Phone: "state since number reason watches fired_at fired_by",
+    phones.Departure: "name number at reason was_leader silent_since notified remaining_count",
+    phones.Wave: "departed_count notified_count since until reason",
+    phones.Question: "id text options answers participant_count open correct explanation source",
 }
 
 # Rules of these kinds, and their alerts, describe only servers and Zooscope's own connection.
@@ -171,7 +174,7 @@ class TopicExporter:
             sessions.Departed: self._export_session,
             sessions.Place: self._has_allowed_path,
             alerts.Alerts: self._export_alerts,
-            scenarios.Play: self._export_play,
+            scenarios.ScenarioRun: self._export_play,
         }
         # Consecutive values of a topic share their unchanged records. Each entry keeps its input alive.
         self._cache: dict[int, tuple[Json, Json | None]] = {}

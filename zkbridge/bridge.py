@@ -49,7 +49,7 @@ from zkbridge.protocol.base import Ms, Problem, Refused, Sources
 from zkbridge.protocol.clusters import PREVIEW, Bridges, Cluster
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.frames import Hello
-from zkbridge.protocol.phones import Class
+from zkbridge.protocol.phones import Classroom
 from zkbridge.protocol.scenarios import Scenarios
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import Topic, parse
@@ -631,7 +631,7 @@ class Bridge:
         self._cluster_state.on_scenarios(scenarios, clock())
         self._server.wake()
 
-    def _on_class(self, value: Class) -> None:
+    def _on_class(self, value: Classroom) -> None:
         self._cluster_state.on_class(value)
         self._server.wake()
 
@@ -771,7 +771,7 @@ class Bridge:
             return [topic.parameters["path"]]
         if topic.name == "search":
             return [path for path in self._searches.shown(topic) if path in self._tree]
-        if topic.name == "lens":
+        if topic.name == "tracing":
             return self._cluster_state.traced_parents
         return self._cluster_state.used if topic.name in NAMING else ()
 

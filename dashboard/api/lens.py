@@ -1,4 +1,4 @@
-"""/api/lens: clients that connect through Zooscope, and how each takes part in elections."""
+"""/api/tracing: clients that connect through Zooscope, and how each takes part in elections."""
 
 from django.http import HttpRequest, HttpResponse, JsonResponse
 from ninja import Router
@@ -8,7 +8,7 @@ from dashboard.api import actions
 from dashboard.api.schemas import answers
 from dashboard.errors import Refused
 from dashboard.live.bridge_connection import CallFailed
-from zkbridge.protocol.lens import Lens
+from zkbridge.protocol.lens import Tracing
 
 router = Router(tags=["sessions"])
 
@@ -16,14 +16,14 @@ PATIENCE = 5.0
 """Seconds that the bridge may take to tell."""
 
 
-@router.get("", summary="Clients that connect through Zooscope, with a verdict on each", openapi_extra=answers(Lens))
+@router.get("", summary="List traced clients and their verdicts", openapi_extra=answers(Tracing))
 async def read(request: HttpRequest) -> HttpResponse:
-    """``address`` is where a client connects to be seen here; it is '' where Zooscope was started without one."""
+    """``address`` is the connect string of the tracing proxy, or '' if tracing is disabled."""
     try:
-        known = await actions.hub(request).shown(("lens",), PATIENCE)
+        known = await actions.hub(request).shown(("tracing",), PATIENCE)
     except CallFailed as failed:
         raise Refused(failed.problem) from None
-    if "lens" not in known:
-        words = "Zooscope cannot reach the cluster now, so it does not know what clients do."
-        raise Refused(errors.problem("bridge-unavailable", words, "Try again soon."))
-    return JsonResponse(known["lens"])
+    if "tracing" not in known:
+        words = "Tracing data is unavailable because Zooscope cannot reach the cluster."
+        raise Refused(errors.problem("bridge-unavailable", words, "Try again shortly."))
+    return JsonResponse(known["tracing"])

@@ -19,36 +19,41 @@ router = Router(tags=["nodes"])
 _ID = re.compile(r"[a-z]+-[0-9]{1,6}|0x[0-9a-f]{1,16}")
 
 
-class Addition(Schema):
+class AddNodesRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
     count: Annotated[int, Field(ge=1, le=40)] = 1
     variant: Literal["chain", "herd"] = "chain"
-    """'chain' watches the node just ahead. 'herd' watches the leader, in its own election."""
+    """'chain' watches its predecessor. 'herd' watches the leader, in its own election."""
 
 
-class NodeCall(Schema):
+class NodeActionRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
     seconds: Seconds | None = None
-    """When the lab resumes a paused node by itself; 60 by default."""
+    """Seconds until a paused node resumes automatically; 60 by default."""
 
 
 @router.post("", response={201: schemas.Acted}, summary="Start one or more nodes")
-async def add(request: HttpRequest, body: Addition | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def add(request: HttpRequest, body: AddNodesRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
     return await act(request, "node.add", status=201, **(body.model_dump(exclude_defaults=True) if body else {}))
 
 
 @router.post("/{id}/{action}", response=schemas.Acted, summary="Stop, kill, pause, resume, start or dismiss a node")
-async def on_node(request: HttpRequest, id: str, action: str, body: NodeCall | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def on_node(
+    request: HttpRequest,
+    id: str,
+    action: str,
+    body: NodeActionRequest | None = Body(None),  # noqa: B008
+) -> HttpResponse:
     if action not in NODE_ACTIONS:
-        raise Refused(errors.problem("no-such-method", "There is no such action on nodes.", _LIST))
+        raise Refused(errors.problem("no-such-method", "Unknown node action.", _LIST))
     if not _ID.fullmatch(id):
-        raise Refused(errors.problem("bad-request", "This is not the id of a node.", "An id is 'node-3' or '0x1a2b'."))
+        raise Refused(errors.problem("bad-request", "Invalid node ID.", "An ID looks like 'node-3' or '0x1a2b'."))
     more = body.model_dump(exclude_defaults=True) if body is not None else {}
     if more and action != "pause":
         raise Refused(errors.problem("bad-request", f"{action} has no parameter 'seconds'."))
     return await act(request, f"node.{action}", id, **more)
 
 
-_LIST = f"Actions on nodes: {', '.join(NODE_ACTIONS)}."
+_LIST = f"Available actions: {', '.join(NODE_ACTIONS)}."

@@ -1,4 +1,4 @@
-"""/api/phones: a person's own phone in a class. /api/class: what the lecturer does with all of them.
+"""/api/phones: a person's own phone in a class. /api/classroom: what the lecturer does with all of them.
 
 What a phone does to itself needs only the right to look, and has no row in the audit log: a class of 300 would fill it.
 """
@@ -14,115 +14,115 @@ from dashboard.api.actions import Nothing, act, hub
 from dashboard.errors import Refused
 from dashboard.live.bridge_connection import CallFailed
 
-router = Router(tags=["class"])
-lecturer = Router(tags=["class"])
+router = Router(tags=["classroom"])
+lecturer = Router(tags=["classroom"])
 
 PERMISSION = "scenario.run"
 
 
-class Named(Schema):
+class PhoneResponse(Schema):
     name: str = ""
-    """The name of your phone in the topic ``class``; '' if you have not taken part."""
+    """The name of your phone in the topic ``classroom``; '' if you have not joined."""
     question: str = ""
     """The id of the question that you have answered; '' if there is none now."""
     answer: str = ""
     """The letter that you have chosen."""
 
 
-class Answer(Schema):
+class VoteRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
     question: str
     option: str
 
 
-class Question(Schema):
+class QuestionRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
     text: str
     options: list[str]
 
 
-class Shown(Schema):
+class PresentRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
-    address: str
+    url: str
 
 
-class Happened(Schema):
-    """``right``: the letter of the right answer, after it has happened."""
+class CloseQuestionRequest(Schema):
+    """``correct`` is the letter of the correct option. Omit it to close the voting without revealing the answer."""
 
     model_config = ConfigDict(extra="forbid", strict=True)
 
-    right: str = ""
-    why: str = ""
+    correct: str = ""
+    explanation: str = ""
 
 
-@router.post("", response=Named, summary="Take part with your phone, or wake it up")
-async def join(request: HttpRequest, body: Nothing | None = Body(None)) -> Named:  # noqa: B008
+@router.post("", response=PhoneResponse, summary="Join the classroom, or resume a silent phone")
+async def join(request: HttpRequest, body: Nothing | None = Body(None)) -> PhoneResponse:  # noqa: B008
     return await _do(request, "phone.join")
 
 
-@router.post("/leave", response=Named, summary="Close the session of your phone")
-async def leave(request: HttpRequest, body: Nothing | None = Body(None)) -> Named:  # noqa: B008
+@router.post("/leave", response=PhoneResponse, summary="Close your phone's session")
+async def leave(request: HttpRequest, body: Nothing | None = Body(None)) -> PhoneResponse:  # noqa: B008
     return await _do(request, "phone.leave")
 
 
-@router.post("/crash", response=Named, summary="Let your phone fall silent, so that its session expires")
-async def crash(request: HttpRequest, body: Nothing | None = Body(None)) -> Named:  # noqa: B008
+@router.post("/crash", response=PhoneResponse, summary="Stop your phone's heartbeats")
+async def crash(request: HttpRequest, body: Nothing | None = Body(None)) -> PhoneResponse:  # noqa: B008
     return await _do(request, "phone.crash")
 
 
-@router.get("", response=Named, summary="Your phone, and your answer to the question of the class")
-async def read(request: HttpRequest) -> Named:
+@router.get("", response=PhoneResponse, summary="Get your phone and your vote")
+async def read(request: HttpRequest) -> PhoneResponse:
     return await _do(request, "phone.read")
 
 
-@router.post("/answer", response=Named, summary="Answer the question of the class, or change your answer")
-async def answer(request: HttpRequest, body: Answer) -> Named:
+@router.post("/answer", response=PhoneResponse, summary="Cast or change your vote")
+async def answer(request: HttpRequest, body: VoteRequest) -> PhoneResponse:
     return await _do(request, "phone.answer", **body.dict())
 
 
-async def _do(request: HttpRequest, method: str, **parameters: str) -> Named:
+async def _do(request: HttpRequest, method: str, **parameters: str) -> PhoneResponse:
     if permissions.is_script(request.auth):
-        raise Refused(errors.problem("not-permitted", "A phone belongs to a login, not to a token.", "Open /phone."))
+        raise Refused(errors.problem("not-permitted", "API tokens cannot join a class.", "Open /phone in a browser."))
     try:
-        return Named(**await hub(request).call(method, parameters, request.auth.get_username()))
+        return PhoneResponse(**await hub(request).call(method, parameters, request.auth.get_username()))
     except CallFailed as failed:
         raise Refused(failed.problem) from None
 
 
-@lecturer.post("/open", response=schemas.Acted, summary="Let phones join the class")
+@lecturer.post("/open", response=schemas.Acted, summary="Open the class to new phones")
 async def open_(request: HttpRequest, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
-    return await act(request, "class.open", permission=PERMISSION)
+    return await act(request, "classroom.open", permission=PERMISSION)
 
 
-@lecturer.post("/close", response=schemas.Acted, summary="Let no more phones join the class")
+@lecturer.post("/close", response=schemas.Acted, summary="Close the class to new phones")
 async def close(request: HttpRequest, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
-    return await act(request, "class.close", permission=PERMISSION)
+    return await act(request, "classroom.close", permission=PERMISSION)
 
 
-@lecturer.post("/end", response=schemas.Acted, summary="Close the class, and the sessions of all phones")
+@lecturer.post("/end", response=schemas.Acted, summary="End the class and close all phone sessions")
 async def end(request: HttpRequest, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
-    return await act(request, "class.end", permission=PERMISSION)
+    return await act(request, "classroom.end", permission=PERMISSION)
 
 
-@lecturer.post("/show", response=schemas.Acted, summary="Let the class follow to an address of a page")
-async def show(request: HttpRequest, body: Shown) -> HttpResponse:
-    return await act(request, "class.show", permission=PERMISSION, address=body.address)
+@lecturer.post("/show", response=schemas.Acted, summary="Present a page to the class")
+async def show(request: HttpRequest, body: PresentRequest) -> HttpResponse:
+    return await act(request, "classroom.show", permission=PERMISSION, url=body.url)
 
 
 @lecturer.post("/question", response=schemas.Acted, summary="Ask the class a question")
-async def ask(request: HttpRequest, body: Question) -> HttpResponse:
-    return await act(request, "class.question", permission=PERMISSION, **body.dict())
+async def ask(request: HttpRequest, body: QuestionRequest) -> HttpResponse:
+    return await act(request, "classroom.question", permission=PERMISSION, **body.dict())
 
 
-@lecturer.post("/question/close", response=schemas.Acted, summary="Take no more answers, or say what was right")
-async def close_question(request: HttpRequest, body: Happened | None = Body(None)) -> HttpResponse:  # noqa: B008
-    happened = body or Happened()
-    return await act(request, "class.question.close", permission=PERMISSION, **happened.dict())
+@lecturer.post("/question/close", response=schemas.Acted, summary="Close voting or reveal the answer")
+async def close_question(request: HttpRequest, body: CloseQuestionRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
+    happened = body or CloseQuestionRequest()
+    return await act(request, "classroom.question.close", permission=PERMISSION, **happened.dict())
 
 
 @lecturer.post("/question/skip", response=schemas.Acted, summary="Remove the question")
 async def skip(request: HttpRequest, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
-    return await act(request, "class.question.skip", permission=PERMISSION)
+    return await act(request, "classroom.question.skip", permission=PERMISSION)

@@ -21,46 +21,46 @@ MOST_LOOKED_AT = 100
 _NAME = re.compile(r"[a-z]+(-[a-z]+)*")
 
 
-class Played(Schema):
+class ScenarioRunResponse(Schema):
     """``run`` is the id of the run. Topic ``scenario`` shows its progress."""
 
     result: str = "ok"
     run: str
 
 
-class Manner(Schema):
+class ScenarioRunRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
     hold: bool = False
-    """Whether the final state stays for up to ten minutes before everything is put back."""
+    """Whether the final state stays for up to ten minutes before the lab is reset."""
     slow: bool = False
-    """Whether there are pauses between steps that would follow each other at once."""
+    """Whether to pause between steps."""
 
 
-@router.post("/{name}/run", response={202: Played}, summary="Run a scenario on the lab, and put everything back")
-async def run(request: HttpRequest, name: str, body: Manner | None = Body(None)) -> HttpResponse:  # noqa: B008
+@router.post("/{name}/run", response={202: ScenarioRunResponse}, summary="Run a scenario")
+async def run(request: HttpRequest, name: str, body: ScenarioRunRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
     await _check(request, name)
     await _no_jobs(request)
     manner = body.model_dump(exclude_defaults=True) if body is not None else {}
     return await carry_out(request, Command(PERMISSION, name, {"name": name, **manner}), 202)
 
 
-@router.post("/{name}/cancel", response={202: Played}, summary="End the running scenario")
+@router.post("/{name}/cancel", response={202: ScenarioRunResponse}, summary="Cancel the running scenario")
 async def cancel(request: HttpRequest, name: str, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
     await _check(request, name)
     return await carry_out(request, Command("scenario.cancel", name, {"name": name}), 202)
 
 
-@router.post("/{name}/putback", response={202: Played}, summary="Put everything back after a scenario that was held")
-async def put_back(request: HttpRequest, name: str, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
+@router.post("/{name}/reset", response={202: ScenarioRunResponse}, summary="Reset the lab after a scenario")
+async def reset(request: HttpRequest, name: str, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
     await _check(request, name)
-    return await carry_out(request, Command("scenario.putback", name, {"name": name}), 202)
+    return await carry_out(request, Command("scenario.reset", name, {"name": name}), 202)
 
 
 async def _check(request: HttpRequest, name: str) -> None:
     await permissions.require(request.auth, PERMISSION)
     if not _NAME.fullmatch(name) or len(name) > 40:
-        text = "This is not the name of a scenario."
+        text = "Invalid scenario name."
         raise Refused(errors.problem("bad-request", text, "A name looks like 'kill-leader'."))
 
 
@@ -72,7 +72,7 @@ async def _no_jobs(request: HttpRequest) -> None:
         raise Refused(
             errors.problem(
                 "invalid-state",
-                "A job on a subtree is running, and a scenario would disturb it.",
-                "Wait until it ends, or cancel it.",
+                "A subtree job is running, and a scenario could make it fail.",
+                "Wait for it to finish, or cancel it.",
             )
         )

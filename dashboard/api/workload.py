@@ -12,8 +12,8 @@ router = Router(tags=["workload"])
 PERMISSION = "workload.run"
 
 
-class WorkloadWanted(Schema):
-    """``tasks`` as fast as possible, or ``rate`` a second for ``seconds``. Each takes ``work`` ms."""
+class WorkloadRequest(Schema):
+    """``tasks`` as fast as possible, or ``rate`` per second for ``seconds``. Each takes ``work`` ms."""
 
     model_config = ConfigDict(extra="forbid", strict=True)
 
@@ -23,7 +23,7 @@ class WorkloadWanted(Schema):
     work: int = 20
 
 
-class Ordered(schemas.Acted):
+class WorkloadStarted(schemas.Acted):
     tasks: int = 0
     first: int = 0
 
@@ -33,16 +33,16 @@ class WorkloadEnded(schemas.Acted):
     deleted: int = 0
 
 
-@router.post("", response={201: Ordered}, summary="Start a workload")
-async def start(request: HttpRequest, body: WorkloadWanted) -> HttpResponse:
+@router.post("", response={201: WorkloadStarted}, summary="Start a workload")
+async def start(request: HttpRequest, body: WorkloadRequest) -> HttpResponse:
     return await act(request, "workload.start", status=201, permission=PERMISSION, **body.dict())
 
 
-@router.post("/stop", response=WorkloadEnded, summary="Create no more tasks; existing tasks are still done")
+@router.post("/stop", response=WorkloadEnded, summary="Stop creating tasks")
 async def stop(request: HttpRequest, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
     return await act(request, "workload.stop", permission=PERMISSION)
 
 
-@router.post("/clear", response=WorkloadEnded, summary="End the workload and delete its znodes")
+@router.post("/clear", response=WorkloadEnded, summary="Delete the workload and its znodes")
 async def clear(request: HttpRequest, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
     return await act(request, "workload.clear", permission=PERMISSION)

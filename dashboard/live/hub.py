@@ -89,7 +89,7 @@ class Shown:
         self.unwatched_since: float | None = None
 
 
-CLASS = "class"
+CLASS = "classroom"
 """The topic that phones of a class follow."""
 
 ANSWERS = 2.5

@@ -417,7 +417,7 @@ export function workload(stage: Stage | null, more: Some<Workload> = {}): Worklo
   );
   const assigned = Object.values(workers).reduce((sum, one) => sum + one.queue, 0);
   return {
-    state: "making", tasks: 5_000, made: 2_310, waiting: 412, assigned, done: 2_310 - 412 - assigned, again: 24, work: 20, oldest: NOW - 2_400, rate: 142.4,
+    state: "creating", tasks: 5_000, created: 2_310, waiting: 412, assigned, done: 2_310 - 412 - assigned, reassigned: 24, work: 20, oldest: NOW - 2_400, rate: 142.4,
     rates: Array.from({ length: 60 }, (_, at) => (at < 14 ? 0 : at > 33 && at < 39 ? 12 : 120 + ((at * 31) % 47))), workers, checked: 2_310, ...more,
   };
 }

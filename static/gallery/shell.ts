@@ -111,8 +111,8 @@ window.addEventListener("resize", () => {
 const load = query.get("workload");
 if (load !== null) {
   view = { ...view, may: new Set([...view.may, "workload.run"]), status: { ...view.status!, lab: true } };
-  const wrong = { violated: 1, violations: [{ task: 741, what: "twice" as const, at: NOW }] };
-  const value = load === "" ? workload(view.stage) : load === "wrong" ? workload(view.stage, wrong) : workload(null, { state: "done", made: 5_000, done: 5_000, checked: 5_000, waiting: 0, rate: 0 });
+  const wrong = { violation_count: 1, violations: [{ task: 741, kind: "twice" as const, at: NOW }] };
+  const value = load === "" ? workload(view.stage) : load === "wrong" ? workload(view.stage, wrong) : workload(null, { state: "done", created: 5_000, done: 5_000, checked: 5_000, waiting: 0, rate: 0 });
   store.subscribe("workload", () => requestAnimationFrame(draw));
   // After the forest, which answers every topic as one of its own.
   setTimeout(() => store.take({ type: "snapshot", topic: "workload", epoch: 1, seq: 9, data: value }), 50);

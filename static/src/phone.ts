@@ -1,6 +1,6 @@
 // The page of a student's phone, which takes part in a class.
 import { render } from "lit-html";
-import type { Beat, Class } from "./protocol";
+import type { Beat, Classroom } from "./protocol";
 import { at, socketAddress } from "./lib/addresses";
 import { Actions } from "./lib/api";
 import { keepCsrfToken } from "./lib/csrf";
@@ -48,7 +48,7 @@ if (root) {
 
   const draw = (): void => {
     drawing = false;
-    const value = store.value<Class>("class");
+    const value = store.value<Classroom>("classroom");
     const question = value?.question?.id;
     const view = {
       value,
@@ -66,8 +66,8 @@ if (root) {
     };
     render(phonePage(view), root);
   };
-  store.subscribe("class", (value) => {
-    phone.take(value as Class);
+  store.subscribe("classroom", (value) => {
+    phone.take(value as Classroom);
     redraw();
   });
   socket.start();

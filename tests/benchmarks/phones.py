@@ -109,7 +109,7 @@ class Class:
 
     def read(self) -> None:
         for number, _ in self._poll.poll(0.01):
-            for frame in self._pages[number].read(["class"]):
+            for frame in self._pages[number].read(["classroom"]):
                 if self.wanted and self.wanted in frame:
                     self.told.setdefault(number, time.time() * 1000)
                 if number == next(iter(self._pages)):
@@ -172,7 +172,7 @@ def lesson(room: Class, viewers: str) -> list[Figure]:
     room.wanted = f'"leader":"{follower}"'.encode()
     next(phone for phone in room.phones.values() if phone.name == leader).act("crash")
     room.until("all were told", lambda: len(room.told) == PHONES)
-    late = max(room.told.values()) - room.value["phones"][follower]["fired"]
+    late = max(room.told.values()) - room.value["phones"][follower]["fired_at"]
 
     with sync_playwright() as playwright:
         wall = playwright.chromium.launch(executable_path=CHROMIUM, args=ARGUMENTS).new_page(viewport=WIDE)

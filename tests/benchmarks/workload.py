@@ -36,7 +36,7 @@ async def work(ensemble: RunningEnsemble, home: Path) -> float:
         await working.made.until("all is done", lambda: working.workload.done == TASKS, 120)
         took = time.monotonic() - began
         await working.made.until("all is checked", lambda: working.workload.checked == TASKS)
-        assert working.workload.violated == 0
+        assert working.workload.violation_count == 0
         return took
 
 

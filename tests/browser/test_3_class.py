@@ -78,7 +78,7 @@ def lecturer(operator: Page) -> Iterator[Page]:
 
     def begin_anew() -> None:
         for action in ("question/skip", "end", "open"):
-            operator.request("POST", f"/api/class/{action}")
+            operator.request("POST", f"/api/classroom/{action}")
 
     begin_anew()
     yield operator

@@ -30,7 +30,7 @@ def test_all_pages_agree_on_how_a_process_ended(asked: str, end: dict[str, Any],
         if asked:
             world.say(who, "asked", action=f"{kind}.{asked}", by="ada")
         world.say(who, "exited", **end)
-    assert world.stage.nodes["node-2"].cause == world.value("lab").ended["node-2"].how == how
+    assert world.stage.nodes["node-2"].cause == world.value("lab").ended["node-2"].reason == how
     assert world.ensemble.servers["3"].process == state
     told = {"killed": "killed", "stopped": "stopped"}.get(state, how)
     assert told in next(

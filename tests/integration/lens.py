@@ -19,17 +19,17 @@ class Lens:
         self.address = str(self.ask()["address"])
 
     def ask(self) -> dict[str, Any]:
-        return self.person.get("/api/lens")
+        return self.person.get("/api/tracing")
 
     def client(self, session: str) -> dict[str, Any]:
-        return next((one for one in self.ask()["clients"] if one["session"] == session), {"verdict": "", "says": ""})
+        return next((one for one in self.ask()["clients"] if one["session"] == session), {"verdict": "", "message": ""})
 
     def says(self, one: Student, verdict: str, words: str) -> None:
         told: dict[str, Any] = {}
 
         def said() -> bool:
             told.update(self.client(one.session))
-            return told["verdict"] == verdict and words in told["says"]
+            return told["verdict"] == verdict and words in told["message"]
 
         try:
             wait_for(f"it is {verdict}: {words}", said)
@@ -44,7 +44,7 @@ def running(home: Path, hosts: str) -> Iterator[Lens]:
     try:
         command.wait_until_ready()
         assert "'ip:' ACLs and maxClientCnxns" in command.said
-        wait_for("the bridge is told", lambda: Person(command.link("Viewers")).get("/api/lens")["address"])
+        wait_for("the bridge is told", lambda: Person(command.link("Viewers")).get("/api/tracing")["address"])
         yield Lens(command)
     finally:
         command.destroy()

@@ -212,7 +212,9 @@ def assert_present(marker: str, outputs: canary.Outputs, *prefixes: str) -> None
 
 def assert_readable(area: Area, outputs: canary.Outputs) -> None:
     name, value, label = map(area.marker, EVERYTHING)
-    assert_present(name, outputs, "children", "search", "lens", "/api/history", "/api/export", "/api/recording/topic")
+    assert_present(
+        name, outputs, "children", "search", "tracing", "/api/history", "/api/export", "/api/recording/topic"
+    )
     assert_present(value, outputs, "znode", "search", "/api/history", "/api/export", "/api/data")
     assert_present(label, outputs, "groups", "stage", "/api/history/sessions", "/api/usage", "/api/recording")
 

@@ -120,7 +120,7 @@ def test_each_mistake_is_told(lens: Lens, start: Start) -> None:
         start(right.replace(correct, wrong), path)
 
     def told() -> bool:
-        said = [one["says"] for one in line(lens, path) if one["verdict"] == "wrong"]
+        said = [one["message"] for one in line(lens, path) if one["verdict"] == "wrong"]
         return all(any(words in one for one in said) for _, _, words in MISTAKES)
 
     wait_for("each mistake is told", told)

@@ -37,7 +37,7 @@ NO_LAB = (
     "/api/scenarios",
     "/api/workload",
     "/api/phones",
-    "/api/class",
+    "/api/classroom",
 )
 UNLIKELY = {
     "GET /api/actions/{row}",

@@ -27,7 +27,7 @@ PATH = "/election"
 
 @pytest.fixture(scope="module")
 def lens(shared_ensemble: RunningEnsemble, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lens]:
-    with running(tmp_path_factory.mktemp("lens"), shared_ensemble.hosts) as lens:
+    with running(tmp_path_factory.mktemp("tracing"), shared_ensemble.hosts) as lens:
         yield lens
 
 
@@ -89,7 +89,9 @@ def test_right_clients_with_unusual_ways_are_not_blamed(lens: Lens, ensemble: Ru
             work.start()
         while any(work.is_alive() for work in works):
             verdicts = {
-                one["says"] for one in lens.ask()["clients"] if one["verdict"] == "wrong" and not one.get("lost")
+                one["message"]
+                for one in lens.ask()["clients"]
+                if one["verdict"] == "wrong" and not one.get("disconnected_at")
             }
             assert not verdicts
             time.sleep(0.1)

@@ -67,16 +67,16 @@ async def test_a_crash_wakes_only_the_next_and_a_phone_that_leaves_is_gone_at_on
     assert line.value().leader == first, "its znode is still there, so nobody else leads"
     await until("the next one leads", lambda: line.value().leader == second)
     gone = line.value().last
-    assert gone is not None and gone.silent is not None
-    assert (gone.who, gone.why, gone.led, gone.woken) == (first, "crashed", True, [second])
-    assert gone.at - gone.silent > TIMEOUT * 1_000 / 3, "ZooKeeper waited for pings"
-    woken = {name: phone.after for name, phone in line.value().phones.items() if phone.fired is not None}
+    assert gone is not None and gone.silent_since is not None
+    assert (gone.name, gone.reason, gone.was_leader, gone.notified) == (first, "crashed", True, [second])
+    assert gone.at - gone.silent_since > TIMEOUT * 1_000 / 3, "ZooKeeper waited for pings"
+    woken = {name: phone.fired_by for name, phone in line.value().phones.items() if phone.fired_at is not None}
     assert woken == {second: first}, "all others slept through it"
 
     await line.phone(names[third]).leave("left")
     await until("the chain is closed", lambda: is_chain(line, len(LOGINS) - 2), 5)
     gone = line.value().last
-    assert gone is not None and (gone.who, gone.why, gone.silent) == (third, "left", None)
+    assert gone is not None and (gone.name, gone.reason, gone.silent_since) == (third, "left", None)
 
     with ensemble.client() as client:
         ((_, there),) = children(client, [CLASS])
@@ -98,7 +98,7 @@ async def test_a_phone_that_sleeps_keeps_its_session_or_finds_itself_at_the_end_
         line.heard(logins)
 
     answer(*(names[name] for name in others))
-    assert (line.value().phones[sleeper].state, line.value().phones[sleeper].why) == ("silent", "asleep")
+    assert (line.value().phones[sleeper].state, line.value().phones[sleeper].reason) == ("silent", "asleep")
     line.heard([names[sleeper]])
     await until("it is awake", lambda: line.value().phones[sleeper].state == "in")
     assert line.value().phones[sleeper].number == before.number and line.value().last is None
@@ -108,7 +108,7 @@ async def test_a_phone_that_sleeps_keeps_its_session_or_finds_itself_at_the_end_
     line.heard(names.values())
     await until("it is back", lambda: is_chain(line, 4))
     after = line.value().phones[sleeper]
-    assert in_order(line) == [*others, sleeper] and after.number > before.number and after.why == "asleep"
+    assert in_order(line) == [*others, sleeper] and after.number > before.number and after.reason == "asleep"
 
 
 async def test_a_phone_whose_session_somebody_ends_gets_a_new_one(line: Line, ensemble: RunningEnsemble) -> None:
@@ -117,7 +117,7 @@ async def test_a_phone_whose_session_somebody_ends_gets_a_new_one(line: Line, en
     with ensemble.client() as client:
         client.delete(f"{CLASS}/c_{line.value().phones[first].number:010d}")
     await until("it stands at the end", lambda: in_order(line) == [second, third, first] and is_chain(line, 3))
-    assert line.value().phones[first].why == "lost"
+    assert line.value().phones[first].reason == "lost"
 
 
 async def test_a_closed_class_lets_nobody_new_in_and_all_can_be_sent_away(line: Line) -> None:
@@ -130,7 +130,7 @@ async def test_a_closed_class_lets_nobody_new_in_and_all_can_be_sent_away(line: 
     line.is_open = True
     await line.end()
     await until("nobody is in line", lambda: not in_order(line))
-    assert {phone.why for phone in line.value().phones.values()} == {"sent-away"}
+    assert {phone.reason for phone in line.value().phones.values()} == {"dismissed"}
     with pytest.raises(Refused, match="closed"):
         line.join(LOGINS[0])
     line.is_open = True
@@ -145,7 +145,11 @@ async def test_a_class_that_begins_again_tells_of_its_own_phones(line: Line, ens
     await line.end()
     await until("all have gone", lambda: not in_order(line))
     together = line.value().wave
-    assert together is not None and (together.gone, together.woken, together.why) == (5, 0, "sent-away")
+    assert together is not None and (together.departed_count, together.notified_count, together.reason) == (
+        5,
+        0,
+        "dismissed",
+    )
     with ensemble.client() as client:
         client.delete(CLASS)  # as ZooKeeper does with an empty container, a minute later
     line.is_open = True
@@ -157,7 +161,7 @@ async def test_a_class_that_begins_again_tells_of_its_own_phones(line: Line, ens
     await line.phone(names[first]).leave("left")
     await until("the second one leads", lambda: line.value().leader == second)
     last = line.value().last
-    assert last is not None and (last.who, last.why) == (first, "left")
+    assert last is not None and (last.name, last.reason) == (first, "left")
 
 
 async def test_a_full_class_gives_places_of_closed_pages_to_others(line: Line, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -175,7 +179,7 @@ async def test_a_full_class_gives_places_of_closed_pages_to_others(line: Line, m
     line.phone(names[others[0]]).fall_silent("asleep")
     line.join(LOGINS[4])
     line.heard([names[others[0]]])
-    assert line.value().phones[others[0]].why == "asleep"
+    assert line.value().phones[others[0]].reason == "asleep"
 
 
 async def test_one_tab_joins_while_another_one_leaves(line: Line) -> None:
@@ -220,9 +224,9 @@ async def test_phones_outlast_the_loss_of_a_quorum(make_ensemble: Factory, tmp_p
     await until("no server answers", lambda: not line.reached.is_set())
     await asyncio.sleep(1)
     assert not any(line.phone(login).session.connected for login in names.values())  # type: ignore[union-attr]
-    await until("the class is told", lambda: line.value().unanswered)
+    await until("the class is told", lambda: line.value().unreachable)
     for server in ("1", "2"):
         ensemble.launch(server)
-    await until("all are back", lambda: not line.value().unanswered and is_chain(line, 5), 60)
+    await until("all are back", lambda: not line.value().unreachable and is_chain(line, 5), 60)
     assert set(in_order(line)) == set(before)
     await line.close()

@@ -111,9 +111,9 @@ async def test_a_thousand_tasks_are_done_once_each_while_nodes_die(ensemble: Run
             with contextlib.suppress(asyncio.CancelledError):
                 await breaking
         workload = working.workload
-        assert (workload.made, workload.done, workload.waiting, workload.assigned) == (1_000, 1_000, 0, 0)
-        assert workload.violated == 0 and workload.checked == 1_000
-        assert len(working.broken) >= 5 and workload.again > 0, working.broken
+        assert (workload.created, workload.done, workload.waiting, workload.assigned) == (1_000, 1_000, 0, 0)
+        assert workload.violation_count == 0 and workload.checked == 1_000
+        assert len(working.broken) >= 5 and workload.reassigned > 0, working.broken
         assert any(" unfinished task" in words and "took over" in words for words in working.told), working.told
         assert await reckoned(working, zxid, wanted) == []
 
@@ -135,7 +135,7 @@ async def test_careless_workers_are_found_out(ensemble: RunningEnsemble, tmp_pat
         assert any(word.startswith("tree:") and "written 2 times" in word for word in found), found
         assert any(word.startswith("log:") and "done 2 times" in word for word in found), found
         assert any(word.startswith("journal:") and " and by " in word for word in found), found
-        assert any(violation.what == "twice" for violation in working.workload.violations)
+        assert any(violation.kind == "twice" for violation in working.workload.violations)
 
 
 async def test_a_workload_is_stopped_and_cleared_away(ensemble: RunningEnsemble, tmp_path: Path) -> None:
@@ -152,7 +152,7 @@ async def test_a_workload_is_stopped_and_cleared_away(ensemble: RunningEnsemble,
             await ordering.start({"tasks": 5})
         stopped = await ordering.stop({})
         await working.made.until("the rest is done", lambda: working.workload.state == "done")
-        assert working.workload.stopped and working.workload.done == working.workload.made == stopped.tasks
+        assert working.workload.stopped and working.workload.done == working.workload.created == stopped.tasks
         again = await ordering.start({"tasks": 20_000, "work": 50})
         assert again.first == stopped.tasks, "numbers go on"
         await working.made.until("workers are busy", lambda: working.workload.assigned > 20)
@@ -165,7 +165,7 @@ async def test_a_workload_is_stopped_and_cleared_away(ensemble: RunningEnsemble,
         third = await ordering.start({"tasks": 200, "work": 0})
         assert third.first > again.first
         await working.made.until("all is done", lambda: working.workload.done == 200)
-        assert working.workload.violated == 0
+        assert working.workload.violation_count == 0
 
 
 @pytest.mark.thorough
@@ -205,7 +205,7 @@ def client(ensemble: RunningEnsemble) -> Iterator[KazooClient]:
             client.create(path, ephemeral=True)
         client.create(ASSIGN, write(Reassignments()))
         client.create(STATUS, write(Ledger()))
-        client.create(TASKS, write(Order("run", 0, 2, 0, 0, "making")))
+        client.create(TASKS, write(Order("run", 0, 2, 0, 0, "creating")))
         client.create(f"{ASSIGN}/n_0000000000")
         client.create(f"{ASSIGN}/n_0000000000/task-0000000000", write(Task()))
         client.create(f"{TASKS}/task-0000000001", write(Task()))

@@ -26,18 +26,22 @@ def test_an_answer_can_be_changed_until_it_happens_and_only_then_the_right_one_i
     for login, option in (("ann", "a"), ("ann", "b"), ("ben", "a"), ("a viewer without a phone", "b")):
         poll.answer(Answer(login, ident, option))
     question = asked(poll)
-    assert (question.answers, question.people, question.open) == ({"a": 1, "b": 2}, 4, True)
+    assert (question.answers, question.participant_count, question.open) == ({"a": 1, "b": 2}, 4, True)
     assert poll.answer_of("ann") == (ident, "b") and poll.answer_of("cem") == ("", "")
 
     poll.close(Close())
     with pytest.raises(Refused, match="closed"):
         poll.answer(Answer("ben", ident, "b"))
-    assert not asked(poll).right
+    assert not asked(poll).correct
     poll.close(Close("b", "Nobody votes."))
-    assert (asked(poll).right, asked(poll).why, asked(poll).answers) == ("b", "Nobody votes.", {"a": 1, "b": 2})
+    assert (asked(poll).correct, asked(poll).explanation, asked(poll).answers) == (
+        "b",
+        "Nobody votes.",
+        {"a": 1, "b": 2},
+    )
 
     poll.ask(Ask("And now?", ["Yes", "No"]))
-    assert not asked(poll).answers and not asked(poll).right
+    assert not asked(poll).answers and not asked(poll).correct
     with pytest.raises(Refused, match="closed"):
         poll.answer(Answer("ben", ident, "a"))
     poll.skip()
@@ -52,8 +56,8 @@ def test_a_question_needs_a_few_short_answers(options: list[str]) -> None:
 
 def test_no_field_of_an_open_question_could_tell_the_answer() -> None:
     poll = Poll()
-    poll.ask(Ask("Which?", ["Yes", "No"], by="scenario"))
-    assert set(msgspec.to_builtins(asked(poll))) == {"id", "text", "options", "people", "open", "by"}
+    poll.ask(Ask("Which?", ["Yes", "No"], source="scenario"))
+    assert set(msgspec.to_builtins(asked(poll))) == {"id", "text", "options", "participant_count", "open", "source"}
 
 
 async def test_closed_class_accepts_votes_only_from_admitted_participants(monkeypatch: pytest.MonkeyPatch) -> None:

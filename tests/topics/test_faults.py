@@ -18,7 +18,7 @@ def test_nodes_that_have_ended_are_told_of_until_they_are_started_or_dismissed()
     world.say("node-2", "exited", pid=1001, signal=9)
     world.say("node-3", "exited", pid=1002, code=1)
     ended = world.value("lab").ended
-    assert {name: one.how for name, one in ended.items()} == {
+    assert {name: one.reason for name, one in ended.items()} == {
         "node-1": "stopped",
         "node-2": "kill -9",
         "node-3": "exit code 1",
@@ -58,16 +58,16 @@ def test_a_dead_node_can_be_started_once_its_znodes_are_gone() -> None:
 
 def test_a_cut_costs_nothing_while_the_others_are_a_quorum() -> None:
     world = World().nodes(1)
-    assert world.value("lab").costs == {}
+    assert world.value("lab").quorum_warnings == {}
 
 
 def test_each_cut_that_would_lose_the_quorum_is_named() -> None:
     world = World().nodes(1)
     world.probe(s3="")
     pairs = ["server-1>ensemble", "server-1>server-2", "server-2>ensemble", "server-2>server-1"]
-    assert world.value("lab").costs == dict.fromkeys(pairs, COST)
+    assert world.value("lab").quorum_warnings == dict.fromkeys(pairs, COST)
     world.probe(s1="", s2="", s3="")
-    assert world.value("lab").costs == {}, "there is none to lose"
+    assert world.value("lab").quorum_warnings == {}, "there is none to lose"
 
 
 def test_what_is_cut_already_counts() -> None:
@@ -75,4 +75,4 @@ def test_what_is_cut_already_counts() -> None:
     fault = {"fault": "f1", "action": "link.cut", "by": "ann", "to": "server-2", "until": world.now + 60_000}
     world.say("server-3", "fault", **fault)
     # Server 2 leads. Without it servers 1 and 3 would elect another; without server 1 nobody hears anybody.
-    assert list(world.value("lab").costs) == ["server-1>ensemble"]
+    assert list(world.value("lab").quorum_warnings) == ["server-1>ensemble"]

@@ -68,7 +68,7 @@ def test_a_scenario_shows_the_group_that_it_is_about_until_it_is_over() -> None:
         world.play(state, group=HERD)
         assert (world.stage.group, world.stage.followed, world.stage.leader) == (HERD, HERD, "node-4")
         assert [lane.id for lane in world.timeline.lanes[:3]] == ["node-4", "node-5", "node-6"]
-    world.play("putting-back", group=HERD)
+    world.play("resetting", group=HERD)
     assert (world.stage.group, world.stage.followed, world.stage.leader) == ("/election", "/election", "node-1")
 
 

@@ -15,7 +15,7 @@ from tests.topics.world import World
 from zkbridge.lens.client import Reader, Session
 from zkbridge.model.seen_clients import SeenClient
 from zkbridge.model.znode import join, name_of, parent_of
-from zkbridge.protocol.lens import LensClient
+from zkbridge.protocol.lens import TracedClient
 
 EPHEMERAL, PERSISTENT, TTL = 3, 2, 6
 PING = 2_000
@@ -46,7 +46,7 @@ class Ensemble:
             seen = msgspec.json.decode(msgspec.json.encode(client.session.seen), type=SeenClient)
             self.world.cluster_state.on_client(seen)
         self.world.wait(1)
-        self.blamed += [one.says for one in self.world.value("lens").clients if one.verdict == "wrong"]
+        self.blamed += [one.message for one in self.world.value("tracing").clients if one.verdict == "wrong"]
 
     def delete(self, path: str) -> None:
         self.world.delete(path)
@@ -138,13 +138,13 @@ class Client:
             self.exists(line[at - 1])
 
     @property
-    def judged(self) -> LensClient:
-        clients = self.ensemble.world.value("lens").clients
+    def judged(self) -> TracedClient:
+        clients = self.ensemble.world.value("tracing").clients
         return next(one for one in clients if one.session == f"0x{self.number:x}")
 
     def says(self, verdict: str, words: str = "") -> None:
         judged = self.judged
-        assert (judged.verdict, words in judged.says) == (verdict, True), judged.says
+        assert (judged.verdict, words in judged.message) == (verdict, True), judged.message
 
 
 @pytest.fixture
@@ -482,9 +482,9 @@ def test_a_mistake_is_told(ensemble: Ensemble, mistake: Callable[[Client, str, l
     mistake(client, client.join(), [name for _, name in line])
     ensemble.wait(14)
     client.says("wrong", words)
-    assert {client.judged.says} >= set(ensemble.blamed), "the others are right"
+    assert {client.judged.message} >= set(ensemble.blamed), "the others are right"
     marked = [node.wrong for node in ensemble.world.value("stage?group=%2Felection").nodes.values() if node.wrong]
-    assert marked == [client.judged.says]
+    assert marked == [client.judged.message]
 
 
 def test_a_mistake_is_not_mended_by_others(ensemble: Ensemble) -> None:

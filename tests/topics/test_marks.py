@@ -5,7 +5,7 @@ from __future__ import annotations
 from tests.topics.test_outage import lose, regain
 from tests.topics.test_story import kill
 from tests.topics.world import World
-from zkbridge.protocol.phones import Class, Phone
+from zkbridge.protocol.phones import Classroom, Phone
 
 
 def told(world: World) -> list[tuple[str, str]]:
@@ -36,10 +36,10 @@ def test_the_quorum_is_lost_and_comes_back() -> None:
 def test_each_leader_of_a_class_is_found_again() -> None:
     world = World()
     maple, otter = Phone("in", world.now, 0), Phone("in", world.now, 1, watches="maple")
-    world.cluster_state.on_class(Class("open", 4_000, {"maple": maple, "otter": otter}, "maple"))
-    world.cluster_state.on_class(Class("open", 4_000, {"otter": otter}))
-    woken = Phone("in", world.now, 1, fired=world.now + 4_000, after="maple")
+    world.cluster_state.on_class(Classroom("open", 4_000, {"maple": maple, "otter": otter}, "maple"))
+    world.cluster_state.on_class(Classroom("open", 4_000, {"otter": otter}))
+    woken = Phone("in", world.now, 1, fired_at=world.now + 4_000, fired_by="maple")
     for _ in range(2):
-        world.cluster_state.on_class(Class("open", 4_000, {"otter": woken}, "otter"))
+        world.cluster_state.on_class(Classroom("open", 4_000, {"otter": woken}, "otter"))
     marks = [(mark.at - world.now, mark.text) for mark in world.cluster_state.marks.take(world.now)]
     assert marks == [(0, "maple leads /class"), (4_000, "otter leads /class")]

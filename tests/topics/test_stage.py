@@ -16,7 +16,7 @@ from zkbridge.mirror.change_log import Entry
 from zkbridge.model.observations import ListedWatches, Member, Probe, hexadecimal
 from zkbridge.model.seen_clients import SeenClient
 from zkbridge.protocol.groups import Failover
-from zkbridge.protocol.phones import Class, Phone
+from zkbridge.protocol.phones import Classroom, Phone
 from zkbridge.protocol.topics import parse
 
 LED = 5 << 32
@@ -444,21 +444,21 @@ def test_a_phone_is_silent_on_the_stage_exactly_while_the_class_says_so() -> Non
         nodes = world.value("stage?group=%2Fclass").nodes.values()
         return {node.znode: (node.state, node.cause) for node in nodes}
 
-    world.cluster_state.on_class(Class("open", TIMEOUT, phones, "ember"))
+    world.cluster_state.on_class(Classroom("open", TIMEOUT, phones, "ember"))
     sessions = tuple(seen(0x500 + n, heard) for n in range(2))
     probe = Probe(Member("2", "127.0.0.1", 2182), world.now, "leader", zxid=LED, sessions=sessions)
     world.cluster_state.on_probes((probe,), world.now)
     assert states() == dict.fromkeys(paths.values(), ("alive", ""))
 
     before = world.cluster_state.stamp(parse("stage?group=%2Fclass"))
-    crashed = phones | {"ember": Phone("silent", world.now, 0, why="crashed")}
-    world.cluster_state.on_class(Class("open", TIMEOUT, crashed, "ember"))
+    crashed = phones | {"ember": Phone("silent", world.now, 0, reason="crashed")}
+    world.cluster_state.on_class(Classroom("open", TIMEOUT, crashed, "ember"))
     assert world.cluster_state.stamp(parse("stage?group=%2Fclass")) != before, "pages are told"
     assert states() == {paths["ember"]: ("silent", "crashed"), paths["basil"]: ("alive", "")}
 
     world.delete(paths["ember"])
-    gone = phones | {"ember": Phone("gone", world.now, 0, why="crashed")}
-    world.cluster_state.on_class(Class("open", TIMEOUT, gone, "basil"))
+    gone = phones | {"ember": Phone("gone", world.now, 0, reason="crashed")}
+    world.cluster_state.on_class(Classroom("open", TIMEOUT, gone, "basil"))
     assert states()[paths["ember"]][0] == "dead"
-    world.cluster_state.on_class(Class("open", TIMEOUT, {"basil": phones["basil"]}, "basil"))
+    world.cluster_state.on_class(Classroom("open", TIMEOUT, {"basil": phones["basil"]}, "basil"))
     assert list(states()) == [paths["basil"]], "the next class begins without the dead of this one"

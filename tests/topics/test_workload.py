@@ -26,7 +26,7 @@ class Working(World):
         self.wait(5_000)
         self.put("/assign", write(Reassignments(3)))
         self.put("/status", write(Ledger(2, 0, [(0, 1)])))
-        self.order(Order("run", 0, 10, 0, 20, "making"))
+        self.order(Order("run", 0, 10, 0, 20, "creating"))
         entry = self.entry(2)
         self.put(f"/assign/{entry}/{name(3)}")
         self.put(f"/tasks/{name(4)}", write(Task(20)))
@@ -59,7 +59,7 @@ def test_there_is_none_until_it_is_ordered() -> None:
     world.put("/tasks", b"somebody else's")
     assert world.wait(1_000).value("workload") == Workload("")
     foreign = World(lab=False)
-    foreign.put("/tasks", write(Order("run", 0, 10, 0, 20, "making")))
+    foreign.put("/tasks", write(Order("run", 0, 10, 0, 20, "creating")))
     assert foreign.wait(1_000).value("workload") == Workload("")
 
 
@@ -67,8 +67,8 @@ def test_places_are_counted() -> None:
     world = Working()
     world.put(f"/status/{name(2)}", write(Result("node-2", world.entry(2))))
     value = world.wait(1_200).value_
-    assert (value.state, value.tasks, value.made, value.waiting, value.assigned) == ("making", 10, 6, 2, 1)
-    assert (value.done, value.again, value.work, value.checked, value.violated) == (3, 3, 20, 6, 0)
+    assert (value.state, value.tasks, value.created, value.waiting, value.assigned) == ("creating", 10, 6, 2, 1)
+    assert (value.done, value.reassigned, value.work, value.checked, value.violation_count) == (3, 3, 20, 6, 0)
     assert value.oldest is not None
     worker = value.workers[world.entry(2)]
     assert (worker.node, worker.queue, worker.done, worker.gone) == ("node-2", 1, 1, False)
@@ -90,17 +90,17 @@ def test_a_task_that_is_nowhere_is_found_and_one_in_two_places() -> None:
     world.wait(3_000)
     world.delete(f"/tasks/{name(4)}")
     world.put(f"/status/{name(3)}", write(Result()))
-    assert world.wait(3_000).value_.violated == 0, "the other half may be on its way"
+    assert world.wait(3_000).value_.violation_count == 0, "the other half may be on its way"
     value = world.wait(5_000).value_
-    assert {(one.task, one.what) for one in value.violations} == {(3, "double"), (4, "lost")}
-    assert value.violated == 2
+    assert {(one.task, one.kind) for one in value.violations} == {(3, "double"), (4, "lost")}
+    assert value.violation_count == 2
 
 
 def test_a_result_that_is_written_again_is_found_at_once() -> None:
     world = Working()
     world.put(f"/status/{name(2)}", write(Result()))
     world.put(f"/status/{name(2)}", write(Result()))
-    assert [(one.task, one.what) for one in world.wait(600).value_.violations] == [(2, "twice")]
+    assert [(one.task, one.kind) for one in world.wait(600).value_.violations] == [(2, "twice")]
 
 
 def test_its_end() -> None:
@@ -109,7 +109,7 @@ def test_its_end() -> None:
         world.put(f"/status/{name(number)}", write(Result()))
     world.delete(f"/tasks/{name(4)}", f"/tasks/{name(5)}", f"/assign/{world.entry(2)}/{name(3)}")
     world.made(6)
-    assert world.wait(600).value_.state == "making"
+    assert world.wait(600).value_.state == "creating"
     world.order(Order("run", 0, 10, 0, 20, "stopped"))
     value = world.wait(600).value_
     assert (value.state, value.stopped, value.done) == ("done", True, 6)
@@ -144,7 +144,7 @@ def ordered(world: World, **more: Any) -> World:
     """A workload of ten tasks, as the bridge orders it."""
     world.put("/assign", write(Reassignments()))
     world.put("/status", write(Ledger()))
-    world.put("/tasks", write(Order("run", 0, 10, 0, 20, "making")))
+    world.put("/tasks", write(Order("run", 0, 10, 0, 20, "creating")))
     return world.wait(1_000)
 
 

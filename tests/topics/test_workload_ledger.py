@@ -105,7 +105,7 @@ def test_only_what_stays_wrong_is_a_violation() -> None:
     placing.look(places(waiting={5}), PATIENCE)
     assert placing.violated == 0 and placing.checked == 5
     placing.look(places(waiting={5}), 2 * PATIENCE)
-    assert [(one.task, one.what) for one in placing.violations] == [(4, "lost")]
+    assert [(one.task, one.kind) for one in placing.violations] == [(4, "lost")]
     placing.forget()
     assert placing.violated == 1, "what was found stays found"
     placing.clear()

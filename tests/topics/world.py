@@ -15,7 +15,7 @@ from zkbridge.model.znode import Znode, join, parent_of
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.events import Chapter, Story, Timeline
 from zkbridge.protocol.groups import Stage
-from zkbridge.protocol.scenarios import Play, PlayState, Scenario, Scenarios, Step
+from zkbridge.protocol.scenarios import PlayState, Scenario, ScenarioRun, Scenarios, Step
 from zkbridge.protocol.topics import parse
 from zkbridge.topics.cluster import ClusterState
 
@@ -183,12 +183,12 @@ class World:
     def play(self, state: PlayState, *words: str, group: str = "") -> None:
         """Record the ``state`` of a scenario's run, and the results of its steps. ``group``: what it is about."""
         known = Scenario("shown", "Shown", "", "")
-        began = self.scenarios.play.began if self.scenarios.play is not None else self.now
+        began = self.scenarios.current.started_at if self.scenarios.current is not None else self.now
         steps = []
         for result in words:
             text, spans = result_of(result)
             steps.append(Step("Do it", self.now, "done", 0.0, text, spans))
-        play = Play("run", "shown", "Shown", state, "ada", began, steps, group=group)
+        play = ScenarioRun("run", "shown", "Shown", state, "ada", began, steps, group=group)
         self.scenarios = Scenarios({"shown": known}, ["shown"], play)
         self.cluster_state.on_scenarios(self.scenarios, self.now)
 

@@ -8,13 +8,13 @@ from dashboard.models import AuditRow
 from tests.web.support import Browser, FakeHub, Person, problem
 
 LESSON = {
-    "class.open": {},
-    "class.close": {},
-    "class.end": {},
-    "class.show": {"address": "/tree"},
-    "class.question": {"text": "Who leads next?", "options": ["maple", "otter"]},
-    "class.question.close": {},
-    "class.question.skip": {},
+    "classroom.open": {},
+    "classroom.close": {},
+    "classroom.end": {},
+    "classroom.show": {"url": "/tree"},
+    "classroom.question": {"text": "Who leads next?", "options": ["maple", "otter"]},
+    "classroom.question.close": {},
+    "classroom.question.skip": {},
 }
 """What each call of the lecturer takes."""
 

@@ -16,11 +16,11 @@ async def rows() -> list[AuditRow]:
 
 async def test_an_operator_runs_and_cancels(operator: Person, hub: FakeHub) -> None:
     hub.outcome = {"run": "abc"}
-    for verb in ("run", "putback", "cancel"):
+    for verb in ("run", "reset", "cancel"):
         answer = await operator.post(f"/api/scenarios/kill-leader/{verb}")
         assert (answer.status_code, answer.json()) == (202, {"result": "ok", "run": "abc"})
     called = [(method, params) for method, params, _ in hub.calls]
-    methods = ("scenario.run", "scenario.putback", "scenario.cancel")
+    methods = ("scenario.run", "scenario.reset", "scenario.cancel")
     assert called == [(method, {"name": "kill-leader"}) for method in methods]
     assert [(row.method, row.target, row.result) for row in await rows()] == [
         (method, "kill-leader", "ok") for method in methods
@@ -38,7 +38,7 @@ async def test_how_it_is_to_be_run_is_passed_on(operator: Person, hub: FakeHub) 
     assert len(hub.calls) == 2
 
 
-@pytest.mark.parametrize("verb", ["run", "cancel", "putback"])
+@pytest.mark.parametrize("verb", ["run", "cancel", "reset"])
 async def test_a_viewer_may_not(viewer: Person, hub: FakeHub, verb: str) -> None:
     answer = await viewer.post(f"/api/scenarios/kill-leader/{verb}")
     assert (answer.status_code, problem(answer)) == (403, "not-permitted")
@@ -64,7 +64,7 @@ async def test_not_while_a_work_is_running(operator: Person, hub: FakeHub) -> No
     job = await make(kind="subtree.delete", who="ann", cluster=HERE, path="/a", parameters="{}", worker="w")
     answer = await operator.post("/api/scenarios/kinds/run")
     assert (answer.status_code, problem(answer)) == (409, "invalid-state")
-    assert "A job on a subtree is running" in answer.json()["problem"]["message"] and hub.calls == []
+    assert "A subtree job is running" in answer.json()["problem"]["message"] and hub.calls == []
     await sync_to_async(Job.objects.filter(pk=job.pk).update)(state=Job.State.DONE)
     hub.outcome = {"run": "abc"}
     assert (await operator.post("/api/scenarios/kinds/run")).status_code == 202

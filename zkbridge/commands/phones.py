@@ -18,13 +18,13 @@ TAKES: dict[str, tuple[type[Request], type[Message]]] = {
     "phone.heard": (Heard, Message),
     "phone.answer": (Answer, Named),
     "phone.read": (Login, Named),
-    "class.open": (Nothing, Message),
-    "class.close": (Nothing, Message),
-    "class.end": (Nothing, Message),
-    "class.show": (Show, Message),
-    "class.question": (Ask, Opened),
-    "class.question.close": (Close, Message),
-    "class.question.skip": (Nothing, Message),
+    "classroom.open": (Nothing, Message),
+    "classroom.close": (Nothing, Message),
+    "classroom.end": (Nothing, Message),
+    "classroom.show": (Show, Message),
+    "classroom.question": (Ask, Opened),
+    "classroom.question.close": (Close, Message),
+    "classroom.question.skip": (Nothing, Message),
 }
 """The parameters and the value of each call."""
 

@@ -95,7 +95,7 @@ class WorkloadCommands:
     async def _start(self, wanted: Start) -> Started:
         roots = await self._roots()
         unfinished = await self._unfinished(roots)
-        if roots.order.state == "making" and self._made(roots) < roots.order.tasks or unfinished:
+        if roots.order.state == "creating" and self._made(roots) < roots.order.tasks or unfinished:
             left = (
                 f"{unfinished:,} of its tasks are not finished" if unfinished else "its tasks are still being created"
             )
@@ -107,7 +107,7 @@ class WorkloadCommands:
             roots = await self._roots()
         first = next_number(roots.tasks.cversion, roots.tasks.num_children) if roots.tasks is not None else 0
         tasks = wanted.tasks or wanted.rate * wanted.seconds
-        order = Order(uuid.uuid4().hex[:8], first, tasks, 0 if wanted.tasks else wanted.rate, wanted.work, "making")
+        order = Order(uuid.uuid4().hex[:8], first, tasks, 0 if wanted.tasks else wanted.rate, wanted.work, "creating")
         # The order comes last: whoever sees it finds the other two.
         data = {ASSIGN: write(Reassignments()), STATUS: write(Ledger()), TASKS: write(order)}
         known = dict(zip(ROOTS, (roots.tasks, roots.assign, roots.status), strict=True))
@@ -125,7 +125,7 @@ class WorkloadCommands:
         async with self._turn:
             roots = await self._roots()
             self._need_order(roots)
-            if roots.order.state == "making":
+            if roots.order.state == "creating":
                 await self._write_order(roots, msgspec.structs.replace(roots.order, state="stopped"))
             # Tasks may have been made until the order was written, and none is after that.
             return Stopped(self._made(await self._roots()))
@@ -167,7 +167,7 @@ class WorkloadCommands:
         roots = await self._roots(Sync(self._absolute(TASKS)))
         order, root = roots.order, roots.tasks
         made = self._made(roots)
-        if root is None or order.state != "making" or made >= order.tasks:
+        if root is None or order.state != "creating" or made >= order.tasks:
             return None
         count = min(AT_A_TIME, MOST_WAITING - root.num_children, order.tasks - made)
         if order.rate:

@@ -35,7 +35,7 @@ from zkbridge.protocol.base import Ms, Path, Sources
 from zkbridge.protocol.ensemble import Quorum
 from zkbridge.protocol.events import Chapter, MarkOn, Part, Story
 from zkbridge.protocol.groups import Group
-from zkbridge.protocol.scenarios import Play, ResultSpan, Step
+from zkbridge.protocol.scenarios import ResultSpan, ScenarioRun, Step
 from zkbridge.systems.zooscope import ZOOSCOPE
 
 MOST = 50
@@ -261,7 +261,7 @@ class Storyteller:
             return 2
         return 1 if draft.counts[ev.LeaderElected] + draft.counts[ev.LeaderLost] else 0
 
-    def play(self, play: Play | None, now: Ms) -> None:
+    def play(self, play: ScenarioRun | None, now: Ms) -> None:
         """The run of a scenario, after each change."""
         state = play.state if play is not None else ""
         if state != self._played[-1][1]:
@@ -269,11 +269,11 @@ class Storyteller:
             self._played.append((now, state))
         if play is None or state != "running":
             return
-        results = [step for step in play.steps if step.found]
-        step = results[-1] if results else Step("", play.began, spans=[ResultSpan(f"{play.title}.")])
+        results = [step for step in play.steps if step.result]
+        step = results[-1] if results else Step("", play.started_at, spans=[ResultSpan(f"{play.title}.")])
         ident = f"{play.run}-{len(results)}"
         if self._drafts[-1].id != ident:
-            self._drafts.append(Draft(ident, "scenario", play.began, now, step))
+            self._drafts.append(Draft(ident, "scenario", play.started_at, now, step))
 
     def refresh(self, now: Ms) -> None:
         """Take in what is new, and tell again what is not over. To be called a few times a second."""
@@ -349,7 +349,7 @@ class Storyteller:
         ):
             return True  # where systems run, what is written is for the change table
         state = next((state for since, state in reversed(self._played) if since <= event.at), "")
-        return state == "running" or (state == "putting-back" and not isinstance(event, ev.QuorumLost))
+        return state == "running" or (state == "resetting" and not isinstance(event, ev.QuorumLost))
 
     @staticmethod
     def _takes(draft: Draft, event: Event, about: str) -> bool:
@@ -447,7 +447,7 @@ class Storyteller:
                         self._mark(told, matches[:1] if matches[0].who == span.ref else matches)
         marks = [mark.at for mark in told.marks]
         # It happened when its last event did, and not when the scenario began to wait for that.
-        end = max(marks, default=step.at + (step.ms or 0))
+        end = max(marks, default=step.at + (step.duration_ms or 0))
         chapter = Chapter(
             draft.id, min(step.at, *marks, end), told.parts, told.marks, end=end, sources=self._sources(told)
         )

@@ -35,7 +35,7 @@ SESSIONS = "sessions?offset=0&limit=50"
 
 TOPICS: tuple[str, ...] = (
     *("status", "ensemble", "servers", "lab", "stage", "groups", "story", "timeline", "workload", "alerts"),
-    *("scenario", "class", SESSIONS),
+    *("scenario", "classroom", SESSIONS),
 )
 
 NAMING_TOPICS = frozenset({"groups", "sessions"})

@@ -20,7 +20,7 @@ from zkbridge.model.connect_string import BadHosts, Hosts, parse
 from zkbridge.model.observations import LabFacts, Member, Usage
 from zkbridge.model.process_log import Record
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.phones import Class
+from zkbridge.protocol.phones import Classroom
 from zkbridge.zookeeper.sasl import DigestMd5
 
 DEADLINE = 8.0
@@ -176,7 +176,7 @@ PAUSE = 0.5
 """Seconds until the phones of the class are asked again when they did not answer."""
 
 LONGEST_CLASS = 1 << 20
-"""Bytes of the topic ``class``, at the most."""
+"""Bytes of the topic ``classroom``, at the most."""
 
 logger = logging.getLogger(__name__)
 
@@ -228,20 +228,20 @@ class BridgeLab:
             return None
         return lock
 
-    async def follow_class(self, changed: Callable[[Class], None]) -> None:
-        """Call ``changed`` with each value of the topic ``class``. Runs until it is cancelled."""
+    async def follow_class(self, changed: Callable[[Classroom], None]) -> None:
+        """Call ``changed`` with each value of the topic ``classroom``. Runs until it is cancelled."""
         while self._phones:
             try:
                 reader, writer = await asyncio.open_unix_connection(self._phones, limit=LONGEST_CLASS)
                 try:
                     writer.write(msgspec.json.encode({"method": "follow"}) + b"\n")
                     while line := await reader.readline():
-                        changed(msgspec.json.decode(line, type=Class))
+                        changed(msgspec.json.decode(line, type=Classroom))
                 finally:
                     writer.close()
             except (OSError, ValueError) as error:  # the process may still be starting
                 logger.info("the phones of the class do not answer: %r", error)
-            changed(Class())
+            changed(Classroom())
             await asyncio.sleep(PAUSE)
         await asyncio.Event().wait()
 

@@ -10,7 +10,7 @@ A phone is awake while its page answers. If it does not, this process sends no m
 nothing that it is told. So ZooKeeper ends the session after its timeout, as it does with a process that has stopped. A
 phone that wakes before that keeps its session. After that it gets a new one, and a znode at the end of the line.
 
-The bridge asks at a Unix socket, one question on each connection. With ``follow`` it gets the topic ``class`` after
+The bridge asks at a Unix socket, one question on each connection. With ``follow`` it gets the topic ``classroom`` after
 each change.
 """
 
@@ -48,7 +48,7 @@ from zkbridge.protocol.phones import (
     MOST,
     Answer,
     Ask,
-    Class,
+    Classroom,
     Close,
     Departure,
     Heard,
@@ -200,7 +200,7 @@ class Candidate:
         self.session.awake.clear()
         self.silent = clock()
         fields: dict[str, Any] = {"state": "silent", "since": self.silent} if self.path else {}
-        self.set(why=why, **fields)
+        self.set(reason=why, **fields)
 
     def wake(self) -> None:
         if self.session is None or self.silent is None:
@@ -219,7 +219,7 @@ class Candidate:
         session, tasks = self.session, self._tasks
         self.session, self.silent, self._tasks = None, None, []
         if session is not None:
-            self.set(why=why)
+            self.set(reason=why)
         return _close(session, tasks)
 
     # what its session says
@@ -251,7 +251,7 @@ class Candidate:
         """Its znode is gone."""
         expected = self.phone.state == "silent" or self.session is None
         self.path, self.watched, self.leads = "", "", False
-        self.set(state="gone", since=at, why=self.phone.why if expected else "lost", watches="")
+        self.set(state="gone", since=at, reason=self.phone.reason if expected else "lost", watches="")
         self._look.set()
 
     async def _connecting(self, session: Session) -> None:
@@ -292,7 +292,7 @@ class Candidate:
                 self._line.gone(self.path, clock())
                 return
             if self.phone.state == "silent" and self.silent is None:
-                self.set(state="in", since=clock(), why="")
+                self.set(state="in", since=clock(), reason="")
             place = order.index(name_of(self.path))
             if place == 0:
                 if not self.leads:
@@ -394,7 +394,7 @@ class Line:
         for follower in self.followers:
             follower.set()
 
-    def value(self) -> Class:
+    def value(self) -> Classroom:
         now = clock()
         shown = {one.name: one.phone for one in self._known.values() if _shown(one, now)}
         leader = next((one.name for one in self._standing.values() if one.leads), "")
@@ -403,7 +403,7 @@ class Line:
         door: Literal["open", "closed"] = "open" if self.is_open else "closed"
         together = wave(list(self._departures.values()))
         unanswered = self._is_unanswered(now)
-        return Class(door, int(TIMEOUT * 1000), shown, leader, last, together, question, unanswered, self.shows)
+        return Classroom(door, int(TIMEOUT * 1000), shown, leader, last, together, question, unanswered, self.shows)
 
     def _is_unanswered(self, now: Ms) -> bool:
         if self._observer is None or self.reached.is_set() or now - self._lost < UNANSWERED:
@@ -428,7 +428,7 @@ class Line:
         if self.is_open:
             return True
         candidate = self._known.get(login)
-        return candidate is not None and (candidate.session is not None or candidate.phone.why != "sent-away")
+        return candidate is not None and (candidate.session is not None or candidate.phone.reason != "dismissed")
 
     def vote(self, answer: Answer) -> None:
         """Record or change a vote. Raise `Refused` if it is not accepted."""
@@ -478,9 +478,9 @@ class Line:
         """Close the class, and the sessions of all phones. Those that had left before are newcomers now, too."""
         self.is_open = False
         phones = list(self._known.values())
-        await asyncio.gather(*(one.leave("sent-away") for one in phones))
+        await asyncio.gather(*(one.leave("dismissed") for one in phones))
         for phone in phones:
-            phone.set(why="sent-away")
+            phone.set(reason="dismissed")
 
     def heard(self, logins: Collection[str]) -> None:
         """The pages of these ``logins`` answer. Phones whose pages have not answered for a while fall asleep."""
@@ -489,7 +489,7 @@ class Line:
             phone = self._known.get(login)
             if phone is not None:
                 phone.heard = now
-                if phone.phone.why != "asleep":
+                if phone.phone.reason != "asleep":
                     continue
                 if phone.session is not None:
                     phone.wake()
@@ -548,7 +548,7 @@ class Line:
         """It has a new znode."""
         self._standing[phone.path] = phone
         number = sequence_of(phone.path) or 0
-        phone.set(state="in", since=clock(), number=number, watches="", fired=None, after="", soon=False)
+        phone.set(state="in", since=clock(), number=number, watches="", fired_at=None, fired_by="", soon=False)
         for one in self._standing.values():
             if one.watched == phone.path:  # it saw the znode before this process had the answer
                 one.set(watches=phone.name, soon=False)
@@ -562,9 +562,9 @@ class Line:
         self.gone(path, at)
         departure = self._departures.get(path)
         if departure is not None:
-            woken = [*departure.woken, phone.name]
-            self._departures[path] = msgspec.structs.replace(departure, woken=woken)
-            phone.set(fired=at, after=departure.who, watches="")
+            woken = [*departure.notified, phone.name]
+            self._departures[path] = msgspec.structs.replace(departure, notified=woken)
+            phone.set(fired_at=at, fired_by=departure.name, watches="")
 
     def gone(self, path: str, at: Ms) -> None:
         """A znode was deleted. Several sessions say so, and the first one counts."""
@@ -576,7 +576,9 @@ class Line:
         left = len(self._standing)
         # After ZooKeeper has deleted the empty election, its numbers begin again, so an older znode can have this path.
         self._departures.pop(path, None)
-        self._departures[path] = Departure(phone.name, phone.phone.number, at, phone.phone.why, led, silent, line=left)
+        self._departures[path] = Departure(
+            phone.name, phone.phone.number, at, phone.phone.reason, led, silent, remaining_count=left
+        )
         while len(self._departures) > MOST:
             del self._departures[next(iter(self._departures))]
 
@@ -635,8 +637,8 @@ def wave(departures: Sequence[Departure]) -> Wave | None:
         together.append(one)
     if len(together) < MANY:
         return None
-    gone, reasons = {one.who for one in together}, {one.why for one in together}
-    woken = {name for one in together for name in one.woken} - gone
+    gone, reasons = {one.name for one in together}, {one.reason for one in together}
+    woken = {name for one in together for name in one.notified} - gone
     why = reasons.pop() if len(reasons) == 1 else ""
     return Wave(len(gone), len(woken), together[-1].at, together[0].at, why)
 
@@ -667,13 +669,13 @@ class Answers:
             "phone.heard": self._heard,
             "phone.answer": self._answer,
             "phone.read": self._read,
-            "class.open": self._open,
-            "class.close": self._close,
-            "class.end": self._end,
-            "class.show": self._show,
-            "class.question": self._ask,
-            "class.question.close": self._close_question,
-            "class.question.skip": self._skip,
+            "classroom.open": self._open,
+            "classroom.close": self._close,
+            "classroom.end": self._end,
+            "classroom.show": self._show,
+            "classroom.question": self._ask,
+            "classroom.question.close": self._close_question,
+            "classroom.question.skip": self._skip,
         }
 
     def connected(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -754,7 +756,7 @@ class Answers:
         return self._line.named(msgspec.convert(params, Login).by)
 
     async def _show(self, params: dict[str, Any]) -> Message:
-        address = msgspec.convert(params, Show).address
+        address = msgspec.convert(params, Show).url
         if address and not PAGE.fullmatch(address):
             raise Refused("bad-request", "This is no address of a page: it begins with one '/'.")
         self._line.shows = address

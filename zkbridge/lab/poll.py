@@ -33,7 +33,7 @@ class Poll(msgspec.Struct):
         if self.question is None:
             return None
         answers = dict(sorted(Counter(self.answers.values()).items()))
-        return msgspec.structs.replace(self.question, answers=answers, people=len({*logins, *self.answers}))
+        return msgspec.structs.replace(self.question, answers=answers, participant_count=len({*logins, *self.answers}))
 
     def ask(self, asked: Ask) -> str:
         """Returns the id of the question. Raise `Refused` if it is too long, or has too few or too many options."""
@@ -43,7 +43,7 @@ class Poll(msgspec.Struct):
         if not 2 <= len(options) <= 6 or not all(0 < len(option) <= LONGEST_OPTION for option in options):
             raise Refused("bad-request", f"A question has 2 to 6 answers, each with 1 to {LONGEST_OPTION} characters.")
         letters = dict(zip(ascii_lowercase, options, strict=False))
-        self.question = Question(uuid.uuid4().hex[:12], text, letters, open=True, by=asked.by)
+        self.question = Question(uuid.uuid4().hex[:12], text, letters, open=True, source=asked.source)
         self.answers = {}
         return self.question.id
 
@@ -67,11 +67,11 @@ class Poll(msgspec.Struct):
         if self.question is None:
             raise Refused("invalid-state", "There is no question.")
         self.question = msgspec.structs.replace(self.question, open=False)
-        if closed.right:
-            if closed.right not in self.question.options:
+        if closed.correct:
+            if closed.correct not in self.question.options:
                 raise Refused("bad-request", "This question has no such answer.")
-            why = closed.why.strip()[:LONGEST]
-            self.question = msgspec.structs.replace(self.question, right=closed.right, why=why)
+            why = closed.explanation.strip()[:LONGEST]
+            self.question = msgspec.structs.replace(self.question, correct=closed.correct, explanation=why)
 
     def skip(self) -> None:
         self.question, self.answers = None, {}

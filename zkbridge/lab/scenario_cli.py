@@ -22,10 +22,10 @@ from zkbridge.protocol import patch
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.clusters import PREVIEW
 from zkbridge.protocol.frames import Beat, Call, Delta, Hello, Result, Snapshot, Subscribe, Trouble
-from zkbridge.protocol.scenarios import Fact, Play, Scenarios, Step, Table
+from zkbridge.protocol.scenarios import Check, ScenarioRun, Scenarios, Step, Table
 
 TOPIC = "scenario"
-OPEN = ("running", "holding", "putting-back")
+OPEN = ("running", "holding", "resetting")
 
 _frames = msgspec.json.Decoder(Hello | Beat | Snapshot | Delta | Trouble | Result)
 
@@ -62,7 +62,7 @@ class Player:
         if self._connection is not None:
             await self._connection.close()
 
-    async def known(self, ready: Callable[[Scenarios], bool] = lambda value: bool(value.known)) -> Scenarios:
+    async def known(self, ready: Callable[[Scenarios], bool] = lambda value: bool(value.available)) -> Scenarios:
         """The scenarios, when ``ready`` accepts them."""
         if self._value and ready(now := msgspec.convert(self._value, Scenarios)):
             return now
@@ -71,7 +71,9 @@ class Player:
                 return value
         raise _gone()
 
-    async def play(self, name: str, tell: Callable[[Play], None], *, hold: bool = False, slow: bool = False) -> Play:
+    async def play(
+        self, name: str, tell: Callable[[ScenarioRun], None], *, hold: bool = False, slow: bool = False
+    ) -> ScenarioRun:
         """Start a scenario, give each change to ``tell`` until it has ended, and return the run. Raise `CannotPlay`.
         With ``hold``, the final state stays until `put_back`. With ``slow``, there are pauses for people."""
         asked = await self._ask("scenario.run", {"name": name, "hold": hold, "slow": slow})
@@ -81,7 +83,7 @@ class Player:
                 if result.problem is not None:
                     raise CannotPlay(result.problem)
                 run = str((result.value or {})["run"])
-            play = value.play if value is not None else self._play()
+            play = value.current if value is not None else self._play()
             if play is None or not run or play.run != run:
                 continue
             tell(play)
@@ -95,7 +97,7 @@ class Player:
 
     async def put_back(self) -> None:
         """Put everything back after a hold."""
-        await self._ask("scenario.putback", {})
+        await self._ask("scenario.reset", {})
 
     async def _ask(self, method: str, params: dict[str, Any]) -> int:
         assert self._connection is not None
@@ -104,8 +106,8 @@ class Player:
         await self._connection.send(msgspec.json.encode(call), text=True)
         return self._call
 
-    def _play(self) -> Play | None:
-        return msgspec.convert(self._value, Scenarios).play if self._value else None
+    def _play(self) -> ScenarioRun | None:
+        return msgspec.convert(self._value, Scenarios).current if self._value else None
 
     async def _values(self) -> AsyncIterator[tuple[Scenarios | None, Result | None]]:
         """The topic's value at each change, and results as they come."""
@@ -150,7 +152,7 @@ class RunPrinter:
         """How many of each were printed."""
         self._begun = self._held = self._ended = False
 
-    def __call__(self, play: Play) -> None:
+    def __call__(self, play: ScenarioRun) -> None:
         say = self._terminal.say
         if not self._begun:
             self._begun = True
@@ -159,17 +161,17 @@ class RunPrinter:
             pass
         if play.state == "holding" and not self._held:
             self._held = True
-            say(f"  {play.words}")
+            say(f"  {play.message}")
             say("  Holding the final state for up to ten minutes. Press Enter to reset the lab.")
         if play.state in _ENDS and not self._ended:
             self._ended = True
-            say(f"  {_ENDS[play.state]}  {play.words}")
+            say(f"  {_ENDS[play.state]}  {play.message}")
 
-    def _tell_one(self, play: Play) -> bool:
+    def _tell_one(self, play: ScenarioRun) -> bool:
         """Print the next step that is done, or the next fact that belongs to a printed step."""
         steps, facts, tables = self._steps, self._facts, self._tables
-        if facts < len(play.facts) and play.facts[facts].step < steps:
-            self._terminal.say(_fact(play.facts[facts]))
+        if facts < len(play.checks) and play.checks[facts].step < steps:
+            self._terminal.say(_fact(play.checks[facts]))
             self._facts += 1
         elif tables < len(play.tables) and play.tables[tables].step < steps:
             self._lines(_table(play.tables[tables]))
@@ -187,21 +189,21 @@ class RunPrinter:
 
 
 def _step(number: int, step: Step) -> list[str]:
-    took = "" if step.ms is None else f"  [{step.ms / 1000:.2f} s]"
-    lines = [f"  {number:>2}. {step.words}{'  (failed)' if step.state == 'failed' else ''}{took}"]
-    return [*lines, f"      {step.found}"] if step.found else lines
+    took = "" if step.duration_ms is None else f"  [{step.duration_ms / 1000:.2f} s]"
+    lines = [f"  {number:>2}. {step.description}{'  (failed)' if step.state == 'failed' else ''}{took}"]
+    return [*lines, f"      {step.result}"] if step.result else lines
 
 
-def _fact(fact: Fact) -> str:
-    if fact.holds:
-        same = fact.expected == fact.found
-        return f"      ✓ {fact.words}: {fact.found}{'' if same else f' (expected {fact.expected})'}"
-    return f"      ✗ {fact.words}: {fact.found}, but expected {fact.expected}"
+def _fact(fact: Check) -> str:
+    if fact.passed:
+        same = fact.expected == fact.actual
+        return f"      ✓ {fact.description}: {fact.actual}{'' if same else f' (expected {fact.expected})'}"
+    return f"      ✗ {fact.description}: {fact.actual}, but expected {fact.expected}"
 
 
 def _table(table: Table) -> list[str]:
-    rows = [table.head, *table.rows]
-    widths = [max(len(row[column]) for row in rows) for column in range(len(table.head))]
+    rows = [table.columns, *table.rows]
+    widths = [max(len(row[column]) for row in rows) for column in range(len(table.columns))]
     lines = ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
     return [f"      {table.title}", *(f"        {line}" for line in lines)]
 
@@ -264,7 +266,7 @@ async def _play(socket: str, name: str, terminal: Terminal, hold: bool) -> Score
     letting_go: list[asyncio.Task[None]] = []
     teller = RunPrinter(terminal)
 
-    def tell(play: Play) -> None:
+    def tell(play: ScenarioRun) -> None:
         teller(play)
         if play.state == "holding" and not letting_go:
             letting_go.append(asyncio.create_task(_let_go(player)))
@@ -274,12 +276,12 @@ async def _play(socket: str, name: str, terminal: Terminal, hold: bool) -> Score
             await _ready(player, name)
             play = asyncio.create_task(player.play(name, tell, hold=hold))
             try:
-                ended: Play = await asyncio.shield(play)
+                ended: ScenarioRun = await asyncio.shield(play)
             except asyncio.CancelledError:
                 terminal.say("  Canceling and resetting the lab …")
                 await player.cancel()
                 ended = await play
-            return Score(name, ended.state, ended.words)
+            return Score(name, ended.state, ended.message)
     except CannotPlay as error:
         terminal.say(f"\n{name}\n  REFUSED  {error}")
         return Score(name, "refused", str(error))
@@ -299,7 +301,9 @@ async def _ready(player: Player, name: str) -> None:
     try:
         async with asyncio.timeout(READY):
             await player.known(
-                lambda value: bool(value.known) and (name not in value.known or not value.known[name].hindered)
+                lambda value: (
+                    bool(value.available) and (name not in value.available or not value.available[name].blocked_reason)
+                )
             )
     except TimeoutError:
         pass

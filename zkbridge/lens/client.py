@@ -30,34 +30,39 @@ LONGEST = 300
 """Characters of a path in a `ClientStep`."""
 
 NO_NODE = -101
-NO_SUCH_ZNODE = "no such znode"
+NO_SUCH_ZNODE = "NoNode"
 _ERRORS = {
     NO_NODE: NO_SUCH_ZNODE,
-    -102: "not allowed",
-    -103: "another version",
-    -108: "an ephemeral znode has no children",
-    -110: "exists already",
-    -111: "it has children",
-    -112: "the session has expired",
-    -115: "the login failed",
+    -102: "NoAuth",
+    -103: "BadVersion",
+    -108: "NoChildrenForEphemerals",
+    -110: "NodeExists",
+    -111: "NotEmpty",
+    -112: "SessionExpired",
+    -115: "AuthFailed",
 }
 
 _EVENT = -1
 """The number of an event. Pings, logins and lists of watches have negative numbers too. Their answers tell nothing."""
 
 _CREATED, _DELETED, _CHANGED, _CHILDREN = 1, 2, 3, 4
-_EVENTS = {_CREATED: "created", _DELETED: "deleted", _CHANGED: "changed", _CHILDREN: "children"}
+_EVENTS = {
+    _CREATED: "NodeCreated",
+    _DELETED: "NodeDeleted",
+    _CHANGED: "NodeDataChanged",
+    _CHILDREN: "NodeChildrenChanged",
+}
 
 _NAMES = {
     **dict.fromkeys(frames.CREATED, "create"),
     **dict.fromkeys(frames.DELETED, "delete"),
-    **dict.fromkeys(frames.LISTED, "list"),
+    **dict.fromkeys(frames.LISTED, "getChildren"),
     frames.EXISTS: "exists",
-    frames.GET: "get",
-    frames.ADD_WATCH: "watch",
-    frames.REMOVE_WATCHES: "remove watches",
-    frames.CLOSE: "close the session",
-    frames.MULTI: "several at once",
+    frames.GET: "getData",
+    frames.ADD_WATCH: "addWatch",
+    frames.REMOVE_WATCHES: "removeWatches",
+    frames.CLOSE: "closeSession",
+    frames.MULTI: "multi",
 }
 
 
@@ -158,7 +163,7 @@ class Session:
             line.since, line.looks = now, 0
             if kind == _DELETED and path != parent:
                 _learn(line, path)
-        self._tell(ClientStep(now, f"woken: {_EVENTS[kind]}", path[:LONGEST]))
+        self._tell(ClientStep(now, f"event: {_EVENTS[kind]}", path[:LONGEST]))
 
     def _enter(self, parent: Path, now: Ms) -> None:
         """It tries to create a sequential znode there."""

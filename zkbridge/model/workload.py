@@ -44,7 +44,7 @@ class Order(msgspec.Struct, frozen=True, omit_defaults=True):
     """Tasks created in a second; 0: as fast as possible."""
     work: int = 0
     """ms that a task takes."""
-    state: Literal["", "making", "stopped"] = ""
+    state: Literal["", "creating", "stopped"] = ""
     """``stopped``: no more tasks are created, but existing ones are done."""
 
 

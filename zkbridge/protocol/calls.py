@@ -112,7 +112,7 @@ BY: frozenset[str] = frozenset(
 DEMONSTRATIONS: tuple[str, ...] = ("scenario.run", "workload.run")
 """Demonstrations in a lab."""
 
-SCENARIO: tuple[str, ...] = ("scenario.cancel", "scenario.putback")
+SCENARIO: tuple[str, ...] = ("scenario.cancel", "scenario.reset")
 """Other calls that need the permission ``scenario.run``."""
 
 WORKLOAD: tuple[str, ...] = ("workload.start", "workload.stop", "workload.clear")

@@ -23,7 +23,7 @@ class Fault(Message, frozen=True):
     id: str
     kind: FaultKind
     """What was done. ``server.exit``: a server ended by itself, or from outside Zooscope."""
-    who: str
+    subject: str
     """``node-3`` or ``server-1``. For a link: one end, which can be ``ensemble``."""
     since: Ms
     undo: str
@@ -31,12 +31,12 @@ class Fault(Message, frozen=True):
     to: str = ""
     """The other end of a link."""
     both: bool = True
-    """For a link: both ways, or only from ``who`` to ``to``."""
+    """For a link: both ways, or only from ``subject`` to ``to``."""
     until: Ms | None = None
     """When the lab repairs it by itself."""
-    by: str = ""
+    user: str = ""
     """Who did it."""
-    words: str = ""
+    message: str = ""
     """How slow a link is: '+200 ms ± 50, 64 kB/s, loses 10%'"""
 
 
@@ -46,7 +46,7 @@ class Link(Message, frozen=True):
     origin: str
     to: str
     state: Literal["cut", "slow"]
-    words: str = ""
+    message: str = ""
     """How slow it is."""
 
 
@@ -63,7 +63,7 @@ class EndedNode(Message, frozen=True):
     """A node whose process has ended; `node.start` starts it again once its znodes are gone."""
 
     at: Ms
-    how: str
+    reason: str
     """Such as 'kill -9', 'stopped', 'exit code 1'"""
 
 
@@ -84,7 +84,7 @@ class Lab(Message, frozen=True):
     """The running processes, by name; measured every 2 s."""
     nodes: int = 0
     """How many nodes run."""
-    most: int = 0
+    max_nodes: int = 0
     """How many can run."""
     network: bool = False
     """Whether links can be cut and slowed down. Not every system can do this."""
@@ -92,6 +92,6 @@ class Lab(Message, frozen=True):
     ended: dict[str, EndedNode] = {}
     """Nodes that have ended and were neither started again nor dismissed, by name; at most 40. ``lab.heal`` does not
     start them."""
-    costs: dict[str, str] = {}
+    quorum_warnings: dict[str, str] = {}
     """Links between servers that cannot be cut without losing the quorum, and why. Keys are as in ``links``, and the
     second end can be ``ensemble``."""

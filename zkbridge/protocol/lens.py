@@ -1,4 +1,4 @@
-"""Topic ``lens``: clients that connect through Zooscope, and how each takes part in elections."""
+"""Topic ``tracing``: clients that connect through Zooscope, and how each takes part in elections."""
 
 from __future__ import annotations
 
@@ -14,16 +14,16 @@ class ClientStep(Message, frozen=True):
     """A request of a client, or an event that woke it."""
 
     at: Ms
-    what: str
-    """'create', 'exists', 'get', 'list' …, 'woken: deleted' …, 'connected' or 'connection lost'."""
+    operation: str
+    """'create', 'exists', 'getData' …, 'event: NodeDeleted' …, 'connected' or 'connection lost'."""
     path: Path = ""
     watch: bool = False
     """Whether it asked to be told of the next change."""
-    failed: str = ""
+    error: str = ""
     """Why it was refused."""
 
 
-class LensClient(Message, frozen=True):
+class TracedClient(Message, frozen=True):
     session: Hex
     """'' where the client cannot be read."""
     znodes: list[Path]
@@ -31,7 +31,7 @@ class LensClient(Message, frozen=True):
     watches: list[Path]
     """Znodes of which a change would wake it, 100 at the most."""
     verdict: Verdict
-    says: str
+    message: str
     """The verdict in words."""
     children: list[Path] = []
     """Those of ``watches`` of which each new or deleted child wakes it."""
@@ -43,24 +43,24 @@ class LensClient(Message, frozen=True):
     """When it first connected."""
     timeout: int = 0
     """Of its session, ms."""
-    lost: Ms | None = None
+    disconnected_at: Ms | None = None
     """When its connection ended."""
     ended: bool = False
     """Whether its session has ended."""
     group: Path = ""
     """The election that the verdict is about."""
-    place: int | None = None
+    position: int | None = None
     """There; 1 leads."""
-    judged: Ms = 0
+    judged_at: Ms = 0
     """When it did the last thing in that election that the verdict counts."""
     steps: list[ClientStep] = []
     """What it did last, the oldest first."""
 
 
-class Lens(Message, frozen=True):
+class Tracing(Message, frozen=True):
     address: str
     """Where clients connect, as a connect string; '' where Zooscope offers no address."""
-    clients: list[LensClient]
+    clients: list[TracedClient]
     """The latest first, and 200 at the most."""
-    more: int = 0
+    omitted_count: int = 0
     """Clients that are left out."""

@@ -1,4 +1,4 @@
-"""Topic ``class``: the phones of a class that takes part in a lab, each as a candidate in the class's own election.
+"""Topic ``classroom``: the phones of a class that takes part in a lab, each as a candidate in the class's own election.
 Also its calls."""
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ its phone."""
 MOST = 350
 """Phones that can be in line at the same time."""
 
-Why = Literal["", "left", "crashed", "asleep", "lost", "sent-away"]
+Why = Literal["", "left", "crashed", "asleep", "lost", "dismissed"]
 
 
 class Phone(Message, frozen=True):
@@ -27,48 +27,48 @@ class Phone(Message, frozen=True):
     """When ``state`` began."""
     number: int
     """The number at the end of the name of its znode, or of its last one. The phones stand in line by this number."""
-    why: Why = ""
+    reason: Why = ""
     """Why it is silent or gone. If it is ``in``: why its znode before this one was deleted.
 
     ``left``: it closed its session. ``crashed``: its owner pressed 'Crash'. ``asleep``: its page was closed, or does
-    not answer. ``lost``: its session or its znode ended though it was awake. ``sent-away``: the lecturer ended all
+    not answer. ``lost``: its session or its znode ended though it was awake. ``dismissed``: the lecturer ended all
     sessions."""
     watches: str = ""
     """The name of the phone whose znode it watches. '' if it leads, or does not watch anything yet."""
-    fired: Ms | None = None
+    fired_at: Ms | None = None
     """When its watch fired the last time."""
-    after: str = ""
+    fired_by: str = ""
     """The name of the phone whose znode was deleted then."""
 
 
 class Departure(Message, frozen=True):
     """The end of a phone's znode, and whom that woke."""
 
-    who: str
+    name: str
     number: int
     at: Ms
     """When the znode was deleted."""
-    why: Why
-    led: bool = False
+    reason: Why
+    was_leader: bool = False
     """Whether the phone led."""
-    silent: Ms | None = None
+    silent_since: Ms | None = None
     """Since when it had been silent. The session lived on from then until ``at``."""
-    woken: list[str] = []
+    notified: list[str] = []
     """The phones whose watch fired because of it."""
-    line: int = 0
+    remaining_count: int = 0
     """How many znodes were left in line."""
 
 
 class Wave(Message, frozen=True):
     """Several phones that went at about the same time."""
 
-    gone: int
-    woken: int
+    departed_count: int
+    notified_count: int
     """How many of the others were woken by that."""
     since: Ms
     """When the first one went."""
     until: Ms
-    why: Why = ""
+    reason: Why = ""
     """'' if it was not the same for all."""
 
 
@@ -81,22 +81,22 @@ class Question(Message, frozen=True):
     """The possible answers, by their letters: ``a``, ``b`` …"""
     answers: dict[str, int] = {}
     """How many have chosen each option."""
-    people: int = 0
+    participant_count: int = 0
     """How many phones are in line, together with the others who have answered."""
     open: bool = False
     """Whether people can answer, and change their answer."""
-    right: str = ""
+    correct: str = ""
     """The letter of the right answer; '' until it has happened."""
-    why: str = ""
+    explanation: str = ""
     """Why that is right: one or two sentences."""
-    by: Literal["lecturer", "scenario"] = "lecturer"
+    source: Literal["lecturer", "scenario"] = "lecturer"
     """Who says what was right."""
 
 
-class Class(Message, frozen=True):
+class Classroom(Message, frozen=True):
     """The same value for everybody. A phone knows its name, and finds its place in it."""
 
-    door: Literal["", "open", "closed"] = ""
+    admission: Literal["", "open", "closed"] = ""
     """``closed``: only phones that are in line can return. '' if there is no lab, or if this is not known now."""
     timeout: int = 0
     """The timeout of the phones' sessions, ms."""
@@ -109,9 +109,9 @@ class Class(Message, frozen=True):
     wave: Wave | None = None
     """Set if several phones went at about the same time as the last one."""
     question: Question | None = None
-    unanswered: bool = False
+    unreachable: bool = False
     """No server answers any phone, so nobody can lead, whatever the rest says."""
-    shows: str = ""
+    follow_url: str = ""
     """What the lecturer shows, for whoever wants to follow: the address of a page, with its query. '' if nothing."""
 
 
@@ -140,11 +140,11 @@ class Answer(Request, frozen=True):
 
 
 class Ask(Request, frozen=True):
-    """``class.question``: ask the class, in place of the question before. ``options``: two to six answers."""
+    """``classroom.question``: ask the class, in place of the question before. ``options``: two to six answers."""
 
     text: str
     options: list[str]
-    by: Literal["lecturer", "scenario"] = "lecturer"
+    source: Literal["lecturer", "scenario"] = "lecturer"
 
 
 class Opened(Message, frozen=True):
@@ -154,17 +154,16 @@ class Opened(Message, frozen=True):
 
 
 class Show(Request, frozen=True):
-    """``class.show``: let the class follow to this address of a page; '' ends it."""
+    """``classroom.show``: let the class follow to this address of a page; '' ends it."""
 
-    address: str
+    url: str
 
 
 class Close(Request, frozen=True):
-    """``class.question.close``: let nobody answer any more, because it happens now. With ``right``: it has happened,
-    and this was the right answer. ``why`` explains it."""
+    """``classroom.question.close``: close the voting, and reveal the answer if ``correct`` is given."""
 
-    right: str = ""
-    why: str = ""
+    correct: str = ""
+    explanation: str = ""
 
 
 class Heard(Request, frozen=True):
@@ -175,4 +174,4 @@ class Heard(Request, frozen=True):
 
 
 class Nothing(Request, frozen=True):
-    """``class.open``, ``class.close``, ``class.end``, ``class.question.skip``"""
+    """``classroom.open``, ``classroom.close``, ``classroom.end``, ``classroom.question.skip``"""

@@ -7,7 +7,7 @@ from typing import Literal
 from zkbridge.protocol.base import Hex, Message, Ms, Path, Request
 
 StepState = Literal["running", "done", "failed"]
-PlayState = Literal["running", "holding", "putting-back", "passed", "failed", "cancelled"]
+PlayState = Literal["running", "holding", "resetting", "passed", "failed", "cancelled"]
 Ending = Literal["passed", "failed", "cancelled"]
 
 
@@ -29,7 +29,7 @@ class Cancel(Request, frozen=True):
 
 
 class PutBack(Request, frozen=True):
-    """``scenario.putback``: the end was looked at for long enough. Value: `Begun`. Refused where none holds."""
+    """``scenario.reset``: the end was looked at for long enough. Value: `Begun`. Refused where none holds."""
 
     name: str = ""
     """Which one is thought to hold; refused where it is another."""
@@ -46,11 +46,11 @@ class Scenario(Message, frozen=True):
 
     name: str
     title: str
-    shows: str
+    description: str
     """What a class sees."""
-    needs: str
+    requirements: str
     """What the lab must have."""
-    hindered: str = ""
+    blocked_reason: str = ""
     """Why it cannot run now."""
     commands: list[str] = []
     """What to type in a terminal, if this lab has the wrong number of servers: for a lab with a page, and for one
@@ -71,34 +71,34 @@ class ResultSpan(Message, frozen=True):
 class Step(Message, frozen=True):
     """Something that the run did or waited for."""
 
-    words: str
+    description: str
     at: Ms
     state: StepState = "running"
-    ms: float | None = None
+    duration_ms: float | None = None
     """How long it took."""
-    found: str = ""
+    result: str = ""
     """The result, with measured times. It is also the headline of the story."""
     spans: list[ResultSpan] = []
     """The same result as structured spans."""
 
 
-class Fact(Message, frozen=True):
+class Check(Message, frozen=True):
     """Something that must be so if the scenario is understood, as it was found on the topics that pages show."""
 
-    words: str
+    description: str
     expected: str
-    found: str
-    holds: bool
+    actual: str
+    passed: bool
     at: Ms
     step: int
     """The number of the step in which it was checked, from 0."""
 
 
 class Table(Message, frozen=True):
-    """Several findings side by side. Each row has as many cells as ``head``."""
+    """Several findings side by side. Each row has as many cells as ``columns``."""
 
     title: str
-    head: list[str]
+    columns: list[str]
     rows: list[list[str]]
     step: int
     """The number of its step, from 0."""
@@ -109,7 +109,7 @@ class Table(Message, frozen=True):
 class Write(Message, frozen=True):
     """The last write of a node to the storage outside ZooKeeper."""
 
-    by: str
+    node: str
     """The id of the node."""
     token: Hex
     """Its fencing token."""
@@ -117,7 +117,7 @@ class Write(Message, frozen=True):
     """What the storage did with it; '' if it has not said so during this run."""
 
 
-class Asked(Message, frozen=True):
+class ScenarioQuestion(Message, frozen=True):
     """A question to the class, before a step shows the answer."""
 
     text: str
@@ -125,27 +125,27 @@ class Asked(Message, frozen=True):
     at: Ms
     step: int
     """The number of the step that follows, from 0."""
-    right: int | None = None
+    correct: int | None = None
     """The number of the right option, from 0. None until the scenario has checked it."""
-    why: str = ""
+    explanation: str = ""
     """Why it is right. '' until then."""
 
 
-class Play(Message, frozen=True):
+class ScenarioRun(Message, frozen=True):
     """A run: the one under way, or the last one."""
 
     run: str
     name: str
     title: str
     state: PlayState
-    by: str
-    began: Ms
+    user: str
+    started_at: Ms
     steps: list[Step] = []
-    facts: list[Fact] = []
+    checks: list[Check] = []
     tables: list[Table] = []
-    questions: list[Asked] = []
-    ended: Ms | None = None
-    words: str = ""
+    questions: list[ScenarioQuestion] = []
+    ended_at: Ms | None = None
+    message: str = ""
     """How it ended, and why. While it holds: the result of its checks."""
     until: Ms | None = None
     """When everything is put back, if it holds."""
@@ -153,27 +153,27 @@ class Play(Message, frozen=True):
     """The group that it is about now; '' for the usual one. The figure shows this group until the run ends."""
     writes: list[Write] = []
     """If the scenario is about the storage outside ZooKeeper: who writes to it. The figure then shows it."""
-    brief: Ms | None = None
+    highlight_at: Ms | None = None
     """When its main moment began, if that was too short to be seen."""
 
 
-class Ended(Message, frozen=True):
+class FinishedRun(Message, frozen=True):
     """A run that is over."""
 
     run: str
     name: str
     title: str
     state: Ending
-    by: str
-    began: Ms
-    ended: Ms
-    words: str = ""
+    user: str
+    started_at: Ms
+    ended_at: Ms
+    message: str = ""
 
 
 class Scenarios(Message, frozen=True):
-    """``order`` has the names of ``known`` in the order of the course; ``past`` the last 20 runs, newest first."""
+    """``order`` has the names of ``available`` in the order of the course; ``past`` the last 20 runs, newest first."""
 
-    known: dict[str, Scenario]
+    available: dict[str, Scenario]
     order: list[str]
-    play: Play | None = None
-    past: list[Ended] = []
+    current: ScenarioRun | None = None
+    past: list[FinishedRun] = []

@@ -56,8 +56,8 @@ MESSAGES: tuple[type, ...] = (
     sessions.Parting,
     scenarios.Scenarios,
     workload.Workload,
-    phones.Class,
-    lens.Lens,
+    phones.Classroom,
+    lens.Tracing,
 )
 
 

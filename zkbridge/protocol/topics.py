@@ -19,7 +19,7 @@ PARAMETERS: dict[str, frozenset[str]] = {
     "story": frozenset(),
     "timeline": frozenset({"group"}),
     "workload": frozenset(),
-    "class": frozenset(),
+    "classroom": frozenset(),
     "changes": frozenset({"limit", "under"}),
     "children": frozenset({"path", "offset", "limit", "order", "filter"}),
     "znode": frozenset({"path"}),
@@ -29,7 +29,7 @@ PARAMETERS: dict[str, frozenset[str]] = {
     "session": frozenset({"id"}),
     "search": frozenset({"q", "in", "how", "limit"}),
     "scenario": frozenset(),
-    "lens": frozenset(),
+    "tracing": frozenset(),
 }
 """Every topic with the parameters that it takes."""
 

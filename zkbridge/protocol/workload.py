@@ -26,29 +26,29 @@ class Violation(Message, frozen=True):
     """A task that was not in exactly one place for longer than reading takes."""
 
     task: int
-    what: Literal["lost", "double", "twice"]
+    kind: Literal["lost", "double", "twice"]
     """``lost``: it is nowhere; ``double``: it is in two places; ``twice``: it has more than one result."""
     at: Ms
 
 
 class Workload(Message, frozen=True):
-    """``state``: '' where there is none; ``making`` while tasks come; ``finishing`` when no more are to come; ``done``.
-    Values change twice a second at the most."""
+    """``state``: '' without a workload, then ``creating``, ``finishing`` (all tasks exist) and ``done``.
+    Updated at most twice per second."""
 
-    state: Literal["", "making", "finishing", "done"]
+    state: Literal["", "creating", "finishing", "done"]
     stopped: bool = False
     """Whether it was stopped before all tasks were created."""
     tasks: int = 0
     """How many tasks were requested."""
-    pace: int = 0
+    target_rate: int = 0
     """Tasks to create in a second; 0: as fast as possible."""
     work: int = 0
     """ms that a task takes."""
-    made: int = 0
+    created: int = 0
     waiting: int = 0
     assigned: int = 0
     done: int = 0
-    again: int = 0
+    reassigned: int = 0
     """Tasks that were given to another worker because the first one had died."""
     oldest: Ms | None = None
     """Since when the oldest waiting task has waited."""
@@ -62,7 +62,7 @@ class Workload(Message, frozen=True):
     """Tasks whose place is known."""
     violations: list[Violation] = []
     """The first 20 violations."""
-    violated: int = 0
+    violation_count: int = 0
     """How many violations there are."""
 
 

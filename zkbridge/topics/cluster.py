@@ -45,7 +45,7 @@ from zkbridge.protocol.base import Hex, Message, Ms, Path, Problem, Sources
 from zkbridge.protocol.ensemble import Role
 from zkbridge.protocol.events import Timeline
 from zkbridge.protocol.groups import Groups
-from zkbridge.protocol.phones import CLASS, Class
+from zkbridge.protocol.phones import CLASS, Classroom
 from zkbridge.protocol.scenarios import Scenarios
 from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.znodes import Change
@@ -133,7 +133,7 @@ class ClusterState:
         self._stages = Stages(tree, self._chronicle, self._finder, lab, sessions, self._faults.state, self._lens)
         self._workload = WorkloadView(tree, self._chronicle, lab.registry if lab else "")
         self._scenarios = Scenarios({}, [])
-        self._class = Class()
+        self._class = Classroom()
         self._second = 0
         self._unrecorded: Problem | None = None
         self._settle(now)
@@ -160,7 +160,7 @@ class ClusterState:
         groups = self._stages.refresh(now)
         self._chronicle.tree(self._ready([] if held else told), groups, now)
         self._tell_tasks()
-        self._stamps.touch("status", "changes", "timeline", "stage", "groups", "lens")
+        self._stamps.touch("status", "changes", "timeline", "stage", "groups", "tracing")
         self._settle(now)
 
     def on_protected(self, revocation: Revocation, now: Ms) -> None:
@@ -191,7 +191,7 @@ class ClusterState:
         self._children.forget()
         self.session_topics.changed()
         self._stamps.touch_all_paths()
-        self._stamps.touch("status", "changes", "groups", "stage", "story", "timeline", "lens")
+        self._stamps.touch("status", "changes", "groups", "stage", "story", "timeline", "tracing")
         self._settle(now)
 
     def on_session(self, facts: SessionFacts, now: Ms) -> None:
@@ -321,12 +321,12 @@ class ClusterState:
     def on_lens(self, address: str) -> None:
         """Clients can connect at this address, and all of them will be told."""
         self._lens.begin(address)
-        self._stamps.touch("lens")
+        self._stamps.touch("tracing")
 
     def on_client(self, client: SeenClient) -> None:
         """What a client does that connects there."""
         self._lens.take(client)
-        self._stamps.touch("lens", "stage")
+        self._stamps.touch("tracing", "stage")
 
     def on_node(self, client: SeenClient) -> None:
         """The same of a node of the lab."""
@@ -360,22 +360,22 @@ class ClusterState:
 
     def on_scenarios(self, scenarios: Scenarios, now: Ms) -> None:
         """The scenarios of the lab, and the progress of the current run."""
-        before, play = self._scenarios.play, scenarios.play
+        before, play = self._scenarios.current, scenarios.current
         self._scenarios = scenarios
         self._story.play(play, now)
         if play is not None and (
             before is None or (before.run, before.state, before.group) != (play.run, play.state, play.group)
         ):
             shown = play.group if play.state in ("running", "holding") else ""
-            self._stages.play(shown, play.began)
+            self._stages.play(shown, play.started_at)
             self._stamps.touch("stage", "timeline")
         self._stamps.touch("scenario")
 
-    def on_class(self, value: Class) -> None:
+    def on_class(self, value: Classroom) -> None:
         """What the process with the phones of a class says."""
         self._class = value
         self.marks.on_class(value)
-        self._stamps.touch("class", *(["stage"] if self._stages.on_class(value) else []))
+        self._stamps.touch("classroom", *(["stage"] if self._stages.on_class(value) else []))
 
     def on_usage(self, usage: Usage) -> None:
         """What the lab's processes need of the machine."""
@@ -409,7 +409,7 @@ class ClusterState:
         if self._stages.restless(now):
             self._stamps.touch("stage")
         if self._facts.state == "live" and self._lens.judge():
-            self._stamps.touch("lens", "stage")
+            self._stamps.touch("tracing", "stage")
         second = int(now // 1000)
         if second != self._second:
             self._second = second
@@ -520,13 +520,13 @@ class ClusterState:
             "children": lambda: self._children.value(topic),
             "timeline": lambda: self._timeline(topic.parameters.get("group", ""), now),
             "workload": self._workload.value,
-            "class": lambda: self._class,
+            "classroom": lambda: self._class,
             "plots": lambda: self.alert_monitor.value(topic),
             "alerts": lambda: self.alert_monitor.value(topic),
             "sessions": lambda: self.session_topics.value(topic),
             "session": lambda: self.session_topics.value(topic),
             "scenario": lambda: self._scenarios,
-            "lens": self._lens.value,
+            "tracing": self._lens.value,
             "changes": lambda: changes_view.value(topic, self._log, self._tree, self._authors, self._called),
         }
         if name in plain:

@@ -116,11 +116,11 @@ class LabRecords:
             {f"{link.origin}>{link.to}": link for link in links.values()},
             {name: Process(memory, round(cpu, 3)) for name, (memory, cpu) in usage.processes.items()} if usage else {},
             nodes=sum(one.runs for one in nodes),
-            most=self._lab.most if self._lab else 0,
+            max_nodes=self._lab.most if self._lab else 0,
             network=self._lab.network if self._lab else False,
             machine=Machine(usage.total, usage.free, usage.cores) if usage else None,
             ended={name: ended[name] for name in newest},
-            costs=self.costs(),
+            quorum_warnings=self.costs(),
         )
 
     def costs(self) -> dict[str, str]:

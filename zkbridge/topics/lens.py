@@ -1,4 +1,4 @@
-"""Topic ``lens``: clients whose requests Zooscope reads along, each with a verdict. Pure."""
+"""Topic ``tracing``: clients whose requests Zooscope reads along, each with a verdict. Pure."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from zkbridge.model.seen_clients import SeenClient
 from zkbridge.model.visibility import ANY_ZXID, Visibility
 from zkbridge.model.znode import join, name_of, parent_of, sequence_of
 from zkbridge.protocol.base import Ms, Path
-from zkbridge.protocol.lens import Lens, LensClient
+from zkbridge.protocol.lens import TracedClient, Tracing
 from zkbridge.systems.finder import Finder
 
 MOST_SHOWN = 200
@@ -136,18 +136,18 @@ class LensView:
         paths = {step.path for client in self.clients.values() for step in client.steps if step.path}
         return {parent for parent in set(map(parent_of, paths)) if self._tree.get(parent) is not None}
 
-    def value(self) -> Lens:
+    def value(self) -> Tracing:
         latest = sorted(self.clients.items(), key=lambda item: item[1].began, reverse=True)
         shown = [self._client(client, self._last.get(key, _Last(_NEW))) for key, client in latest[:MOST_SHOWN]]
-        return Lens(self.address, shown, len(latest) - len(shown))
+        return Tracing(self.address, shown, len(latest) - len(shown))
 
-    def _client(self, client: SeenClient, last: _Last) -> LensClient:
+    def _client(self, client: SeenClient, last: _Last) -> TracedClient:
         session = hexadecimal(client.session) if client.session else ""
         client = self._visible(client)
         children = client.children | client.always | client.below
         if last.path and not self._visibility.access(last.path).shows_name:
             last = _Last(_NOWHERE)
-        return LensClient(
+        return TracedClient(
             session,
             sorted(self._own(client))[:MOST_WATCHES],
             sorted(client.data | client.missing | children)[:MOST_WATCHES],
@@ -169,7 +169,7 @@ class LensView:
     def _visible(self, client: SeenClient) -> SeenClient:
         """Drop paths that Zooscope's credentials cannot list. ACLs change, so this cannot be done on arrival."""
         # A request that failed for a missing parent is a common mistake, and names no znode.
-        absent = client.missing | {step.path for step in client.steps if step.failed == NO_SUCH_ZNODE}
+        absent = client.missing | {step.path for step in client.steps if step.error == NO_SUCH_ZNODE}
         visibility = self._visibility
 
         def show(path: Path) -> Path | None:

@@ -10,7 +10,7 @@ from zkbridge.events.chronicle import Chronicle, why_ended
 from zkbridge.events.types import Event
 from zkbridge.events.words import event_sources, sentence, silent
 from zkbridge.protocol.base import Ms, Sources
-from zkbridge.protocol.phones import CLASS, Class
+from zkbridge.protocol.phones import CLASS, Classroom
 from zkbridge.protocol.recording import MarkKind, RecordedMark
 from zkbridge.topics.alerts import AlertEvent, Alerts
 
@@ -64,11 +64,11 @@ class Marks:
         """Forget the pending events that may no longer be shown."""
         self._events = deque(filter(is_visible, self._events), MOST)
 
-    def on_class(self, value: Class) -> None:
+    def on_class(self, value: Classroom) -> None:
         """Phones are not in the log of events. Of them, people look for changes of the leader."""
         phone = value.phones.get(value.leader)
         if phone is not None and value.leader != self._leader:
-            at = phone.since if phone.fired is None else phone.fired
+            at = phone.since if phone.fired_at is None else phone.fired_at
             if at >= self._chronicle.start:
                 self._leaders.append(
                     RecordedMark(at, "leader", f"{value.leader} leads {CLASS}", CLASS, Sources([CLASS]))

@@ -20,7 +20,7 @@ from zkbridge.model.znode import name_of, parent_of
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
 from zkbridge.protocol.events import Lane
 from zkbridge.protocol.groups import Failover, Fired, Group, Node, NodeState, Stage
-from zkbridge.protocol.phones import CLASS, Class, Phone
+from zkbridge.protocol.phones import CLASS, Classroom, Phone
 from zkbridge.systems.finder import Finder
 from zkbridge.topics.group_slots import GroupSlots, Slot, ranked
 from zkbridge.topics.lens import LensView
@@ -257,7 +257,7 @@ def _cause(process: Process, slot: Slot, state: NodeState, link: str, phone: Pho
         return process.how
     if state == "silent":
         if phone is not None:
-            return phone.why
+            return phone.reason
         return link if link.endswith(("off", "way")) else "not heard"
     ended = (
         next((one for one in causes(slot.went) if isinstance(one, ev.SessionEnded)), None)
@@ -427,7 +427,7 @@ class Stages:
         self._others.move_to_end(group)
         return places
 
-    def on_class(self, value: Class) -> bool:
+    def on_class(self, value: Classroom) -> bool:
         """Returns whether other phones are silent than before, or some are gone for good."""
         before, phones = self._view.phones, {f"{CLASS}/c_{one.number:010d}": one for one in value.phones.values()}
         self._view.phones = {path: one for path, one in phones.items() if one.state != "gone"}

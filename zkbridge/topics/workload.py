@@ -191,20 +191,20 @@ class WorkloadView:
             return
         if order.run != self._told:
             self._told, self._since = order.run, None
-            if state in ("making", "finishing"):
+            if state in ("creating", "finishing"):
                 self._news.append(self._report("found", now, order))
             else:
                 self._ended = order.run
         elif state == "done" and self._ended != order.run:
             at = now if self._latest is None else self._latest
             # What is said of all its tasks is said once all of them were looked at.
-            if self._value.checked >= self._value.made or now - at > SLOW:
+            if self._value.checked >= self._value.created or now - at > SLOW:
                 self._ended = order.run
                 self._news.append(self._report("done", at, order))
 
     def _report(self, kind: WorkloadPhase, at: Ms, order: Order) -> WorkloadReport:
         value, root = self._value, self._tree.get(TASKS)
-        made = value.made
+        made = value.created
         if kind == "stopped" and root is not None:
             made = max(0, next_number(root.cversion, root.num_children) - order.first)
         return WorkloadReport(
@@ -215,9 +215,9 @@ class WorkloadView:
             order.work,
             made,
             value.done,
-            value.again,
+            value.reassigned,
             value.checked,
-            value.violated,
+            value.violation_count,
             self._since,
         )
 
@@ -240,23 +240,23 @@ class WorkloadView:
         first = tree.get(join(TASKS, oldest)) if oldest else None
         placing = self._placing
         return Workload(
-            state="done" if finishing and done >= made else "finishing" if finishing else "making",
+            state="done" if finishing and done >= made else "finishing" if finishing else "creating",
             stopped=order.state == "stopped" and made < order.tasks,
             tasks=order.tasks,
-            pace=order.rate,
+            target_rate=order.rate,
             work=order.work,
-            made=made,
+            created=made,
             waiting=len(waiting),
             assigned=sum(len(tree.names(join(ASSIGN, name))) for name in tree.names(ASSIGN)),
             done=done,
-            again=read(assign.data, Reassignments).again,
+            reassigned=read(assign.data, Reassignments).again,
             oldest=float(first.ctime) if first is not None else None,
             rate=self._results.rate(now),
             rates=self._results.history(now),
             workers=self._workers(now),
             checked=placing.checked,
             violations=placing.violations,
-            violated=placing.violated + ledger.twice,
+            violation_count=placing.violated + ledger.twice,
         )
 
     def _take_order(self) -> Order:

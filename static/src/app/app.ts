@@ -19,7 +19,7 @@ import type { Store } from "../lib/store";
 import type { Toasts } from "../lib/toasts";
 import type { Intent, Selection, View } from "../lib/view";
 import type { FullView } from "../znode/dialog";
-import type { Beat, Class, Ensemble, Groups, Hello, Lab, Problem, Scenarios, Stage, Status, Story, Timeline } from "../protocol";
+import type { Beat, Classroom, Ensemble, Groups, Hello, Lab, Problem, Scenarios, Stage, Status, Story, Timeline } from "../protocol";
 import type { ZnodeController } from "../znode/controller";
 import { shownTarget } from "../znode/selection";
 import { elsewhere } from "./topbar";
@@ -177,7 +177,7 @@ export class App {
     this.timeBar = new TimeBar(parts.recording, this.past, parts.redraw, parts.first === undefined ? undefined : Infinity);
     this.mine = new Taking(parts.actions, parts.redraw);
     this.following = new Following({
-      tell: (address) => void this.lead("show", { address }),
+      tell: (address) => void this.lead("show", { url: address }),
       go: (address) => this.show(parse(new URL(address, location.origin))),
     });
     this.group = new GroupChoice(parts.store, parts.redraw);
@@ -286,10 +286,10 @@ export class App {
       // The chosen group may not have been there yet: then the main one is shown.
       stage: this.group.value<Stage>("stage") ?? this.past.recorded<Stage>("stage"),
       groups: store.value<Groups>("groups"),
-      story: at === null ? store.value<Story>("story") : storyAt(at, store.value<Story>("story"), store.newest<Story>("story"), store.newest<Scenarios>(SCENARIO_TOPIC)?.play),
+      story: at === null ? store.value<Story>("story") : storyAt(at, store.value<Story>("story"), store.newest<Story>("story"), store.newest<Scenarios>(SCENARIO_TOPIC)?.current),
       timeline: this.group.value<Timeline>("timeline") ?? this.past.recorded<Timeline>("timeline"),
       lab: store.value<Lab>("lab"),
-      classroom: store.value<Class>(CLASS_TOPIC),
+      classroom: store.value<Classroom>(CLASS_TOPIC),
       mine: this.mine,
       following: this.following,
       now: at ?? (live.held && this.seen ? Math.min(this.seen, live.since) : clock),
@@ -392,7 +392,7 @@ export class App {
         void this.order(intent.act, intent.body);
         break;
       case "class":
-        if (intent.act === "end") this.parts.znodes.open(new ConfirmDialog(this.parts.znodes, "class.end", "", () => void this.lead("end")));
+        if (intent.act === "end") this.parts.znodes.open(new ConfirmDialog(this.parts.znodes, "classroom.end", "", () => void this.lead("end")));
         else void this.lead(intent.act, intent.body);
         break;
       case "lead":
@@ -551,7 +551,7 @@ export class App {
 
   /** Do something with the class. */
   private async lead(act: string, body?: object): Promise<void> {
-    const outcome = await this.parts.actions.request("POST", `/api/class/${act}`, body);
+    const outcome = await this.parts.actions.request("POST", `/api/classroom/${act}`, body);
     await tellFailure(this.parts.actions, this.parts.toasts, "Lead the class", outcome);
   }
 
@@ -567,22 +567,22 @@ export class App {
     let begun: number | undefined;
     this.parts.store.present.subscribe(SCENARIO_TOPIC, (value) => {
       if (!value) return;
-      const { play } = value as unknown as Scenarios;
-      const began = play?.began ?? 0;
+      const { current: play } = value as unknown as Scenarios;
+      const began = play?.started_at ?? 0;
       // Without a choice, the figure shows the group that the scenario is about.
       if (begun !== undefined && began > begun && this.group.path && this.past.at === null) this.showGroup("");
       begun = began;
     });
     let known = false;
     this.parts.store.subscribe(CLASS_TOPIC, (value) => {
-      const there = Boolean((value as Class | null)?.door);
+      const there = Boolean((value as Classroom | null)?.admission);
       if (there && !known) void this.mine.read(this.may.has("scenario.run"));
       known = there;
       this.parts.redraw();
     });
     // The lecturer goes on while this page shows the past.
     this.parts.store.present.subscribe(CLASS_TOPIC, (value) => {
-      this.following.take(value as Class | null);
+      this.following.take(value as Classroom | null);
       this.parts.redraw();
     });
   }

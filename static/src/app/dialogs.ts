@@ -17,7 +17,7 @@ import "./dialogs.css";
 
 /** What is about to happen, in words. Null when it cannot happen any more: the node is gone, or was stopped by someone else. */
 export function question(method: string, id: string, view: View, body?: object, told = ""): { title: string; words: string[]; button: string; grave: boolean } | null {
-  if (method === "class.end")
+  if (method === "classroom.end")
     return { title: "End the class?", words: ["The sessions of all phones are closed, and no more phones can join until you let them in again."], button: "End the class", grave: false };
   const action = actionOf(method);
   if (!action) return null;
@@ -124,7 +124,7 @@ export class ShareDialog implements Dialog {
 
   content(view: View): TemplateResult {
     const { problem } = this;
-    const phones = view.classroom?.door === "open";
+    const phones = view.classroom?.admission === "open";
     const url = this.address(view);
     const watch = html`Anyone who opens this address can watch ${view.status?.cluster ? html`<b>${visible(view.status.cluster)}</b>` : "the cluster"}, but cannot change anything.`;
     return html`
@@ -155,7 +155,7 @@ export class ShareDialog implements Dialog {
 
   /** While a class is open, whoever comes takes part. */
   private address({ classroom }: View): string {
-    return classroom?.door === "open" ? phoneAddress(this.url) : this.url;
+    return classroom?.admission === "open" ? phoneAddress(this.url) : this.url;
   }
 
   private copies(words: string, address: string): TemplateResult {

@@ -80,7 +80,7 @@ export function intentOf(key: string, view: FullView): Intent | "search" | "esca
       return { want: "act", method: "node.add", id: "" };
     case "b": {
       const held = heldPlay(view);
-      return held ? { want: "act", method: "scenario.putback", id: held.name } : null;
+      return held ? { want: "act", method: "scenario.reset", id: held.name } : null;
     }
     case "p":
       return { want: "present" };

@@ -40,7 +40,7 @@ export class AskDialog extends FormDialog {
   }
 
   protected send(): Promise<Outcome> {
-    return this.context.actions.request("POST", "/api/class/question", { text: this.text, options: this.given });
+    return this.context.actions.request("POST", "/api/classroom/question", { text: this.text, options: this.given });
   }
 
   protected done(): void {

@@ -4,7 +4,7 @@ import { guard } from "lit-html/directives/guard.js";
 import { repeat } from "lit-html/directives/repeat.js";
 import { count, ordinal } from "../lib/format";
 import { styles } from "../lib/icons";
-import type { Class, Phone } from "../protocol";
+import type { Classroom, Phone } from "../protocol";
 import { lineOf, znodeOf } from "./line";
 
 /** ms for which a phone is drawn that has gone. */
@@ -48,7 +48,7 @@ interface Standing {
 }
 
 /** Who is drawn large, and who as a dot. Phones that went a moment ago are still among them. */
-export function standing(value: Class, now: number, places: number): Standing {
+export function standing(value: Classroom, now: number, places: number): Standing {
   const { phones = {} } = value;
   const number = (name: string): number => phones[name]?.number ?? 0;
   const inOrder = (names: string[]): string[] => names.sort((a, b) => number(a) - number(b));
@@ -72,7 +72,7 @@ export function grid(dots: number, width: number, height: number): { columns: nu
 const at = (slot: number): number => FIRST + slot * PITCH;
 
 /** `own`: the phone of whoever looks at it. `marks`: the numerals of the sentence. */
-export function figure(value: Class, now: number, { narrow, own, marks }: { narrow: boolean; own: string; marks: ReadonlyMap<string, number> }): TemplateResult {
+export function figure(value: Classroom, now: number, { narrow, own, marks }: { narrow: boolean; own: string; marks: ReadonlyMap<string, number> }): TemplateResult {
   const { width: most, places, room } = narrow ? NARROW : WIDE;
   const { phones = {} } = value;
   const { first, others } = standing(value, now, places);
@@ -94,21 +94,21 @@ export function figure(value: Class, now: number, { narrow, own, marks }: { narr
   </svg>`;
 }
 
-function words({ leader, phones = {} }: Class, name: string, place?: number): string {
+function words({ leader, phones = {} }: Classroom, name: string, place?: number): string {
   const { state } = phones[name]!;
   if (state === "gone") return "gone";
   return `${place ? ordinal(place) : "in line"}${name === leader ? ", leader" : ""}${state === "silent" ? ", silent" : ""}`;
 }
 
 /** True of all of them, or not said. */
-function otherWords({ phones = {}, question }: Class, others: readonly string[]): string {
+function otherWords({ phones = {}, question }: Classroom, others: readonly string[]): string {
   const standing = others.filter((name) => phones[name]!.state !== "gone");
   if (!standing.length) return `and ${count(others.length)} more that went a moment ago`;
   const chain = !question?.open && standing.every((name) => phones[name]!.watches);
   return `and ${count(standing.length)} more in line${chain ? "; each watches the one just ahead" : ""}`;
 }
 
-function large(value: Class, name: string, slot: number, { place, own, mark }: { place: number | undefined; own: boolean; mark: number | undefined }): SVGTemplateResult {
+function large(value: Classroom, name: string, slot: number, { place, own, mark }: { place: number | undefined; own: boolean; mark: number | undefined }): SVGTemplateResult {
   const phone = value.phones![name]!;
   const leads = name === value.leader;
   const kind = phone.state === "gone" ? "is-gone" : phone.state === "silent" ? "is-silent" : leads ? "is-leader" : "";
@@ -126,8 +126,8 @@ function large(value: Class, name: string, slot: number, { place, own, mark }: {
 }
 
 /** From a phone to the one whose znode it watches; dotted after its watch fired. */
-function arrow({ phones = {}, leader }: Class, first: readonly string[], name: string, slot: number): SVGTemplateResult | typeof nothing {
-  const { watches, after, state } = phones[name]!;
+function arrow({ phones = {}, leader }: Classroom, first: readonly string[], name: string, slot: number): SVGTemplateResult | typeof nothing {
+  const { watches, fired_by: after, state } = phones[name]!;
   const fired = first.findIndex((one) => one === after && phones[one]!.state === "gone");
   const to = state === "gone" ? -1 : watches ? first.indexOf(watches) : -1;
   return svg`${fired >= 0 && fired < slot ? arc(slot, fired, true, false) : nothing}${to >= 0 ? arc(slot, to, false, watches === leader) : nothing}`;

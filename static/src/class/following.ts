@@ -2,7 +2,7 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import { at } from "../lib/addresses";
 import type { View } from "../lib/view";
-import type { Class } from "../protocol";
+import type { Classroom } from "../protocol";
 import "./following.css";
 
 /** ms within which several steps of a lecturer are told as one. */
@@ -28,8 +28,8 @@ export class Following {
   constructor(private readonly means: Means) {}
 
   /** The newest value of the class, also while this page shows the past. */
-  take(value: Class | null): void {
-    const shown = value?.shows ?? "";
+  take(value: Classroom | null): void {
+    const shown = value?.follow_url ?? "";
     if (shown === this.shown) return;
     this.shown = shown;
     if (shown && this.follows && !this.leads) this.means.go(shown);

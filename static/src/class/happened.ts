@@ -1,6 +1,6 @@
-// What happened last in a class, as one sentence with numerals. Everything in it is in topic `class`. Pure.
+// What happened last in a class, as one sentence with numerals. Everything in it is in topic `classroom`. Pure.
 import { count, duration, ordinal, plural } from "../lib/format";
-import type { Class, Departure, Part, Phone, Stage, Story } from "../protocol";
+import type { Classroom, Departure, Part, Phone, Stage, Story } from "../protocol";
 import { isDrawn } from "./figure";
 import { lineOf } from "./line";
 
@@ -33,10 +33,10 @@ function say(plain: TemplateStringsArray, ...between: Words[]): Part[] {
 const who = (name: string): Part[] => [{ kind: "node", text: name }];
 const numeral = (n: number | undefined): Part[] => (n ? [{ text: " " }, { kind: "numeral", text: String(n) }] : []);
 
-export function happened(value: Class, now: number): Happened {
+export function happened(value: Classroom, now: number): Happened {
   const { phones = {}, last } = value;
   const none = new Map<string, number>();
-  if (value.unanswered) return { sentence: say`No server answers the phones: nobody can lead now.`, marks: none, at: now, open: true };
+  if (value.unreachable) return { sentence: say`No server answers the phones: nobody can lead now.`, marks: none, at: now, open: true };
   const line = lineOf(value);
   const silent = line.filter((name) => phones[name]!.state === "silent" && phones[name]!.since > (last?.at ?? 0)).sort((a, b) => phones[b]!.since - phones[a]!.since);
   if (silent[0]) {
@@ -45,12 +45,12 @@ export function happened(value: Class, now: number): Happened {
     return { sentence, marks: many ? none : new Map([[silent[0], 1]]), at: phones[silent[0]]!.since, open: true };
   }
   // How a class ended is no news of the next one.
-  if (last && last.why !== "sent-away") return { ...(value.wave ? wave(value) : went(value, last, now)), at: last.at };
+  if (last && last.reason !== "dismissed") return { ...(value.wave ? wave(value) : went(value, last, now)), at: last.at };
   return { sentence: waits(value, line), marks: none, at: Math.max(last?.at ?? 0, ...line.map((name) => phones[name]!.since)) || now };
 }
 
 /** The same as a story, for the figure that shows the class as one of its groups. */
-export function classStory(value: Class, stage: Stage, now: number): Story {
+export function classStory(value: Classroom, stage: Stage, now: number): Story {
   const { sentence, marks, at, open = false } = happened(value, now);
   const nodeOf = (name: string) => {
     const phone = value.phones?.[name];
@@ -66,7 +66,7 @@ export function classStory(value: Class, stage: Stage, now: number): Story {
 }
 
 /** Nobody has gone yet, or all have. */
-function waits({ phones = {}, leader, door, last }: Class, line: readonly string[]): Part[] {
+function waits({ phones = {}, leader, admission: door, last }: Classroom, line: readonly string[]): Part[] {
   if (!line.length && door === "closed") return last ? say`The class is over. All sessions were closed.` : say`The class is closed.`;
   if (!line.length) return say`Scan the code, and your phone becomes a node.`;
   const others = line.filter((name) => phones[name]!.watches).length;
@@ -74,51 +74,51 @@ function waits({ phones = {}, leader, door, last }: Class, line: readonly string
   return say`${leader ? say`${who(leader)} leads, because its znode has the lowest number.` : `${plural(line.length, "phone")} in line.`}${watching}`;
 }
 
-const DID: Record<NonNullable<Phone["why"]>, string> = {
+const DID: Record<NonNullable<Phone["reason"]>, string> = {
   "": "went",
   left: "left",
   crashed: "crashed",
   asleep: "fell asleep",
   lost: "lost its session",
-  "sent-away": "was sent away",
+  "dismissed": "was sent away",
 };
 
-function fellSilent({ leader, timeout = 0 }: Class, name: string, { why = "" }: Phone): Part[] {
+function fellSilent({ leader, timeout = 0 }: Classroom, name: string, { reason: why = "" }: Phone): Part[] {
   const until = name === leader ? "Until then, nobody else can lead." : "Until then, its znode stays.";
   return say`${who(name)} ${DID[why]}${numeral(1)}. Its session expires about ${duration(timeout)} after its last ping. ${until}`;
 }
 
-function manySilent({ timeout = 0 }: Class, line: readonly string[], silent: number): Part[] {
+function manySilent({ timeout = 0 }: Classroom, line: readonly string[], silent: number): Part[] {
   return say`${count(silent)} of ${count(line.length)} phones are silent. Their sessions expire about ${duration(timeout)} after their last pings.`;
 }
 
 /** One phone went. Whom that woke has the second numeral. There are none after the figure has lost the phone that went. */
-function went(value: Class, last: Departure, now: number): Pick<Happened, "sentence" | "marks"> {
+function went(value: Classroom, last: Departure, now: number): Pick<Happened, "sentence" | "marks"> {
   const { phones = {}, leader } = value;
   const marks = new Map<string, number>();
-  const back = lineOf(value).indexOf(last.who) + 1;
-  const [woken] = last.woken ?? [];
-  if (phones[last.who]?.state === "gone" && isDrawn(phones[last.who], now)) {
-    marks.set(last.who, 1);
+  const back = lineOf(value).indexOf(last.name) + 1;
+  const [woken] = last.notified ?? [];
+  if (phones[last.name]?.state === "gone" && isDrawn(phones[last.name], now)) {
+    marks.set(last.name, 1);
     if (woken) marks.set(woken, 2);
   }
   const mark = (name: string) => numeral(marks.get(name));
-  const lived = last.silent === undefined ? "Its znode was deleted at once" : `Its session lived on for ${duration(last.at - last.silent)}; then its znode was deleted`;
+  const lived = last.silent_since === undefined ? "Its znode was deleted at once" : `Its session lived on for ${duration(last.at - last.silent_since)}; then its znode was deleted`;
   const watches = woken && phones[woken]?.watches;
   const next = !woken
     ? ", and nobody was woken."
     : woken === leader
       ? say`, ${who(woken)} was woken and leads${mark(woken)}.`
       : say`, ${who(woken)} was woken${mark(woken)}${watches ? say` and now watches ${who(watches)}` : ""}.`;
-  const others = (last.line ?? 0) - 1;
+  const others = (last.remaining_count ?? 0) - 1;
   const slept = woken && others > 0 ? ` The other ${others > 1 ? `${count(others)} were` : "one was"} not woken.` : "";
-  const again = back ? say` ${who(last.who)} is back, and ${ordinal(back)} in line.` : "";
-  return { sentence: say`${who(last.who)} ${DID[last.why]}${mark(last.who)}. ${lived}${next}${slept}${again}`, marks };
+  const again = back ? say` ${who(last.name)} is back, and ${ordinal(back)} in line.` : "";
+  return { sentence: say`${who(last.name)} ${DID[last.reason]}${mark(last.name)}. ${lived}${next}${slept}${again}`, marks };
 }
 
 /** Many went at about the same time. */
-function wave({ wave, leader, phones = {} }: Class): Pick<Happened, "sentence" | "marks"> {
-  const { gone, woken, since, until } = wave!;
+function wave({ wave, leader, phones = {} }: Classroom): Pick<Happened, "sentence" | "marks"> {
+  const { departed_count: gone, notified_count: woken, since, until } = wave!;
   const leads = leader && phones[leader]?.state === "in";
   const span = until - since < INSTANT ? "at about the same time" : `within ${duration(until - since)}`;
   const others = woken ? ` This woke ${plural(woken, "other")}, ${woken > 1 ? "each " : ""}because the one just ahead went.` : "";

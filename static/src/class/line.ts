@@ -1,15 +1,15 @@
 // The phones of a class in the order of their znodes, and what can be said of one of them. Pure.
-import type { Class, Phone } from "../protocol";
+import type { Classroom, Phone } from "../protocol";
 
 /** The names of the phones that have a znode, lowest number first. */
-export function lineOf({ phones = {} }: Class): string[] {
+export function lineOf({ phones = {} }: Classroom): string[] {
   return Object.keys(phones)
     .filter((name) => phones[name]?.state !== "gone")
     .sort((a, b) => (phones[a]?.number ?? 0) - (phones[b]?.number ?? 0));
 }
 
 /** Whether the lecturer has ended the class. */
-export const isOver = (value: Class): boolean => value.door === "closed" && value.last?.why === "sent-away" && !lineOf(value).length;
+export const isOver = (value: Classroom): boolean => value.admission === "closed" && value.last?.reason === "dismissed" && !lineOf(value).length;
 
 export interface Place {
   phone: Phone;
@@ -25,7 +25,7 @@ export interface Place {
 }
 
 /** Where the phone called `name` stands. Null if the class does not know it. */
-export function placeOf(value: Class, name: string): Place | null {
+export function placeOf(value: Classroom, name: string): Place | null {
   const phone = value.phones?.[name];
   if (!phone) return null;
   const line = lineOf(value);

@@ -1,6 +1,6 @@
-// What a student's phone shows: one thing at a time. It is drawn from topic `class` and the phone's name.
+// What a student's phone shows: one thing at a time. It is drawn from topic `classroom` and the phone's name.
 import { html, nothing, svg, type TemplateResult } from "lit-html";
-import type { Class, Problem } from "../protocol";
+import type { Classroom, Problem } from "../protocol";
 import { at } from "../lib/addresses";
 import { count, duration, ordinal } from "../lib/format";
 import { type Place, placeOf, znodeOf } from "./line";
@@ -8,7 +8,7 @@ import { phoneQuestion, phoneResult } from "./question";
 
 export interface PhoneView {
   /** Null until it is known. */
-  value: Class | null;
+  value: Classroom | null;
   /** '' until this phone has taken part. */
   name: string;
   /** Why the page has no current data; '' if it has. */
@@ -37,12 +37,12 @@ export function phonePage(view: PhoneView): TemplateResult {
   const { value, name, offline, problem } = view;
   const mine = value ? placeOf(value, name) : null;
   const asked = value?.question?.open === true;
-  const leads = !offline && !asked && !value?.unanswered && !!mine?.leads;
+  const leads = !offline && !asked && !value?.unreachable && !!mine?.leads;
   const right = mine && mine.place >= 0 && !leads && !asked && !offline ? `${count(mine.count)} in class` : name ? `you are ${name}` : "";
   return html`<div class="phone ${leads ? "leading" : ""}">
     <header><a href=${at("/")} title="Watch the whole cluster">Zooscope</a><span>${right}</span></header>
     <main>${offline ? html`<div role="alert">${title("No connection", `Your phone does not know its place now. ${offline}`)}</div>` : content(view, mine)}</main>
-    ${value?.shows ? html`<a class="phone-follow" href=${at("/class?follow")} @click=${view.follow}>See what the lecturer shows</a>` : nothing}
+    ${value?.follow_url ? html`<a class="phone-follow" href=${at("/class?follow")} @click=${view.follow}>See what the lecturer shows</a>` : nothing}
     ${problem ? html`<p class="phone-note" role="alert">${problem.message} ${problem.hint ?? ""}</p>` : nothing}
   </div>`;
 }
@@ -50,15 +50,15 @@ export function phonePage(view: PhoneView): TemplateResult {
 function content(view: PhoneView, mine: Place | null): TemplateResult {
   const { value, name } = view;
   if (!value) return title("One moment", "Your phone connects to the class.");
-  if (!value.door) return title("There is no class now", "As soon as there is one, your phone takes part.");
+  if (!value.admission) return title("There is no class now", "As soon as there is one, your phone takes part.");
   const { question } = value;
   if (question?.open) return phoneQuestion({ question, answer: view.answer, choose: view.choose });
-  if (value.unanswered && mine?.phone.state !== "gone")
+  if (value.unreachable && mine?.phone.state !== "gone")
     return html`${title("No server answers", "Nobody can lead now. Your phone goes on as soon as a server answers.")}${question ? phoneResult({ question, answer: view.answer }) : nothing}`;
   if (!mine) {
     if (view.busy || view.takesPart) return title("One moment", "Your phone gets its session.");
-    return html`${title("You are not in line", value.door === "closed" ? "The class is closed, so no more phones can join." : "Take part, and your phone becomes a node.")}
-      ${value.door === "closed" && !name ? nothing : join(view, "Take part")}`;
+    return html`${title("You are not in line", value.admission === "closed" ? "The class is closed, so no more phones can join." : "Take part, and your phone becomes a node.")}
+      ${value.admission === "closed" && !name ? nothing : join(view, "Take part")}`;
   }
   const result = question ? phoneResult({ question, answer: view.answer }) : nothing;
   if (mine.phone.state === "silent") return html`${silent(view, value, mine)}${result}`;
@@ -71,7 +71,7 @@ function title(words: string, more: unknown): TemplateResult {
     <p class="say">${more}</p>`;
 }
 
-function waiting(view: PhoneView, value: Class, mine: Place): TemplateResult {
+function waiting(view: PhoneView, value: Classroom, mine: Place): TemplateResult {
   const { phone, ahead, place } = mine;
   const asleep = value.phones?.[ahead]?.state === "silent";
   return html`<h1>You are ${view.name}, <span class="nw">${ordinal(place + 1)} in line</span></h1>
@@ -86,61 +86,61 @@ function waiting(view: PhoneView, value: Class, mine: Place): TemplateResult {
 }
 
 /** What has just happened to this phone. */
-function news(view: PhoneView, value: Class, { phone }: Place): unknown {
+function news(view: PhoneView, value: Classroom, { phone }: Place): unknown {
   const { last } = value;
-  const moved = last && last.number < phone.number && last.at > Math.max(phone.since, phone.fired ?? 0) && view.now - last.at < TOLD;
+  const moved = last && last.number < phone.number && last.at > Math.max(phone.since, phone.fired_at ?? 0) && view.now - last.at < TOLD;
   // Its watch may be about to fire.
-  const woken = moved && (phone.watches === last.who || last.woken?.includes(view.name));
-  if (moved && !woken) return html`<b>${last.who}</b> went, so you moved up. You were not woken.`;
-  if (phone.fired !== undefined && view.now - phone.fired < TOLD)
-    return html`<b>Your watch fired.</b> ${whatWent(value, phone.after ?? "")} So you looked who is just ahead now.`;
+  const woken = moved && (phone.watches === last.name || last.notified?.includes(view.name));
+  if (moved && !woken) return html`<b>${last.name}</b> went, so you moved up. You were not woken.`;
+  if (phone.fired_at !== undefined && view.now - phone.fired_at < TOLD)
+    return html`<b>Your watch fired.</b> ${whatWent(value, phone.fired_by ?? "")} So you looked who is just ahead now.`;
   if (view.now - phone.since > TOLD) return nothing;
-  if (phone.why === "asleep")
+  if (phone.reason === "asleep")
     return html`Your phone did not answer, so its session expired. You have <b>a new session</b>, and a new znode at the end of the line.`;
-  if (phone.why === "lost") return html`Your old session or znode is gone. You have a new znode at the end of the line.`;
+  if (phone.reason === "lost") return html`Your old session or znode is gone. You have a new znode at the end of the line.`;
   return nothing;
 }
 
 /** How the znode went whose deletion woke this phone. */
-function whatWent({ last }: Class, who: string): string {
-  if (last?.who !== who) return `The znode of ${who} was deleted.`;
-  if (last.why === "left") return `${who} left, and its znode was deleted at once.`;
-  if (last.silent !== undefined) return `${who} was silent for ${duration(last.at - last.silent)}. Then its session expired, and its znode was deleted.`;
+function whatWent({ last }: Classroom, who: string): string {
+  if (last?.name !== who) return `The znode of ${who} was deleted.`;
+  if (last.reason === "left") return `${who} left, and its znode was deleted at once.`;
+  if (last.silent_since !== undefined) return `${who} was silent for ${duration(last.at - last.silent_since)}. Then its session expired, and its znode was deleted.`;
   return `The session of ${who} ended, and its znode was deleted.`;
 }
 
-function leading(value: Class, { phone }: Place, name: string): TemplateResult {
+function leading(value: Classroom, { phone }: Place, name: string): TemplateResult {
   const { last } = value;
   // As many as there were then.
-  const others = last && last.who === phone.after && String(last.woken) === name ? (last.line ?? 0) : 0;
+  const others = last && last.name === phone.fired_by && String(last.notified) === name ? (last.remaining_count ?? 0) : 0;
   return html`<svg class="phone-crown" viewBox="-1 -1 30 19" aria-hidden="true"><path d="M3 16L1 5L8.2 9.6L14 1L19.8 9.6L27 5L25 16Z" /></svg>
     <h1>You lead</h1>
     <p class="say" role="status">
-      ${phone.fired !== undefined
-        ? html`${whatWent(value, phone.after ?? "")} Your watch fired, and yours is now the lowest number. ${others > 1 ? html`Of ${count(others)} phones <b>only yours was woken</b>.` : nothing}`
+      ${phone.fired_at !== undefined
+        ? html`${whatWent(value, phone.fired_by ?? "")} Your watch fired, and yours is now the lowest number. ${others > 1 ? html`Of ${count(others)} phones <b>only yours was woken</b>.` : nothing}`
         : html`Your znode <b>${znodeOf(phone)}</b> has the lowest number. Nobody had to vote.`}
     </p>`;
 }
 
-function silent(view: PhoneView, value: Class, { phone, behind }: Place): TemplateResult {
+function silent(view: PhoneView, value: Classroom, { phone, behind }: Place): TemplateResult {
   const left = Math.max(0, Math.ceil((phone.since + (value.timeout ?? 0) - view.now) / 1000));
   const next = behind ? html` Then the watch of <b>${behind}</b> fires.` : nothing;
   return html`${title("You are silent", html`ZooKeeper hears nothing from you. ${left ? html`In about <b>${left} s</b>` : "Any moment now"} your session expires, and your znode <b>${znodeOf(phone)}</b> is deleted.${next}`)}
     ${join(view, "Wake up", "In time, you keep your session and your place")}`;
 }
 
-function gone(view: PhoneView, value: Class, { phone }: Place): TemplateResult {
+function gone(view: PhoneView, value: Classroom, { phone }: Place): TemplateResult {
   const { last } = value;
-  const woken = last?.who === view.name ? (last.woken ?? []) : [];
+  const woken = last?.name === view.name ? (last.notified ?? []) : [];
   const told = woken.length ? html` This woke <b>${woken.join(", ")}</b>, and nobody else.` : nothing;
   const again = join(view, "Take part again", "With a new znode, at the end of the line");
-  switch (phone.why) {
+  switch (phone.reason) {
     case "left":
       return html`${title("You left", html`You closed your session, so ZooKeeper deleted your znode <b>${znodeOf(phone)}</b> at once.${told}`)}${again}`;
     case "crashed":
       return html`${title("Your session expired", html`ZooKeeper heard nothing from you for ${(value.timeout ?? 0) / 1000} s, so it deleted your znode <b>${znodeOf(phone)}</b>.${told}`)}${again}`;
-    case "sent-away":
-      return html`${title("The class is over", "All sessions were closed.")}${value.door === "open" ? again : nothing}`;
+    case "dismissed":
+      return html`${title("The class is over", "All sessions were closed.")}${value.admission === "open" ? again : nothing}`;
     default:
       return title("You are back", "Your old session has expired. Your phone gets a new one.");
   }
@@ -163,7 +163,7 @@ function button(view: PhoneView, what: Act, label: string, more: string): Templa
 }
 
 /** This phone between its neighbours, each with an arrow to the one that it watches. */
-function picture(value: Class, { place, ahead, behind }: Place): TemplateResult {
+function picture(value: Classroom, { place, ahead, behind }: Place): TemplateResult {
   const arrow = (from: number, to: number) => svg`<path class="arc" d="M${from} 62C${from - 6} 28 ${to + 20} 28 ${to + 15} 56"></path><path class="tip" d="M${to + 14} 62L${to + 9} 50L${to + 21} 51Z"></path>`;
   const disc = (x: number, at: number, name: string) => {
     const state = value.phones?.[name]?.state === "silent" ? "is-silent" : value.leader === name ? "is-leader" : "";

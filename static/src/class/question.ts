@@ -4,15 +4,15 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import { count } from "../lib/format";
 import { icon, styles } from "../lib/icons";
 import type { View } from "../lib/view";
-import type { Class, Question } from "../protocol";
+import type { Classroom, Question } from "../protocol";
 
-export const CLASS_TOPIC = "class";
+export const CLASS_TOPIC = "classroom";
 
 const answersOf = ({ answers = {} }: Question): number => Object.values(answers).reduce((sum, n) => sum + n, 0);
 
 /** 'Who was right, and why', or how many have answered. */
 function standing(question: Question): unknown {
-  const { open, right, why = "", people = 0, answers = {}, by } = question;
+  const { open, correct: right, explanation: why = "", participant_count: people = 0, answers = {}, source: by } = question;
   const all = answersOf(question);
   if (right) return `${all ? `${count(answers[right] ?? 0)} of ${count(all)} knew. ` : ""}${why}`;
   if (open) return html`<span class="nw">${count(all)} of ${count(people)} have answered.</span>`;
@@ -21,7 +21,7 @@ function standing(question: Question): unknown {
 
 /** The question that people can answer now, whatever moment their page shows. */
 function openQuestion(view: View): Question | null {
-  const value = view.past ? view.store.present.value<Class>(CLASS_TOPIC) : view.classroom;
+  const value = view.past ? view.store.present.value<Classroom>(CLASS_TOPIC) : view.classroom;
   return value?.question?.open ? value.question : null;
 }
 
@@ -66,13 +66,13 @@ export function questionPanel(view: View, small = false): TemplateResult | typeo
   return html`<section class="asked" data-small=${small} data-open=${question.open === true} aria-label="Question">
     <header>
       <div><h2>${questionText(question)}</h2>
-      <p role="status">${small && question.right ? html`<b>${question.options[question.right]}</b>. ` : nothing}${standing(question)}</p></div>
+      <p role="status">${small && question.correct ? html`<b>${question.options[question.correct]}</b>. ` : nothing}${standing(question)}</p></div>
       ${lectures ? leading(view, question) : nothing}
     </header>
-    ${small && !question.open && (question.right || question.by === "scenario" || !lectures) ? nothing : html`<ol>
+    ${small && !question.open && (question.correct || question.source === "scenario" || !lectures) ? nothing : html`<ol>
       ${Object.entries(question.options).map(([id, words]) => {
         const answers = question.answers?.[id] ?? 0;
-        return html`<li class=${question.right === id ? "right" : ""}>
+        return html`<li class=${question.correct === id ? "right" : ""}>
           ${over ? html`<span class="option">${optionText(question, id, words)}</span>` : option(view, question, id, words, lectures)}
           ${question.open ? nothing : html`<span class="bar"><s style=${styles({ width: `${(answers / all) * 100}%` })}></s><b>${count(answers)}</b></span>`}
         </li>`;
@@ -81,19 +81,19 @@ export function questionPanel(view: View, small = false): TemplateResult | typeo
   </section>`;
 }
 
-const optionText = ({ right }: Question, id: string, words: string): TemplateResult => html`<i>${id}</i><span>${words}${right === id ? html`<span class="sr"> (right)</span>` : nothing}</span>`;
+const optionText = ({ correct: right }: Question, id: string, words: string): TemplateResult => html`<i>${id}</i><span>${words}${right === id ? html`<span class="sr"> (right)</span>` : nothing}</span>`;
 
 function option(view: View, question: Question, id: string, words: string, lectures: boolean): TemplateResult {
   const chosen = view.mine.question === question.id && view.mine.answer === id;
   const text = optionText(question, id, words);
   // What has happened, only the lecturer knows: a scenario says it itself.
-  const solves = lectures && !question.open && !question.right && question.by !== "scenario";
-  if (solves) return html`<button type="button" title="This was right" @click=${() => view.send({ want: "class", act: "question/close", body: { right: id } })}>${text}</button>`;
+  const solves = lectures && !question.open && !question.correct && question.source !== "scenario";
+  if (solves) return html`<button type="button" title="This was right" @click=${() => view.send({ want: "class", act: "question/close", body: { correct: id } })}>${text}</button>`;
   if (!question.open || lectures) return html`<span class="option">${text}</span>`;
   return html`<button type="button" aria-pressed=${chosen} @click=${() => view.send({ want: "answer", question: question.id, option: id })}>${text}</button>`;
 }
 
-function leading(view: View, { open, right, by }: Question): TemplateResult | typeof nothing {
+function leading(view: View, { open, correct: right, source: by }: Question): TemplateResult | typeof nothing {
   // The scenario itself finds out what was right.
   if (by === "scenario" && !open && !right) return nothing;
   const act = (what: "question/close" | "question/skip") => () => view.send({ want: "class", act: what });
@@ -117,7 +117,7 @@ export interface Answering {
 
 export function phoneQuestion({ question, answer, choose }: Answering): TemplateResult {
   const all = answersOf(question);
-  const people = Math.max(question.people ?? 0, all);
+  const people = Math.max(question.participant_count ?? 0, all);
   return html`<h1 class="phone-question">${question.text}</h1>
     <div class="phone-options">
       ${Object.entries(question.options).map(
@@ -131,7 +131,7 @@ export function phoneQuestion({ question, answer, choose }: Answering): Template
 }
 
 /** After the answer is known: whether this phone had it. */
-export function phoneResult({ question: { options, right = "", why = "", open }, answer }: Pick<Answering, "question" | "answer">): TemplateResult | typeof nothing {
+export function phoneResult({ question: { options, correct: right = "", explanation: why = "", open }, answer }: Pick<Answering, "question" | "answer">): TemplateResult | typeof nothing {
   if (open || !right) return nothing;
   const words = answer === right ? html`<b>You were right.</b>` : html`${answer ? "Not quite. " : nothing}The answer: <b>${options[right]}</b>.`;
   return html`<p class="phone-result" role="status">${words} ${why}</p>`;

@@ -4,7 +4,7 @@ import { html, type TemplateResult } from "lit-html";
 import { visible } from "../lib/format";
 import type { Store } from "../lib/store";
 import type { View } from "../lib/view";
-import type { Play, Scenarios, Table } from "../protocol";
+import type { ScenarioRun, Scenarios, Table } from "../protocol";
 
 export const SCENARIO_TOPIC = "scenario";
 
@@ -23,31 +23,31 @@ export function scenariosOf(view: View): Scenarios | null {
   return view.store.value<Scenarios>(SCENARIO_TOPIC);
 }
 
-export function underWay(play: Play | undefined): boolean {
-  return play?.state === "running" || play?.state === "holding" || play?.state === "putting-back";
+export function underWay(play: ScenarioRun | undefined): boolean {
+  return play?.state === "running" || play?.state === "holding" || play?.state === "resetting";
 }
 
 /** Whether a scenario runs, or its end is kept. It ends the faults that it has made. */
-export const isPlaying = (view: View): boolean => underWay(scenariosOf(view)?.play);
+export const isPlaying = (view: View): boolean => underWay(scenariosOf(view)?.current);
 
 /** The run that is under way, or has just ended. */
-export function freshPlay(view: View): Play | null {
-  const play = scenariosOf(view)?.play;
+export function freshPlay(view: View): ScenarioRun | null {
+  const play = scenariosOf(view)?.current;
   if (!play) return null;
-  return underWay(play) || view.now - (play.ended ?? 0) < AFTERGLOW ? play : null;
+  return underWay(play) || view.now - (play.ended_at ?? 0) < AFTERGLOW ? play : null;
 }
 
 /** What happens now, or what came of it. */
-export function wordsOf(play: Play): string {
+export function wordsOf(play: ScenarioRun): string {
   const step = play.steps?.at(-1);
-  return underWay(play) && play.state !== "holding" && step ? step.words : (play.words ?? "");
+  return underWay(play) && play.state !== "holding" && step ? step.description : (play.message ?? "");
 }
 
 export function tableView(table: Table): TemplateResult {
   return html`<div class="play-table" tabindex="0" role="region" aria-label=${visible(table.title)}>
     <table>
       <caption>${visible(table.title)}</caption>
-      <thead><tr>${table.head.map((cell) => html`<th scope="col">${visible(cell)}</th>`)}</tr></thead>
+      <thead><tr>${table.columns.map((cell) => html`<th scope="col">${visible(cell)}</th>`)}</tr></thead>
       <tbody>${table.rows.map((row) => html`<tr>${row.map((cell, at) => (at ? html`<td class=${/^[–(]/.test(cell) ? "none" : ""}>${visible(cell)}</td>` : html`<th scope="row">${visible(cell)}</th>`))}</tr>`)}</tbody>
     </table>
   </div>`;

@@ -1,5 +1,5 @@
 // Lets this phone take part: it asks for a name, finds itself again after a restart of the class, and buzzes when its watch fires.
-import type { Class, Problem } from "../protocol";
+import type { Classroom, Problem } from "../protocol";
 import type { Outcome } from "../lib/api";
 import type { Act } from "./phone";
 
@@ -61,16 +61,16 @@ export class TakingPart {
   }
 
   /** The class has changed. */
-  take(value: Class): void {
+  take(value: Classroom): void {
     const phone = value.phones?.[this.name];
     // It was told while the class could not be reached.
-    if (value.door && this.problem?.code === "no-lab") this.problem = null;
-    if (phone?.fired !== undefined && phone.fired !== this.fired) {
-      this.fired = phone.fired;
+    if (value.admission && this.problem?.code === "no-lab") this.problem = null;
+    if (phone?.fired_at !== undefined && phone.fired_at !== this.fired) {
+      this.fired = phone.fired_at;
       this.means.buzz();
     }
-    if (phone) this.takesPart = phone.state !== "gone" || phone.why === "asleep" || phone.why === "lost";
-    else if (value.door === "open" && (this.takesPart || !this.name) && !this.busy && !this.waits && !this.problem) this.joinSoon();
+    if (phone) this.takesPart = phone.state !== "gone" || phone.reason === "asleep" || phone.reason === "lost";
+    else if (value.admission === "open" && (this.takesPart || !this.name) && !this.busy && !this.waits && !this.problem) this.joinSoon();
   }
 
   /** The first time at once. Later the class was restarted, and all its phones are missing. */

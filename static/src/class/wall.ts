@@ -7,7 +7,7 @@ import { plural, visible } from "../lib/format";
 import { icon } from "../lib/icons";
 import { onlyHere, qr } from "../lib/qr";
 import type { View } from "../lib/view";
-import type { Class, Part } from "../protocol";
+import type { Classroom, Part } from "../protocol";
 import { figure, isDrawn } from "./figure";
 import { followBar } from "./following";
 import { happened } from "./happened";
@@ -19,27 +19,27 @@ const drawn = ({ kind, text }: Part): unknown => (kind === "numeral" ? html`<spa
 
 export function wallPage(view: View): TemplateResult {
   const value = view.classroom;
-  if (!value?.door) return html`<div class="wall"><p class="wall-story">${value ? "There is no class now." : "One moment."}</p></div>`;
+  if (!value?.admission) return html`<div class="wall"><p class="wall-story">${value ? "There is no class now." : "One moment."}</p></div>`;
   const { sentence, marks } = happened(value, view.now);
   const empty = isOver(value) || !Object.values(value.phones ?? {}).some((phone) => isDrawn(phone, view.now));
   const asked = value.question?.open === true;
-  const code = value.door === "open" && view.mine.address ? html`${qr(phoneAddress(view.mine.address))} ${value.question ? nothing : onlyHere(view.mine.address)}` : nothing;
+  const code = value.admission === "open" && view.mine.address ? html`${qr(phoneAddress(view.mine.address))} ${value.question ? nothing : onlyHere(view.mine.address)}` : nothing;
   const play = freshPlay(view);
   const lesson = lessonTables(view);
-  const shown = value.unanswered ? { ...value, leader: "" } : value;
+  const shown = value.unreachable ? { ...value, leader: "" } : value;
   // While a question is asked, it is the only thing that matters, and what happened before may answer it.
-  return html`<div class="wall" data-asked=${asked} data-unanswered=${value.unanswered === true}>
-    <h1 class="sr">Class</h1>
+  return html`<div class="wall" data-asked=${asked} data-unanswered=${value.unreachable === true}>
+    <h1 class="sr">Classroom</h1>
     <p class="wall-story" role="status">${asked ? nothing : play && lesson ? visible(wordsOf(play)) : sentence.map(drawn)}</p>
     <div class="wall-line">${lesson ?? (empty ? code : figure(shown, view.now, { narrow: view.width < 700, own: view.mine.phone, marks: asked ? new Map() : marks }))}</div>
     ${invitation(view, value, empty && !lesson ? nothing : code)} ${questionPanel(view)}
   </div>`;
 }
 
-function invitation(view: View, value: Class, code: unknown): TemplateResult {
+function invitation(view: View, value: Classroom, code: unknown): TemplateResult {
   const lectures = view.may.has("scenario.run");
   const there = plural(lineOf(value).length, "phone");
-  const open = value.door === "open";
+  const open = value.admission === "open";
   if (isOver(value)) return html`<aside class="wall-join">${lectures ? html`<div class="wall-acts">${letIn(view, value)}</div>` : nothing}</aside>`;
   return html`<aside class="wall-join" aria-label="Take part">
     ${code}
@@ -54,13 +54,13 @@ function invitation(view: View, value: Class, code: unknown): TemplateResult {
 
 const act = (view: View, what: "open" | "close" | "end") => () => view.send({ want: "class", act: what });
 
-function letIn(view: View, { door }: Class): TemplateResult {
+function letIn(view: View, { admission: door }: Classroom): TemplateResult {
   const open = door === "open";
   return html`<button type="button" class="btn-quiet" ?disabled=${view.liveness.held} @click=${act(view, open ? "close" : "open")}>${open ? "Let no more in" : "Let phones in"}</button>`;
 }
 
 /** Each button keeps its place, whatever it says. */
-function lecturer(view: View, value: Class): TemplateResult {
+function lecturer(view: View, value: Classroom): TemplateResult {
   const { leads } = view.following;
   const off = view.liveness.held;
   return html`<div class="wall-acts">

@@ -1,6 +1,6 @@
 import { parentOf } from "../lib/paths";
 import { svg, type SVGTemplateResult } from "lit-html";
-import type { Chapter, Mark, Node, Play, Stage, Story, Timeline } from "../protocol";
+import type { Chapter, Mark, Node, ScenarioRun, Stage, Story, Timeline } from "../protocol";
 
 // Finds out where on the stage the numbers of the current chapter belong.
 
@@ -18,8 +18,8 @@ const AFTER = 5_000;
  * The story as it was told at a moment of the past. The sentence about a scenario's short main moment was told only after it: here it is there
  * from the beginning of this moment, with numerals where something has happened. `newest`: the story as it is now.
  */
-export function storyAt(at: number, then: Story | null, newest: Story | null, play: Play | null | undefined): Story | null {
-  const brief = play?.brief;
+export function storyAt(at: number, then: Story | null, newest: Story | null, play: ScenarioRun | null | undefined): Story | null {
+  const brief = play?.highlight_at;
   if (!then || !newest || brief === undefined || at < brief - BEFORE || at > brief + AFTER) return then;
   const chapter = newest.order.map((id) => newest.chapters[id]!).find(({ id, end = 0 }) => id.startsWith(play!.run) && end >= brief - 1);
   if (!chapter || then.chapters[chapter.id]) return then;

@@ -28,7 +28,7 @@ const BAR = 6;
 /** The workload, while it is at work. */
 export function working(view: View): Workload | null {
   const workload = view.store.value<Workload>("workload");
-  return workload?.state === "making" || workload?.state === "finishing" ? workload : null;
+  return workload?.state === "creating" || workload?.state === "finishing" ? workload : null;
 }
 
 /** '35/s', '3.4/s', '0/s'. */
@@ -116,7 +116,7 @@ function barWidth(slots: Slots): number {
 
 /** The workload in one line, for the heading of the stage. */
 export function workloadLine(workload: Workload): string {
-  const { tasks = 0, done = 0, rate = 0, violated = 0 } = workload;
+  const { tasks = 0, done = 0, rate = 0, violation_count: violated = 0 } = workload;
   const wrong = violated ? `; ${count(violated)} lost or done twice` : "";
   return `${count(done)} of ${count(tasks)} tasks are done, ${rateWords(rate)}${wrong}.`;
 }

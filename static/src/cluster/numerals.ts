@@ -200,6 +200,6 @@ export function spotsFor({ spot, of }: Stand, scene: Scenery, r: number): Point[
     const session = scene.lines.find((one) => one.node.id === of);
     return [...(session ? session.spots : []), ...disc];
   }
-  const plate = spot === "storage" ? scene.plates?.find((one) => one.write.by === of) : undefined;
+  const plate = spot === "storage" ? scene.plates?.find((one) => one.write.node === of) : undefined;
   return [...(plate ? [{ x: plate.x + plate.width - 6, y: plate.y }] : []), ...disc];
 }

@@ -25,7 +25,7 @@ const GAP = 10;
 
 /** `top`: of the storage. `from`: where the line of a node begins; null if there are no lines. */
 export function platesFor(writes: readonly Write[], nodes: Readonly<Record<string, Node>>, top: number, width: number, from: (node: Node) => Point | null): Plate[] {
-  const known = writes.flatMap((write) => (nodes[write.by] ? [{ write, node: nodes[write.by]!, from: from(nodes[write.by]!) }] : []));
+  const known = writes.flatMap((write) => (nodes[write.node] ? [{ write, node: nodes[write.node]!, from: from(nodes[write.node]!) }] : []));
   known.sort((a, b) => (a.from?.x ?? 0) - (b.from?.x ?? 0));
   let free = 0;
   return known.map(({ write, node, from }) => {

@@ -104,7 +104,7 @@ function when(view: View, now: NonNullable<ReturnType<typeof chapterWithNeighbou
 export function withItsStory<Shown extends View>(view: Shown): Shown {
   const { stage, story, classroom, timeline, now } = view;
   if (!stage?.group || !story || stage.group === stage.followed || listsSystems(view)) return view;
-  const ofClass = stage.group === CLASS && classroom?.door;
+  const ofClass = stage.group === CLASS && classroom?.admission;
   return { ...view, story: ofClass ? classStory(classroom, stage, now) : storyOf(stage, story, timeline) };
 }
 
@@ -172,7 +172,7 @@ export function spokenSentence(parts: readonly Part[]): string {
 
 function addButton(view: View): TemplateResult | typeof nothing {
   // What comes next in a scenario is the button to see.
-  if (!view.may.has(ADD.method) || !view.status?.lab || underWay(scenariosOf(view)?.play)) return nothing;
+  if (!view.may.has(ADD.method) || !view.status?.lab || underWay(scenariosOf(view)?.current)) return nothing;
   const busy = view.busy.has(`${ADD.method} `);
   return html`<button
     class="add"

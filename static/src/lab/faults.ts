@@ -13,7 +13,7 @@ import { endsIn, faultBrief, faultsOf, faultWords, UNDO_WORDS } from "./links";
 
 /** What is asked for to undo it: the method, what it is about, and what is sent. */
 export function undoing(fault: Fault): { method: string; id: string; body?: object } {
-  const { undo: method, who, to = "", both = true } = fault;
+  const { undo: method, subject: who, to = "", both = true } = fault;
   if (method === "link.heal") return { method, id: `${who}>${to}`, body: { from: who, to, both } };
   return { method, id: who.replace(/^server-/, "") };
 }
@@ -88,7 +88,7 @@ function row(view: View, fault: Fault): TemplateResult {
   const part = fault.until === undefined ? 0 : Math.min(1, Math.max(0, (fault.until - view.now) / Math.max(1, fault.until - fault.since)));
   return html`<li>
     ${icon(ICONS[fault.kind])}
-    <p><b>${faultWords(fault)}</b><span>${fault.by ? html`by ${visible(fault.by)}, ` : nothing}${ago(view.now - fault.since)}</span></p>
+    <p><b>${faultWords(fault)}</b><span>${fault.user ? html`by ${visible(fault.user)}, ` : nothing}${ago(view.now - fault.since)}</span></p>
     <div class="rest">
       <span>${rest || "until you undo it"}</span>
       ${fault.until === undefined ? nothing : html`<s aria-hidden="true" style=${styles({ "--rest": `${(part * 100).toFixed(1)}%` })}></s>`}

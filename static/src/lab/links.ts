@@ -62,13 +62,13 @@ const STATE_WORDS: Record<LinkState, string> = {
 
 /** What goes on, in a sentence without its end. */
 export function faultWords(fault: Fault): string {
-  const { kind, who, to = "", both = true } = fault;
+  const { kind, subject: who, to = "", both = true } = fault;
   const link = kind.startsWith("link.") ? (both ? `${endWords(who)} and ${toWords(who, to)}` : `${endWords(who)} to ${toWords(who, to)}`) : "";
   switch (kind) {
     case "link.cut":
       return both ? `No packets pass between ${link}` : `No packets pass from ${link}`;
     case "link.slow":
-      return `${both ? "Between" : "From"} ${link}: ${visible(fault.words ?? "slow")}`;
+      return `${both ? "Between" : "From"} ${link}: ${visible(fault.message ?? "slow")}`;
     case "node.pause":
     case "server.pause":
       return `${endWords(who)} is paused`;
@@ -83,7 +83,7 @@ export function faultWords(fault: Fault): string {
 
 /** The same, short enough for a notice. */
 export function faultBrief(fault: Fault): string {
-  const { kind, who, to = "", both = true } = fault;
+  const { kind, subject: who, to = "", both = true } = fault;
   if (!kind.startsWith("link.")) return faultWords(fault);
   const word = kind === "link.cut" ? "cut" : "slow";
   return to === ENSEMBLE || who === ENSEMBLE ? `${endWords(who === ENSEMBLE ? to : who)} ${word === "cut" ? (both ? "cut off" : "cut one way") : "slow"}` : `${endWords(who)} ${both ? "↔" : "→"} ${endWords(to)} ${word}`;
@@ -118,7 +118,7 @@ export interface CutBody {
 
 /** Why it would lose the quorum; '' where it would not. A cut of one way costs as much as one of both. */
 export function costOfCut(lab: Lab | null, { from, to }: CutBody): string {
-  return lab?.costs?.[from === ENSEMBLE ? `${to}>${from}` : `${from}>${to}`] ?? "";
+  return lab?.quorum_warnings?.[from === ENSEMBLE ? `${to}>${from}` : `${from}>${to}`] ?? "";
 }
 
 export function cutQuestion({ from, to, both = true, seconds = 60 }: CutBody, told: string): { title: string; words: string[]; button: string; grave: boolean } {
@@ -306,7 +306,7 @@ function matrix(view: View, servers: readonly string[]): TemplateResult {
 function cell(view: View, from: string, to: string): TemplateResult {
   const link = view.lab?.links[`${from}>${to}`];
   const state: LinkState = link?.state ?? "open";
-  return html`<td><button class="net-link" data-state=${state} aria-pressed=${form.is(from, to)} title=${link?.words ?? nothing} aria-label="${endWords(from)} to ${endWords(to)}: ${STATE_WORDS[state]}" @click=${() => choose(view, from, to)}>${mark(state)}<small>${STATE_WORDS[state]}</small></button></td>`;
+  return html`<td><button class="net-link" data-state=${state} aria-pressed=${form.is(from, to)} title=${link?.message ?? nothing} aria-label="${endWords(from)} to ${endWords(to)}: ${STATE_WORDS[state]}" @click=${() => choose(view, from, to)}>${mark(state)}<small>${STATE_WORDS[state]}</small></button></td>`;
 }
 
 function nodeLink(view: View, node: Node, servers: readonly string[]): TemplateResult {

@@ -43,7 +43,7 @@ function processesSection(view: View): TemplateResult {
   const { lab } = view;
   return html`<section class="lab-part" aria-label="Processes">
     <h2>Processes</h2>
-    <div class="adding">${add(view, 1, "Add node")} ${add(view, 10, "Add ten")}<span>${lab ? `${lab.nodes ?? 0} of at most ${lab.most ?? 0} nodes are running` : nothing}</span></div>
+    <div class="adding">${add(view, 1, "Add node")} ${add(view, 10, "Add ten")}<span>${lab ? `${lab.nodes ?? 0} of at most ${lab.max_nodes ?? 0} nodes are running` : nothing}</span></div>
     ${endedNodes(view)}
     ${lab?.machine ? usage(lab, lab.machine) : nothing}
   </section>`;
@@ -51,7 +51,7 @@ function processesSection(view: View): TemplateResult {
 
 function add(view: View, count: number, words: string): TemplateResult | typeof nothing {
   if (!view.may.has(ADD.method)) return nothing;
-  const room = (view.lab?.most ?? 0) - (view.lab?.nodes ?? 0);
+  const room = (view.lab?.max_nodes ?? 0) - (view.lab?.nodes ?? 0);
   const id = count === 1 ? "" : `x${count}`;
   const busy = view.busy.has(`${ADD.method} ${id}`);
   return html`<button class="btn-small" ?disabled=${view.liveness.held || room < count} title=${room < count ? `There is room for ${room} more` : nothing} aria-busy=${busy} @click=${() => busy || view.send({ want: "act", method: ADD.method, id, ...(count > 1 ? { body: { count } } : {}) })}>${icon(ADD.icon)}${words}</button>`;
@@ -63,7 +63,7 @@ function endedNodes(view: View): TemplateResult | typeof nothing {
   if (!ended.length) return nothing;
   return html`<h3>Nodes that have ended</h3>
     ${view.may.has(START.method) ? html`<p class="lab-quiet">“Heal everything” does not restart them.</p>` : nothing}
-    <ul class="ended-nodes">${repeat(ended, ([name]) => name, ([name, { at, how }]) => html`<li><p><b>${visible(name)}</b> <span>${visible(how)}, ${ago(view.now - at)}</span></p>${again(view, name)}</li>`)}</ul>`;
+    <ul class="ended-nodes">${repeat(ended, ([name]) => name, ([name, { at, reason: how }]) => html`<li><p><b>${visible(name)}</b> <span>${visible(how)}, ${ago(view.now - at)}</span></p>${again(view, name)}</li>`)}</ul>`;
 }
 
 function again(view: View, name: string): TemplateResult | typeof nothing {
@@ -92,7 +92,7 @@ function clientsSection(view: View): TemplateResult {
   return html`<section class="lab-part" aria-label="Your own clients">
     <h2>Your own clients</h2>
     ${clientsView(view)}
-    ${lensOf(view)?.clients.some((one) => one.group && !one.lost) ? runsScenario(view, "my-client", "Test my client") : nothing}
+    ${lensOf(view)?.clients.some((one) => one.group && !one.disconnected_at) ? runsScenario(view, "my-client", "Test my client") : nothing}
   </section>`;
 }
 

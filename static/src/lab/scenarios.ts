@@ -7,7 +7,7 @@ import { BEFORE } from "../cluster/marks";
 import { duration, timeOfDay, visible } from "../lib/format";
 import { icon } from "../lib/icons";
 import type { View } from "../lib/view";
-import type { Ended, Fact, Play, Scenario, Scenarios, Step } from "../protocol";
+import type { FinishedRun, Check, ScenarioRun, Scenario, Scenarios, Step } from "../protocol";
 
 // The pause at the end of a scenario: whether there is one, how long it lasts, and the button that ends it.
 
@@ -29,25 +29,25 @@ function holdSwitch(view: View): TemplateResult {
 }
 
 /** The run whose end is left standing. */
-export function heldPlay(view: View): Play | null {
-  const play = scenariosOf(view)?.play;
+export function heldPlay(view: View): ScenarioRun | null {
+  const play = scenariosOf(view)?.current;
   return play?.state === "holding" ? play : null;
 }
 
 /** '9:42', of the time until it is put back by itself; '' where it holds for good. */
-function untilPutBack(view: View, play: Play): string {
+function untilPutBack(view: View, play: ScenarioRun): string {
   if (play.until === undefined) return "";
   const seconds = Math.max(0, Math.ceil((play.until - view.now) / 1_000));
   return `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, "0")}`;
 }
 
-function putBack(view: View, play: Play): void {
-  view.send({ want: "act", method: "scenario.putback", id: play.name });
+function putBack(view: View, play: ScenarioRun): void {
+  view.send({ want: "act", method: "scenario.reset", id: play.name });
 }
 
-function putBackButton(view: View, play: Play): TemplateResult | typeof nothing {
+function putBackButton(view: View, play: ScenarioRun): TemplateResult | typeof nothing {
   if (!view.may.has("scenario.run")) return nothing;
-  const busy = view.busy.has(`scenario.putback ${play.name}`);
+  const busy = view.busy.has(`scenario.reset ${play.name}`);
   return html`<button class="btn-quiet scenario-putback" title="Undo what ${visible(play.title)} changed (key b)" ?disabled=${view.liveness.held} aria-busy=${busy} @click=${() => busy || putBack(view, play)}>
     ${icon("i-undo")}Reset
   </button>`;
@@ -55,10 +55,10 @@ function putBackButton(view: View, play: Play): TemplateResult | typeof nothing 
 
 // One run of a scenario: its steps, the checked facts, and its result.
 
-const STATES: Record<Play["state"], { glyph: string; word: string }> = {
+const STATES: Record<ScenarioRun["state"], { glyph: string; word: string }> = {
   running: { glyph: "i-play", word: "running" },
   holding: { glyph: "i-pause", word: "end state kept" },
-  "putting-back": { glyph: "i-undo", word: "resetting" },
+  "resetting": { glyph: "i-undo", word: "resetting" },
   passed: { glyph: "i-check", word: "passed" },
   failed: { glyph: "i-x", word: "failed" },
   cancelled: { glyph: "i-stop", word: "cancelled" },
@@ -70,7 +70,7 @@ const MARKS: Record<NonNullable<Step["state"]>, { glyph: string; word: string }>
   failed: { glyph: "i-x", word: "not done" },
 };
 
-function playView(view: View, play: Play): TemplateResult {
+function playView(view: View, play: ScenarioRun): TemplateResult {
   const { glyph, word } = waits(view, play) ? { glyph: "i-pause", word: "waits for the lecturer" } : STATES[play.state];
   const going = underWay(play);
   const steps = play.steps ?? [];
@@ -80,28 +80,28 @@ function playView(view: View, play: Play): TemplateResult {
       <p class="play-state" role="status">${icon(glyph)}<b>${word}</b><span>${play.state === "holding" ? rest(view, play) : lasted(view, play)}</span></p>
       ${play.state === "holding" ? putBackButton(view, play) : going && view.may.has("scenario.run") ? cancel(view, play) : nothing}
     </header>
-    ${play.words ? html`<p class="play-words">${visible(play.words)}</p>` : nothing}
+    ${play.message ? html`<p class="play-words">${visible(play.message)}</p>` : nothing}
     ${steps.length ? html`<ol class="play-steps">${steps.map((step, place) => stepView(view, play, step, place))}</ol>` : nothing}
-    <footer>Begun at ${timeOfDay(play.began)} by ${visible(play.by)}.</footer>
+    <footer>Begun at ${timeOfDay(play.started_at)} by ${visible(play.user)}.</footer>
   </article>`;
 }
 
 /** For the class to answer, or to talk about the answer. */
-function waits({ classroom }: View, play: Play): boolean {
+function waits({ classroom }: View, play: ScenarioRun): boolean {
   const question = classroom?.question;
-  return play.state === "running" && question?.by === "scenario" && Boolean(question.open || question.right);
+  return play.state === "running" && question?.source === "scenario" && Boolean(question.open || question.correct);
 }
 
-function lasted(view: View, play: Play): string {
-  return duration((play.ended ?? view.now) - play.began);
+function lasted(view: View, play: ScenarioRun): string {
+  return duration((play.ended_at ?? view.now) - play.started_at);
 }
 
-function rest(view: View, play: Play): TemplateResult | typeof nothing {
+function rest(view: View, play: ScenarioRun): TemplateResult | typeof nothing {
   const left = untilPutBack(view, play);
   return left ? html`reset in <time role="timer">${left}</time>` : nothing;
 }
 
-function cancel(view: View, play: Play): TemplateResult {
+function cancel(view: View, play: ScenarioRun): TemplateResult {
   const off = play.state !== "running" || view.liveness.held;
   const busy = view.busy.has(`scenario.cancel ${play.name}`);
   return html`<button class="btn-quiet" ?disabled=${off} aria-busy=${busy} @click=${() => busy || view.send({ want: "act", method: "scenario.cancel", id: play.name })}>
@@ -109,26 +109,26 @@ function cancel(view: View, play: Play): TemplateResult {
   </button>`;
 }
 
-function stepView(view: View, play: Play, step: Step, place: number): TemplateResult {
+function stepView(view: View, play: ScenarioRun, step: Step, place: number): TemplateResult {
   const state = step.state ?? "running";
-  const facts = (play.facts ?? []).filter((fact) => fact.step === place);
+  const facts = (play.checks ?? []).filter((fact) => fact.step === place);
   const tables = (play.tables ?? []).filter((table) => table.step === place);
-  const took = step.ms ?? (state === "running" && underWay(play) ? Math.max(0, view.now - step.at) : null);
+  const took = step.duration_ms ?? (state === "running" && underWay(play) ? Math.max(0, view.now - step.at) : null);
   return html`<li data-state=${state} aria-current=${state === "running" ? "step" : nothing}>
     <span class="play-mark" title=${MARKS[state].word}>${icon(MARKS[state].glyph)}<span class="sr">${MARKS[state].word}: </span></span>
     <div>
-      <p class="play-do"><span>${visible(step.words)}</span>${took === null ? nothing : html`<time>${duration(took)}</time>`}</p>
-      ${step.found ? html`<p class="play-found">${visible(step.found)}</p>` : nothing}
+      <p class="play-do"><span>${visible(step.description)}</span>${took === null ? nothing : html`<time>${duration(took)}</time>`}</p>
+      ${step.result ? html`<p class="play-found">${visible(step.result)}</p>` : nothing}
       ${facts.length ? html`<ul class="play-facts">${facts.map(factView)}</ul>` : nothing} ${tables.map(tableView)}
     </div>
   </li>`;
 }
 
-function factView(fact: Fact): TemplateResult {
-  const same = fact.expected === fact.found;
-  return html`<li data-holds=${fact.holds}>
-    ${icon(fact.holds ? "i-check" : "i-x")}<span class="sr">${fact.holds ? "As expected: " : "Not as expected: "}</span>
-    <span>${visible(fact.words)}: <b>${visible(fact.found)}</b>${same ? nothing : html` <small>${fact.holds ? "expected" : "and not"} ${visible(fact.expected)}</small>`}</span>
+function factView(fact: Check): TemplateResult {
+  const same = fact.expected === fact.actual;
+  return html`<li data-holds=${fact.passed}>
+    ${icon(fact.passed ? "i-check" : "i-x")}<span class="sr">${fact.passed ? "As expected: " : "Not as expected: "}</span>
+    <span>${visible(fact.description)}: <b>${visible(fact.actual)}</b>${same ? nothing : html` <small>${fact.passed ? "expected" : "and not"} ${visible(fact.expected)}</small>`}</span>
   </li>`;
 }
 
@@ -149,20 +149,20 @@ export function scenariosSection(view: View): TemplateResult | typeof nothing {
     <p class="lab-quiet">Each scenario causes a fault, checks what ZooKeeper does, and then resets everything.</p>
     ${view.may.has("scenario.run") ? holdSwitch(view) : nothing}
     <div class="scenarios-room">
-      ${value.play ? playView(view, value.play) : nothing}
-      <ol class="scenario-list">${value.order.map((name) => row(view, value, value.known[name] as Scenario))}</ol>
+      ${value.current ? playView(view, value.current) : nothing}
+      <ol class="scenario-list">${value.order.map((name) => row(view, value, value.available[name] as Scenario))}</ol>
     </div>
   </section>`;
 }
 
 function row(view: View, value: Scenarios, scenario: Scenario): TemplateResult {
-  const running = underWay(value.play) && value.play?.name === scenario.name;
+  const running = underWay(value.current) && value.current?.name === scenario.name;
   const last = (value.past ?? []).find((one) => one.name === scenario.name);
   return html`<li data-running=${running}>
     <div>
       <h3>${visible(scenario.title)}${last && !running ? result(last) : nothing}</h3>
-      <p>${visible(scenario.shows)}</p>
-      ${scenario.hindered && !running ? html`<p class="scenario-hindered">${visible(scenario.hindered)}</p>` : nothing}
+      <p>${visible(scenario.description)}</p>
+      ${scenario.blocked_reason && !running ? html`<p class="scenario-hindered">${visible(scenario.blocked_reason)}</p>` : nothing}
       ${commands(scenario)}
     </div>
     ${view.may.has("scenario.run") ? runButton(view, value, scenario, running) : nothing}
@@ -178,24 +178,24 @@ function commands(scenario: Scenario): TemplateResult | typeof nothing {
   </dl>`;
 }
 
-function result(last: Ended): TemplateResult {
+function result(last: FinishedRun): TemplateResult {
   const { glyph, word } = STATES[last.state];
-  return html`<span class="scenario-last" data-state=${last.state} title=${`at ${timeOfDay(last.ended)}. ${visible(last.words ?? "")}`}>${icon(glyph)}${word}</span>`;
+  return html`<span class="scenario-last" data-state=${last.state} title=${`at ${timeOfDay(last.ended_at)}. ${visible(last.message ?? "")}`}>${icon(glyph)}${word}</span>`;
 }
 
 /** The button that runs one scenario, with other words, for another part of the page. */
 export function runsScenario(view: View, name: string, words: string): TemplateResult | typeof nothing {
   const value = scenariosOf(view);
-  const scenario = value?.known[name];
+  const scenario = value?.available[name];
   if (!value || !scenario || !view.may.has("scenario.run")) return nothing;
-  return runButton(view, value, scenario, underWay(value.play) && value.play?.name === name, words);
+  return runButton(view, value, scenario, underWay(value.current) && value.current?.name === name, words);
 }
 
 function runButton(view: View, value: Scenarios, scenario: Scenario, running: boolean, words = "Run"): TemplateResult | typeof nothing {
-  if (running && value.play?.state === "holding") return putBackButton(view, value.play);
+  if (running && value.current?.state === "holding") return putBackButton(view, value.current);
   const busy = running || view.busy.has(`scenario.run ${scenario.name}`);
   // Not while busy: a disabled button loses the focus.
-  const off = !busy && (Boolean(scenario.hindered) || underWay(value.play) || view.liveness.held);
+  const off = !busy && (Boolean(scenario.blocked_reason) || underWay(value.current) || view.liveness.held);
   const run = (): void => {
     if (busy) return;
     view.send({ want: "act", method: "scenario.run", id: scenario.name, body: manner() });
@@ -213,8 +213,8 @@ function runButton(view: View, value: Scenarios, scenario: Scenario, running: bo
 }
 
 /** Leads to the main moment, if it was too short to be seen. It is in the recording. */
-function slowlyButton(view: View, play: Play): TemplateResult | typeof nothing {
-  const { brief } = play;
+function slowlyButton(view: View, play: ScenarioRun): TemplateResult | typeof nothing {
+  const { highlight_at: brief } = play;
   if (brief === undefined || !view.recording || view.past || play.state === "running") return nothing;
   return html`<button class="btn-quiet" @click=${() => view.send({ want: "moment", at: brief - BEFORE, slowly: true })}>${icon("i-play")}Go through it slowly</button>`;
 }

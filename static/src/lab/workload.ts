@@ -32,7 +32,7 @@ export function workloadSection(view: View): TemplateResult | typeof nothing {
 
 function order(view: View, workload: Workload | null): TemplateResult {
   const state = workload?.state ?? "";
-  const under = state === "making" || state === "finishing";
+  const under = state === "creating" || state === "finishing";
   // While one is under way the form shows what was ordered.
   const ordered = under ? workload! : undefined;
   const cut = view.liveness.held;
@@ -44,13 +44,13 @@ function order(view: View, workload: Workload | null): TemplateResult {
       <legend class="sr">How many</legend>
       ${way(view, "tasks", "Fixed number", ordered)} ${way(view, "rate", "Tasks per second", ordered)}
     </fieldset>
-    ${(ordered ? !ordered.pace : form.by === "tasks")
+    ${(ordered ? !ordered.target_rate : form.by === "tasks")
       ? number(view, "tasks", "Tasks", "", ordered?.tasks)
-      : html`${number(view, "rate", "Tasks a second", "", ordered?.pace)}${ordered ? number(view, "tasks", "Tasks", "", ordered.tasks) : number(view, "seconds", "For", "s")}`}
+      : html`${number(view, "rate", "Tasks a second", "", ordered?.target_rate)}${ordered ? number(view, "tasks", "Tasks", "", ordered.tasks) : number(view, "seconds", "For", "s")}`}
     ${number(view, "work", "Each takes", "ms", ordered && (ordered.work ?? 0))}
     <div class="workload-does">
       <button type="submit" class="btn-line workload-go" ?disabled=${under || cut || fault !== "" || busy("start")} aria-busy=${busy("start")}>${icon("i-play")}Start</button>
-      <button type="button" class="btn-line" ?disabled=${state !== "making" || cut || busy("stop")} @click=${() => view.send({ want: "workload", act: "stop" })}>${icon("i-stop")}Stop</button>
+      <button type="button" class="btn-line" ?disabled=${state !== "creating" || cut || busy("stop")} @click=${() => view.send({ want: "workload", act: "stop" })}>${icon("i-stop")}Stop</button>
       ${clear(view, workload, cut || busy("clear"))}
     </div>
     <p class="workload-said" data-fault=${fault !== ""} aria-live="polite">${fault || said(under, state, nodes)}</p>
@@ -58,7 +58,7 @@ function order(view: View, workload: Workload | null): TemplateResult {
 }
 
 function said(under: boolean, state: string, nodes: number): string {
-  if (state === "making") return "Stop creating tasks. Existing tasks are still finished.";
+  if (state === "creating") return "Stop creating tasks. Existing tasks are still finished.";
   if (under) return "No more tasks are created. Existing tasks are still finished.";
   if (nodes === 0) return "There are no nodes to do the tasks. Add some first.";
   if (nodes === 1) return "The only node is the leader. Add another one to do the tasks.";
@@ -70,7 +70,7 @@ function way(view: View, by: "tasks" | "rate", words: string, ordered?: Workload
     form.by = by;
     view.send({ want: "redraw" });
   };
-  return html`<label class="workload-way"><input type="radio" name="workload-by" .checked=${live((ordered ? (ordered.pace ? "rate" : "tasks") : form.by) === by)} @change=${choose} />${words}</label>`;
+  return html`<label class="workload-way"><input type="radio" name="workload-by" .checked=${live((ordered ? (ordered.target_rate ? "rate" : "tasks") : form.by) === by)} @change=${choose} />${words}</label>`;
 }
 
 /** `fixed`: what was ordered, and cannot be changed. */
@@ -131,7 +131,7 @@ function faultOf(): string {
 // ── the progress ───────────────────────────────────────────────────────────
 
 function progress(view: View, workload: Workload): TemplateResult {
-  const { tasks = 0, made = 0, done = 0, waiting = 0, assigned = 0, again = 0, rate = 0, rates = [] } = workload;
+  const { tasks = 0, created: made = 0, done = 0, waiting = 0, assigned = 0, reassigned: again = 0, rate = 0, rates = [] } = workload;
   const all = Math.max(tasks, made, 1);
   const share = (count: number): number => Math.round((Math.min(count, all) / all) * 1000) / 10;
   const oldest = workload.oldest !== undefined && waiting > 0 ? age(view.now - workload.oldest) : "";
@@ -166,9 +166,9 @@ const WRONG = { lost: "is lost", double: "is assigned twice", twice: "has two re
 
 /** The continuous check, in words. */
 function checked(workload: Workload): TemplateResult {
-  const { checked = 0, violated = 0, violations = [] } = workload;
+  const { checked = 0, violation_count: violated = 0, violations = [] } = workload;
   if (!violated) return html`<p class="workload-check" data-well="true">${icon("i-check")}<span>${plural(checked, "task")} checked. None is lost or done twice.</span></p>`;
-  return html`<p class="workload-check" data-well="false" role="alert">${icon("i-warn")}<span><b>${plural(violated, "task")} lost or done twice.</b> ${violations.slice(0, 5).map((one) => html`Task ${one.task} ${WRONG[one.what]}. `)}</span></p>`;
+  return html`<p class="workload-check" data-well="false" role="alert">${icon("i-warn")}<span><b>${plural(violated, "task")} lost or done twice.</b> ${violations.slice(0, 5).map((one) => html`Task ${one.task} ${WRONG[one.kind]}. `)}</span></p>`;
 }
 
 /** Results a second over the last minute, its highest second in words. */

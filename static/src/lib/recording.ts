@@ -117,7 +117,7 @@ export class Stretch {
       const found = this.tracks.get(topic)?.frames.find((frame) => frame.at >= at && tells(frame));
       return found && found.at - at < SETTLED ? found.at : at;
     };
-    return Math.max(next("timeline", () => true), next("class", ({ patch }) => !!patch?.["leader"]));
+    return Math.max(next("timeline", () => true), next("classroom", ({ patch }) => !!patch?.["leader"]));
   }
 }
 

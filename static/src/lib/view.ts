@@ -2,7 +2,7 @@
 // into lit-html templates. They keep no state of the cluster, and do not use the socket.
 import type { Recording } from "./recording";
 import type { Store } from "./store";
-import type { Class, Ensemble, Groups, Lab, Stage, Status, Story, Timeline } from "../protocol";
+import type { Classroom, Ensemble, Groups, Lab, Stage, Status, Story, Timeline } from "../protocol";
 
 /**
  * How current the page is. It is made from the socket, the beats and topic `status`. The worst state counts.
@@ -97,7 +97,7 @@ export interface View {
   /** The faults of a lab, and the memory and processor time of its processes. Null if there is no lab. */
   lab: Lab | null;
   /** The phones of a class that takes part in a lab. Null if nothing is known of it. */
-  classroom: Class | null;
+  classroom: Classroom | null;
   mine: Mine;
   /** `shown`: what the lecturer shows to the class, or ''. */
   following: { leads: boolean; follows: boolean; shown: string };

@@ -7,21 +7,21 @@ import { onlyNow } from "../lib/moment";
 import { nameOf, parentOf } from "../lib/paths";
 import type { Store } from "../lib/store";
 import type { View } from "../lib/view";
-import type { ClientStep, Lens, LensClient } from "../protocol";
+import type { ClientStep, Tracing, TracedClient } from "../protocol";
 
 // Clients that connect to ZooKeeper through Zooscope: a verdict on each, and what it did.
 
-const TOPIC = "lens";
+const TOPIC = "tracing";
 
 const followed = new WeakSet<Store>();
 
 /** Null while nothing is known. The page follows it from when it is first asked for. */
-export function lensOf(view: View): Lens | null {
+export function lensOf(view: View): Tracing | null {
   if (!followed.has(view.store)) {
     followed.add(view.store);
     view.store.subscribe(TOPIC, () => view.send({ want: "redraw" }));
   }
-  return view.store.value<Lens>(TOPIC);
+  return view.store.value<Tracing>(TOPIC);
 }
 
 /** Where to connect, and each client that has done so. */
@@ -33,23 +33,23 @@ export function clientsView(view: View): TemplateResult {
   return html`<div class="clients">
     <p class="clients-note">Connect a client of your own to <code class="clients-address">${lens.address}</code>. Zooscope passes everything on, and says here what the client does.</p>
     ${lens.clients.length ? html`<ul>${repeat(lens.clients, (one) => one.session || one.address, (one) => client(view, one))}</ul>` : html`<p class="clients-note">No client has connected yet.</p>`}
-    ${lens.more ? html`<p class="clients-note">${plural(lens.more, "earlier client")} not shown.</p>` : nothing}
+    ${lens.omitted_count ? html`<p class="clients-note">${plural(lens.omitted_count, "earlier client")} not shown.</p>` : nothing}
   </div>`;
 }
 
 const SIGNS = { right: "i-check", wrong: "i-warn", unknown: "i-info" } as const;
 
-function client(view: View, one: LensClient): TemplateResult {
+function client(view: View, one: TracedClient): TemplateResult {
   // Who wrote it knows its znode, and not its session.
   const znode = one.znodes.find((path) => parentOf(path) === one.group);
   const session = one.session ? `session ${one.session}` : "";
   const name = one.name || (znode ? nameOf(znode) : session.replace("s", "S") || "A client");
-  const gone = one.ended ? "its session has ended" : one.lost ? `no connection since ${ago(view.now - one.lost)}` : "";
-  const facts = [one.place && one.group ? `${ordinal(one.place)} in ${visible(one.group)}` : "", one.address ?? "", znode && !one.name ? session : "", one.timeout ? `timeout ${duration(one.timeout)}` : "", gone];
+  const gone = one.ended ? "its session has ended" : one.disconnected_at ? `no connection since ${ago(view.now - one.disconnected_at)}` : "";
+  const facts = [one.position && one.group ? `${ordinal(one.position)} in ${visible(one.group)}` : "", one.address ?? "", znode && !one.name ? session : "", one.timeout ? `timeout ${duration(one.timeout)}` : "", gone];
   return html`<li data-verdict=${one.verdict} data-gone=${gone !== ""}>
     <details>
       <summary>
-        ${icon(SIGNS[one.verdict])}<span><b>${visible(name)}</b> <span class="clients-says">${gone ? "Last verdict: " : nothing}${visible(one.says)}</span><small>${facts.filter(Boolean).join(" · ")}</small></span>
+        ${icon(SIGNS[one.verdict])}<span><b>${visible(name)}</b> <span class="clients-says">${gone ? "Last verdict: " : nothing}${visible(one.message)}</span><small>${facts.filter(Boolean).join(" · ")}</small></span>
       </summary>
       <div class="clients-detail">
         ${paths(view, "Its znodes", one.znodes)} ${paths(view, "Woken by", one.watches, one.children)}
@@ -66,6 +66,6 @@ function paths(view: View, words: string, all: readonly string[], children: read
   </section>`;
 }
 
-function did({ at, what, path = "", watch, failed }: ClientStep): TemplateResult {
+function did({ at, operation: what, path = "", watch, error: failed }: ClientStep): TemplateResult {
   return html`<time>${timeOfDay(at, 3)}</time> <b>${what}</b> ${path ? znodePath(path) : nothing}${watch ? " and watch" : nothing}${failed ? html` <em>${failed}</em>` : nothing}`;
 }

@@ -75,9 +75,9 @@ it("does not show who is next in line while a question is open", () => {
   app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "operator", may: MAY, lab: true });
   snapshot("stage", { ...stage([node(0), node(1)]), next: "node-2" }, 2);
   const question = { id: "q", text: "Who leads next?", options: { a: "node-2" } };
-  snapshot("class", { door: "open", question: { ...question, open: true } });
+  snapshot("classroom", { admission: "open", question: { ...question, open: true } });
   expect(app.view().stage!.next).toBe("");
-  snapshot("class", { door: "open", question }, 2);
+  snapshot("classroom", { admission: "open", question }, 2);
   expect(app.view().stage!.next).toBe("node-2");
 });
 
@@ -203,7 +203,7 @@ describe("App", () => {
     });
 
     it("says so and asks, once, and only then", () => {
-      snapshot("lab", { faults: {}, links: {}, processes: {}, network: true, costs: { "server-1>ensemble": COST } });
+      snapshot("lab", { faults: {}, links: {}, processes: {}, network: true, quorum_warnings: { "server-1>ensemble": COST } });
       app.send({ want: "act", method: "link.cut", id: "server-2>ensemble", body: { ...body, from: "server-2" } });
       expect(posts).toEqual(["/api/links/cut"]);
       app.send({ want: "act", method: "link.cut", id: "server-1>ensemble", body });
@@ -269,10 +269,10 @@ describe("App", () => {
     app.send({ want: "pause" });
     const { now } = app.view();
     snapshot("stage", stage([node(0)]), 2);
-    snapshot("workload", { state: "making" });
+    snapshot("workload", { state: "creating" });
     expect(Object.keys(app.view().stage?.nodes ?? {})).toHaveLength(2);
     expect(app.view()).toMatchObject({ now, still: true, past: { playing: false } });
-    expect(store.value("workload")).toEqual({ state: "making" });
+    expect(store.value("workload")).toEqual({ state: "creating" });
     expect(pace(app.view())).toBe(0);
     app.send({ want: "pause" });
     expect(Object.keys(app.view().stage?.nodes ?? {})).toHaveLength(1);
@@ -316,17 +316,17 @@ describe("App", () => {
     app.send({ want: "follow", on: true });
     const at = Date.now() - 3_600_000;
     // The lecturer has played for 10 s, ten times as fast as it was.
-    snapshot("class", { door: "open", shows: `/?at=${at}&play=${Date.now() - 10_000},10` });
+    snapshot("classroom", { admission: "open", follow_url: `/?at=${at}&play=${Date.now() - 10_000},10` });
     await vi.waitFor(() => expect(app.view()).toMatchObject({ past: { playing: true } }));
     await vi.waitFor(() => expect(app.view().now).toBeGreaterThan(at + 100_300));
     expect(app.view().now).toBeLessThan(at + 200_000);
-    snapshot("class", { door: "open", shows: `/?at=${at}` }, 2);
+    snapshot("classroom", { admission: "open", follow_url: `/?at=${at}` }, 2);
     await vi.waitFor(() => expect(app.view()).toMatchObject({ now: at, past: { playing: false } }));
   });
 
   it("tells the class once that it plays the past, and again when it stops", async () => {
     const shown: string[] = [];
-    vi.spyOn(app as unknown as { lead: (act: string, body: { address: string }) => void }, "lead").mockImplementation((_, { address }) => void shown.push(address));
+    vi.spyOn(app as unknown as { lead: (act: string, body: { url: string }) => void }, "lead").mockImplementation((_, { url }) => void shown.push(url));
     app.timeBar.draw(app.view(), false);
     await vi.waitFor(() => expect(app.view().recording).not.toBeNull());
     const at = Date.now() - 3_600_000;
@@ -517,7 +517,7 @@ describe("the group on the stage", () => {
   });
 
   it("gives way to the one that a new scenario is about, and can be chosen again", () => {
-    const scenario = (seq: number, began: number) => snapshot("scenario", { known: {}, order: [], play: { name: "kill-leader", title: "Kill the leader", by: "ann", began, state: "running" } }, seq);
+    const scenario = (seq: number, began: number) => snapshot("scenario", { available: {}, order: [], current: { name: "kill-leader", title: "Kill the leader", user: "ann", started_at: began, state: "running" } }, seq);
     const chosen = "subscribe stage?group=%2Fstudents%2Felection";
     app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "operator", may: MAY, lab: true });
     groups(1, "/election", "/students/election");

@@ -5,14 +5,14 @@ describe("following the lecturer", () => {
   it("goes where the lecturer goes, until one leaves, and back there with one press", () => {
     const go = vi.fn();
     const following = new Following({ tell: () => {}, go });
-    following.take({ shows: "/tree" });
+    following.take({ follow_url: "/tree" });
     expect(go).not.toHaveBeenCalled();
     following.follow(true);
-    following.take({ shows: "/ensemble" });
-    following.take({ shows: "/ensemble" });
+    following.take({ follow_url: "/ensemble" });
+    following.take({ follow_url: "/ensemble" });
     expect(go.mock.calls).toEqual([["/tree"], ["/ensemble"]]);
     following.follow(false);
-    following.take({ shows: "/lab" });
+    following.take({ follow_url: "/lab" });
     expect(go).toHaveBeenCalledTimes(2);
     following.follow(true);
     expect(go).toHaveBeenLastCalledWith("/lab");

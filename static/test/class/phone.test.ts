@@ -2,11 +2,11 @@ import { render } from "lit-html";
 import { describe, expect, it, vi } from "vitest";
 import { phonePage, type PhoneView } from "../../src/class/phone";
 import { TakingPart } from "../../src/class/taking_part";
-import type { Class } from "../../src/protocol";
+import type { Classroom } from "../../src/protocol";
 
 const NOW = 1_000_000;
-const FOUR: Class = {
-  door: "open",
+const FOUR: Classroom = {
+  admission: "open",
   timeout: 4_000,
   leader: "fern",
   phones: {
@@ -14,17 +14,17 @@ const FOUR: Class = {
     fern: { state: "in", since: 0, number: 9 },
     maple: { state: "in", since: 0, number: 17, watches: "otter" },
     otter: { state: "in", since: 0, number: 10, watches: "fern" },
-    lynx: { state: "gone", since: 0, number: 3, why: "left" },
+    lynx: { state: "gone", since: 0, number: 3, reason: "left" },
   },
 };
 
-function drawn(value: Class | null, more: Partial<PhoneView> = {}): HTMLElement {
+function drawn(value: Classroom | null, more: Partial<PhoneView> = {}): HTMLElement {
   const element = document.createElement("div");
   render(phonePage({ value, name: "maple", offline: "", problem: null, busy: false, takesPart: false, answer: "", choose: vi.fn(), now: NOW, act: vi.fn(), follow: vi.fn(), ...more }), element);
   return element;
 }
 const text = (element: Element | null): string => element?.textContent?.replace(/\s+/g, " ").replace(/ ([.,:])/g, "$1").trim() ?? "";
-const having = (more: Partial<NonNullable<Class["phones"]>[string]>, rest: Partial<Class> = {}): Class => ({ ...FOUR, ...rest, phones: { ...FOUR.phones, maple: { ...FOUR.phones!["maple"]!, ...more } } });
+const having = (more: Partial<NonNullable<Classroom["phones"]>[string]>, rest: Partial<Classroom> = {}): Classroom => ({ ...FOUR, ...rest, phones: { ...FOUR.phones, maple: { ...FOUR.phones!["maple"]!, ...more } } });
 
 describe("the page of a phone", () => {
   it("says who you are, your place, whom you watch and who watches you", () => {
@@ -37,39 +37,39 @@ describe("the page of a phone", () => {
   });
 
   it("is gold for the leader alone, and says what made it one", () => {
-    const last = { who: "otter", number: 10, at: NOW, why: "crashed", led: true, silent: NOW - 4_100, woken: ["maple"], line: 3 } as const;
-    const page = drawn(having({ fired: NOW, after: "otter", watches: "", number: 1 }, { leader: "maple", last: { ...last, woken: [...last.woken] } }));
+    const last = { name: "otter", number: 10, at: NOW, reason: "crashed", was_leader: true, silent_since: NOW - 4_100, notified: ["maple"], remaining_count: 3 } as const;
+    const page = drawn(having({ fired_at: NOW, fired_by: "otter", watches: "", number: 1 }, { leader: "maple", last: { ...last, notified: [...last.notified] } }));
     expect(page.querySelector(".leading h1")?.textContent).toBe("You lead");
     expect(text(page.querySelector(".say"))).toBe(
       "otter was silent for 4.1 s. Then its session expired, and its znode was deleted. Your watch fired, and yours is now the lowest number. Of 3 phones only yours was woken.",
     );
     expect([...page.querySelectorAll("button span")].map(text)).toEqual(["Close the session: your znode goes at once", "Fall silent"]);
     // One that crashed keeps its znode for a while, but does not lead.
-    expect(drawn(having({ state: "silent", since: NOW, why: "crashed" }, { leader: "maple" })).querySelector(".leading")).toBeNull();
+    expect(drawn(having({ state: "silent", since: NOW, reason: "crashed" }, { leader: "maple" })).querySelector(".leading")).toBeNull();
   });
 
   it("tells a phone that slept why it stands at the end", () => {
-    expect(text(drawn(having({ why: "asleep", since: NOW - 5_000, number: 40 })).querySelector(".phone-news"))).toMatch(/did not answer, so its session expired.*a new session/);
-    expect(text(drawn(having({ state: "silent", since: NOW - 1_500, why: "crashed" })))).toContain("In about 3 s your session expires");
+    expect(text(drawn(having({ reason: "asleep", since: NOW - 5_000, number: 40 })).querySelector(".phone-news"))).toMatch(/did not answer, so its session expired.*a new session/);
+    expect(text(drawn(having({ state: "silent", since: NOW - 1_500, reason: "crashed" })))).toContain("In about 3 s your session expires");
   });
 
   it("tells a phone that moved up without being woken, and not the one that is about to be", () => {
-    const last = { who: "fern", number: 9, at: NOW - 1_000, why: "crashed" } as const;
+    const last = { name: "fern", number: 9, at: NOW - 1_000, reason: "crashed" } as const;
     const news = (name: string): string => text(drawn({ ...FOUR, leader: "", last }, { name }).querySelector(".phone-news"));
     expect(news("maple")).toBe("fern went, so you moved up. You were not woken.");
     expect(news("otter")).toBe("");
   });
 
   it("shows nothing but the question while one is asked", () => {
-    const question = { id: "q1", text: "Who leads next?", options: { a: "The newest", b: "The next lowest number" }, people: 4, open: true };
+    const question = { id: "q1", text: "Who leads next?", options: { a: "The newest", b: "The next lowest number" }, participant_count: 4, open: true };
     const choose = vi.fn();
     const page = drawn({ ...FOUR, leader: "maple", question }, { answer: "b", choose });
     expect(page.querySelector(".leading")).toBeNull();
     expect(text(page.querySelector("h1"))).toBe("Who leads next?");
     page.querySelector("button")!.click();
     expect(choose).toHaveBeenCalledWith("a");
-    expect(text(drawn({ ...FOUR, question: { ...question, open: false, right: "b", why: "It watched the leader." } }, { answer: "b" }).querySelector(".phone-result"))).toBe("You were right. It watched the leader.");
-    const crashed = having({ state: "gone", since: NOW, why: "crashed" }, { question: { ...question, open: false, right: "b" } });
+    expect(text(drawn({ ...FOUR, question: { ...question, open: false, correct: "b", explanation: "It watched the leader." } }, { answer: "b" }).querySelector(".phone-result"))).toBe("You were right. It watched the leader.");
+    const crashed = having({ state: "gone", since: NOW, reason: "crashed" }, { question: { ...question, open: false, correct: "b" } });
     expect(text(drawn(crashed, { answer: "b" }).querySelector(".phone-result"))).toBe("You were right.");
   });
 
@@ -77,7 +77,7 @@ describe("the page of a phone", () => {
     expect(text(drawn(null))).toContain("connects to the class");
     expect(text(drawn({}))).toContain("There is no class now");
     for (const leader of ["maple", "fern"]) {
-      const cut = drawn(having({}, { leader, unanswered: true }));
+      const cut = drawn(having({}, { leader, unreachable: true }));
       expect(text(cut.querySelector("main"))).toMatch(/^No server answers ?Nobody can lead now\./);
       expect(cut.querySelectorAll(".leading, button")).toHaveLength(0);
     }
@@ -99,10 +99,10 @@ describe("taking part", () => {
     await vi.waitFor(() => expect(phone.name).toBe("maple"));
     phone.take(FOUR);
     expect(means.buzz).not.toHaveBeenCalled();
-    phone.take(having({ fired: 5 }));
-    phone.take(having({ fired: 5, watches: "fern" }));
+    phone.take(having({ fired_at: 5 }));
+    phone.take(having({ fired_at: 5, watches: "fern" }));
     expect(means.buzz).toHaveBeenCalledTimes(1);
-    phone.take({ door: "open" });
+    phone.take({ admission: "open" });
     expect(means.post.mock.calls).toEqual([["/api/phones"], ["/api/phones"]]);
   });
 
@@ -111,7 +111,7 @@ describe("taking part", () => {
     means.post.mockResolvedValueOnce({ ok: false, problem: { code: "no-lab", message: "The class cannot be reached now, so nothing was done." }, value: {}, row: null } as never);
     await phone.act("join");
     expect(phone.problem?.code).toBe("no-lab");
-    phone.take({ door: "" });
+    phone.take({ admission: "" });
     expect(phone.problem).not.toBeNull();
     phone.take(FOUR);
     expect(phone.problem).toBeNull();
@@ -122,8 +122,8 @@ describe("taking part", () => {
     const { means, phone } = begin();
     phone.take(FOUR);
     await vi.waitFor(() => expect(phone.name).toBe("maple"));
-    phone.take(having({ state: "gone", why: "left" }));
-    phone.take({ door: "open" });
+    phone.take(having({ state: "gone", reason: "left" }));
+    phone.take({ admission: "open" });
     expect(means.post).toHaveBeenCalledTimes(1);
   });
 });

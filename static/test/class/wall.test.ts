@@ -14,7 +14,7 @@ import { drawStorage } from "../../src/cluster/storage";
 import { nodeAria } from "../../src/cluster/words";
 import { question } from "../../src/app/dialogs";
 import { onlyHere } from "../../src/lib/qr";
-import type { Class, Phone, Question } from "../../src/protocol";
+import type { Classroom, Phone, Question } from "../../src/protocol";
 
 function text(what: unknown): string {
   const place = document.createElement("div");
@@ -22,18 +22,18 @@ function text(what: unknown): string {
   return (place.textContent ?? "").replace(/\s+/g, " ").trim();
 }
 
-const told = (value: Class, now = NOW): string => happened(value, now).sentence.map((part) => part.text).join("");
+const told = (value: Classroom, now = NOW): string => happened(value, now).sentence.map((part) => part.text).join("");
 
 it("shows no leader and promises nothing while no server answers", () => {
-  const value: Class = { door: "open", timeout: 4_000, phones: { fern: { state: "silent", since: 1, number: 1, why: "asleep" } }, leader: "fern" };
+  const value: Classroom = { admission: "open", timeout: 4_000, phones: { fern: { state: "silent", since: 1, number: 1, reason: "asleep" } }, leader: "fern" };
   expect(told(value)).toContain("Its session expires about 4 s after its last ping.");
   const place = document.createElement("div");
-  const crowns = (classroom: Class): number => {
+  const crowns = (classroom: Classroom): number => {
     render(wallPage({ ...sampleView({}), page: "class", classroom }), place);
     return place.querySelectorAll(".crown").length;
   };
   expect(crowns(value)).toBe(1);
-  expect(crowns({ ...value, unanswered: true })).toBe(0);
+  expect(crowns({ ...value, unreachable: true })).toBe(0);
   expect(place.querySelector(".wall-story")?.textContent).toBe("No server answers the phones: nobody can lead now.");
 });
 
@@ -55,28 +55,28 @@ describe("what happened in a class", () => {
   });
 
   it("says that a class is over until the next one begins", () => {
-    const last = { ...value.last!, why: "sent-away" as const };
-    const wave = { gone: 7, woken: 0, since: NOW, until: NOW, why: "sent-away" as const };
-    expect(told({ door: "closed", last, wave })).toBe("The class is over. All sessions were closed.");
-    expect(told({ door: "open", last, wave })).toContain("Scan the code");
+    const last = { ...value.last!, reason: "dismissed" as const };
+    const wave = { departed_count: 7, notified_count: 0, since: NOW, until: NOW, reason: "dismissed" as const };
+    expect(told({ admission: "closed", last, wave })).toBe("The class is over. All sessions were closed.");
+    expect(told({ admission: "open", last, wave })).toContain("Scan the code");
     expect(told({ ...value, last, wave })).toContain("otter leads, because");
   });
 
   it("tells of a leader that is silent, whose znode still stands", () => {
-    const silent: Phone = { ...value.phones!["otter"]!, state: "silent", since: NOW, why: "crashed" };
+    const silent: Phone = { ...value.phones!["otter"]!, state: "silent", since: NOW, reason: "crashed" };
     expect(told({ ...value, phones: { ...value.phones, otter: silent } })).toBe("otter crashed 1. Its session expires about 4 s after its last ping. Until then, nobody else can lead.");
   });
 
   it("tells of many at once as one event", () => {
-    expect(told({ ...value, wave: { gone: 61, woken: 30, since: NOW - 2_100, until: NOW } })).toBe("61 phones went within 2.1 s. This woke 30 others, each because the one just ahead went. otter leads 1.");
-    expect(told({ ...value, wave: { gone: 5, woken: 1, since: NOW, until: NOW } })).toContain("5 phones went at about the same time. This woke 1 other, because the one just ahead went.");
+    expect(told({ ...value, wave: { departed_count: 61, notified_count: 30, since: NOW - 2_100, until: NOW } })).toBe("61 phones went within 2.1 s. This woke 30 others, each because the one just ahead went. otter leads 1.");
+    expect(told({ ...value, wave: { departed_count: 5, notified_count: 1, since: NOW, until: NOW } })).toContain("5 phones went at about the same time. This woke 1 other, because the one just ahead went.");
   });
 
   it("says nothing of watches that are not known", () => {
     const phones: Record<string, Phone> = { fern: { state: "in", since: NOW, number: 0 }, otter: { state: "in", since: NOW, number: 1 }, maple: { state: "in", since: NOW, number: 2 } };
-    expect(told({ door: "open", phones, leader: "fern" })).toBe("fern leads, because its znode has the lowest number.");
+    expect(told({ admission: "open", phones, leader: "fern" })).toBe("fern leads, because its znode has the lowest number.");
     const watching = { ...phones, otter: { ...phones["otter"]!, watches: "fern" }, maple: { ...phones["maple"]!, watches: "otter" } };
-    expect(told({ door: "open", phones: watching, leader: "fern" })).toContain("Each of the other 2 phones watches the one just ahead.");
+    expect(told({ admission: "open", phones: watching, leader: "fern" })).toContain("Each of the other 2 phones watches the one just ahead.");
   });
 });
 
@@ -101,7 +101,7 @@ describe("the wall", () => {
 
   it("says of graves alone that they went, and not that they watch", () => {
     const phones = Object.fromEntries(["fern", "otter", "maple"].map((name, number) => [name, { state: "gone", since: NOW, number } satisfies Phone]));
-    expect(text(figure({ door: "closed", phones }, NOW, { narrow: false, own: "", marks: new Map() }))).toContain("and 1 more that went a moment ago");
+    expect(text(figure({ admission: "closed", phones }, NOW, { narrow: false, own: "", marks: new Map() }))).toContain("and 1 more that went a moment ago");
   });
 
   it("keeps each button of the lecturer in its place, and asks before the class ends", () => {
@@ -111,17 +111,17 @@ describe("the wall", () => {
     render(wallPage(view), place);
     expect(buttons()).toEqual(["Ask a question", "Let the class follow", "Let no more in", "End the class"]);
     view.following.leads = true;
-    render(wallPage({ ...view, classroom: { ...view.classroom, door: "closed" } }), place);
+    render(wallPage({ ...view, classroom: { ...view.classroom, admission: "closed" } }), place);
     expect(buttons()).toEqual(["Ask a question", "Let nobody follow", "Let phones in", "End the class"]);
-    expect(question("class.end", "", view)?.title).toBe("End the class?");
+    expect(question("classroom.end", "", view)?.title).toBe("End the class?");
   });
 
   it("ends a class with one sentence, and lets the next one in", () => {
-    const gone: Phone = { state: "gone", since: NOW, number: 1, why: "sent-away" };
-    const classroom: Class = { door: "closed", phones: { fern: gone }, last: { who: "fern", number: 1, at: NOW, why: "sent-away" } };
+    const gone: Phone = { state: "gone", since: NOW, number: 1, reason: "dismissed" };
+    const classroom: Classroom = { admission: "closed", phones: { fern: gone }, last: { name: "fern", number: 1, at: NOW, reason: "dismissed" } };
     const view = { ...sampleView({}), page: "class" as const, classroom, may: new Set(["scenario.run"]) };
-    expect(text(wallPage(view))).toBe("Class The class is over. All sessions were closed. Let phones in");
-    expect(text(wallPage({ ...view, may: new Set() }))).toBe("Class The class is over. All sessions were closed.");
+    expect(text(wallPage(view))).toBe("Classroom The class is over. All sessions were closed. Let phones in");
+    expect(text(wallPage({ ...view, may: new Set() }))).toBe("Classroom The class is over. All sessions were closed.");
   });
 
   it("invites nobody to take part in the past", () => {
@@ -144,7 +144,7 @@ describe("the wall", () => {
     expect(place.querySelectorAll(".wall-join .qr")).toHaveLength(1);
     render(wallPage({ ...view, classroom: classroom(NOW, 7, "open") }), place);
     expect(place.querySelectorAll(".wall-join .qr"), "who comes late during a question").toHaveLength(1);
-    render(wallPage({ ...view, classroom: { door: "open" } }), place);
+    render(wallPage({ ...view, classroom: { admission: "open" } }), place);
     expect(place.querySelectorAll(".wall-line .qr")).toHaveLength(1);
     expect(place.querySelectorAll(".wall-join .qr")).toHaveLength(0);
   });
@@ -180,7 +180,7 @@ describe("the wall", () => {
 
   it("does not say what the storage refuses before it has refused something", () => {
     const note = (verdict: "accepted" | "refused"): string | null | undefined => {
-      const plate = { write: { by: "node-2", token: "0x12", verdict }, name: "node-2", x: 0, y: 0, width: 136, height: 70, from: null };
+      const plate = { write: { node: "node-2", token: "0x12", verdict }, name: "node-2", x: 0, y: 0, width: 136, height: 70, from: null };
       const place = document.createElement("div");
       render(html`<svg>${drawStorage([plate], 0, 900)}</svg>`, place);
       return place.querySelector(".note")?.textContent;
@@ -197,12 +197,12 @@ describe("the wall", () => {
 
   it("offers nothing to skip while a scenario shows the answer", () => {
     const buttons = (more: Partial<Question>): string[] => {
-      const question: Question = { id: "q", text: "Who leads?", options: { a: "node-2" }, by: "scenario", ...more };
+      const question: Question = { id: "q", text: "Who leads?", options: { a: "node-2" }, source: "scenario", ...more };
       const place = document.createElement("div");
-      render(questionPanel({ ...sampleView({}), may: new Set(["scenario.run"]), classroom: { door: "open", question } }, true), place);
+      render(questionPanel({ ...sampleView({}), may: new Set(["scenario.run"]), classroom: { admission: "open", question } }, true), place);
       return [...place.querySelectorAll("button")].map((one) => one.textContent ?? "");
     };
-    expect([buttons({ open: true }), buttons({}), buttons({ right: "a" })]).toEqual([["Go", "Skip question"], [], ["Go on"]]);
+    expect([buttons({ open: true }), buttons({}), buttons({ correct: "a" })]).toEqual([["Go", "Skip question"], [], ["Go on"]]);
   });
 
   it("asks on pages of the past too, and shows a question of the past as it was", () => {
@@ -210,8 +210,8 @@ describe("the wall", () => {
     const place = document.createElement("div");
     render(questionPanel(view, true), place);
     expect([isAsked(view), place.querySelectorAll(".asked li").length, place.querySelectorAll("button").length]).toEqual([false, 4, 0]);
-    view.store.subscribe("class", () => {});
-    view.store.take({ type: "snapshot", topic: "class", epoch: 1, seq: 1, data: classroom(NOW, 7, "open") });
+    view.store.subscribe("classroom", () => {});
+    view.store.take({ type: "snapshot", topic: "classroom", epoch: 1, seq: 1, data: classroom(NOW, 7, "open") });
     render(questionPanel(view, true), place);
     expect([isAsked(view), place.querySelectorAll(".asked li button").length]).toEqual([true, 4]);
   });

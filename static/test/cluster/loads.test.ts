@@ -16,14 +16,14 @@ describe("the workload on the stage", () => {
   it("is there only while it is at work", () => {
     expect(working(having(null))).toBeNull();
     for (const state of ["", "done"] as const) expect(working(having({ state }))).toBeNull();
-    for (const state of ["making", "finishing"] as const) expect(working(having({ state }))).toEqual({ state });
+    for (const state of ["creating", "finishing"] as const) expect(working(having({ state }))).toEqual({ state });
     expect(loadsOf(null, five).size).toBe(0);
     expect(loadsOf(workload(five), null).size).toBe(0);
   });
 
   it("gives the leader what waits, workers what is before them, and the dead what they left", () => {
     const value: Workload = {
-      state: "making",
+      state: "creating",
       waiting: 250,
       workers: {
         n_1: { node: "node-2", queue: 12, rate: 20.4 },
@@ -68,7 +68,7 @@ describe("the workload on the stage", () => {
 
   it("says rates and its line in words", () => {
     expect([0, 0.2, 3.44, 9.96, 142.4].map(rateWords)).toEqual(["0/s", "0.2/s", "3.4/s", "10/s", "142/s"]);
-    expect(workloadLine({ state: "making", tasks: 5_000, done: 1_200, rate: 50 })).toBe("1,200 of 5,000 tasks are done, 50/s.");
-    expect(workloadLine({ state: "making", tasks: 5, done: 1, violated: 2 })).toBe("1 of 5 tasks are done, 0/s; 2 lost or done twice.");
+    expect(workloadLine({ state: "creating", tasks: 5_000, done: 1_200, rate: 50 })).toBe("1,200 of 5,000 tasks are done, 50/s.");
+    expect(workloadLine({ state: "creating", tasks: 5, done: 1, violation_count: 2 })).toBe("1 of 5 tasks are done, 0/s; 2 lost or done twice.");
   });
 });

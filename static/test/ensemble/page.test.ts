@@ -43,7 +43,7 @@ describe("states", () => {
 
   test("an open question is not answered by the quorum, an alert or a restart", async () => {
     const question = { id: "q", text: "What happens to a write?", options: { a: "refused" }, open: true };
-    const { text } = await drawn(ENSEMBLES["ens-5"]!(), { classroom: { door: "open", question }, may: new Set(["ensemble.restart"]) });
+    const { text } = await drawn(ENSEMBLES["ens-5"]!(), { classroom: { admission: "open", question }, may: new Set(["ensemble.restart"]) });
     expect(host.querySelector("h1")?.textContent).toBe("3 of 5 up");
     expect(text).not.toMatch(/needed|can lose|Alerts|Restart/);
   });

@@ -4,7 +4,7 @@ import { costOfCut, cutQuestion } from "../../src/lab/links";
 import { shortList } from "../../src/lab/faults";
 import type { Lab } from "../../src/protocol";
 
-const lab: Lab = { faults: {}, links: {}, processes: {}, costs: { "server-1>ensemble": "all", "server-1>server-2": "one", "server-2>server-1": "one" } };
+const lab: Lab = { faults: {}, links: {}, processes: {}, quorum_warnings: { "server-1>ensemble": "all", "server-1>server-2": "one", "server-2>server-1": "one" } };
 
 describe("a cut", () => {
   it("costs as much one way as both, from either end", () => {

@@ -77,14 +77,14 @@ describe("the scenarios", () => {
 
   it("leads to a moment that was too short to be seen", () => {
     const value = SCENARIOS["holding"]!();
-    const view = viewOf({ ...value, play: { ...value.play!, brief: NOW - 5_000 } }, { recording: recorded(NOW) });
+    const view = viewOf({ ...value, current: { ...value.current!, highlight_at: NOW - 5_000 } }, { recording: recorded(NOW) });
     button(drawn(view, scenarioLine), "Go through it slowly").click();
     expect(view.sent).toEqual([{ want: "moment", at: NOW - 5_100, slowly: true }]);
     expect(button(drawn({ ...view, recording: null }, scenarioLine), "Go through it slowly")).toBeUndefined();
   });
 
   it("cannot be cancelled while all is put back, nor while the page is cut off", () => {
-    expect(button(drawn(viewOf(SCENARIOS["putting-back"]!())), "Cancel").disabled).toBe(true);
+    expect(button(drawn(viewOf(SCENARIOS["resetting"]!())), "Cancel").disabled).toBe(true);
     const view = viewOf(SCENARIOS["running"]!());
     const cut = drawn({ ...view, liveness: { ...view.liveness, held: true } });
     expect(button(cut, "Cancel").disabled).toBe(true);
@@ -111,21 +111,21 @@ describe("the scenarios", () => {
 
   it("put a table in the place of the figure where they are about it", () => {
     const running = SCENARIOS["running"]!();
-    const table = { title: "Which event each watch gets", head: ["watch", "create", "set"], rows: [["getData", "(cannot be set)", "changed"]], step: 0 };
-    const view = (shown: boolean) => viewOf({ ...running, play: { ...running.play!, tables: [{ ...table, shown }] } });
+    const table = { title: "Which event each watch gets", columns: ["watch", "create", "set"], rows: [["getData", "(cannot be set)", "changed"]], step: 0 };
+    const view = (shown: boolean) => viewOf({ ...running, current: { ...running.current!, tables: [{ ...table, shown }] } });
     expect(lessonTables(view(false))).toBeNull();
     expect([...drawn(view(true), lessonTables).querySelectorAll("tbody :is(th, td)")].map(text)).toEqual(["getData", "(cannot be set)", "changed"]);
-    const wall = drawn({ ...view(true), classroom: { door: "open" } }, wallPage);
-    expect(text(wall.querySelector(".wall-story")), "and not of phones").toBe(running.play!.steps!.at(-1)!.words);
+    const wall = drawn({ ...view(true), classroom: { admission: "open" } }, wallPage);
+    expect(text(wall.querySelector(".wall-story")), "and not of phones").toBe(running.current!.steps!.at(-1)!.description);
   });
 
   it("draw the storage in the figure, with who writes to it, and what it refuses", () => {
     const running = SCENARIOS["running"]!();
     const writes: Write[] = [
-      { by: "node-2", token: "0x10000000f", verdict: "refused" },
-      { by: "node-3", token: "0x100000010", verdict: "accepted" },
+      { node: "node-2", token: "0x10000000f", verdict: "refused" },
+      { node: "node-3", token: "0x100000010", verdict: "accepted" },
     ];
-    const root = drawn(viewOf({ ...running, play: { ...running.play!, writes } }), stagePanel);
+    const root = drawn(viewOf({ ...running, current: { ...running.current!, writes } }), stagePanel);
     expect([...root.querySelectorAll(".plate")].map(text)).toEqual(["node-2 token 0x1·000f refused", "node-3 token 0x1·0010 accepted"]);
     expect(root.querySelectorAll(".plate .line")).toHaveLength(2);
     expect(root.querySelector(".slab")).toBeNull();
@@ -133,8 +133,8 @@ describe("the scenarios", () => {
 
   it("draw what comes from the cluster as text", () => {
     const value = SCENARIOS["running"]!();
-    const step = { words: "<img src=x onerror=alert(1)>\u202e", at: NOW };
-    const root = drawn(viewOf({ ...value, play: { ...value.play!, steps: [step] } }));
+    const step = { description: "<img src=x onerror=alert(1)>\u202e", at: NOW };
+    const root = drawn(viewOf({ ...value, current: { ...value.current!, steps: [step] } }));
     expect(root.querySelector("img")).toBeNull();
     expect(text(root.querySelector(".play-do"))).toContain("<img src=x onerror=alert(1)>\\u202E");
   });
@@ -164,7 +164,7 @@ describe("an end that is left standing", () => {
     expect(button(root, "Cancel")).toBeUndefined();
     expect(button(root, "Run: Herd against chain").disabled).toBe(true);
     button(root, "Reset").click();
-    expect(view.sent).toEqual([{ want: "act", method: "scenario.putback", id: "kill-leader" }]);
+    expect(view.sent).toEqual([{ want: "act", method: "scenario.reset", id: "kill-leader" }]);
   });
 
   it("can be put back from the line of each page, and by a key", () => {
@@ -194,23 +194,23 @@ describe("the line beside the figure", () => {
   });
 
   it("leaves its room to the question, and the faults need no notice", () => {
-    const cut = { id: "f1", kind: "link.cut" as const, who: "node-1", to: "ensemble", since: NOW, by: "scenario", undo: "link.heal" as const };
+    const cut = { id: "f1", kind: "link.cut" as const, subject: "node-1", to: "ensemble", since: NOW, user: "scenario", undo: "link.heal" as const };
     const view = viewOf(SCENARIOS["running"]!(), { lab: { faults: { f1: cut }, processes: {}, links: {} } as never });
     expect(drawn(view, faultNotice).textContent).toBe("");
     expect(drawn({ ...view, store: viewOf(SCENARIOS["holding"]!()).store }, faultNotice).textContent, "its end is kept").toBe("");
     expect(drawn({ ...view, store: viewOf(SCENARIOS["none"]!()).store }, faultNotice).textContent).toContain("Heal everything");
-    const question = { id: "q", text: "Who leads next?", options: { a: "node-1", b: "node-2" }, by: "scenario" as const };
-    for (const waits of [{ open: true }, { right: "b" }]) {
-      const asked = { ...view, classroom: { door: "open" as const, question: { ...question, ...waits } } };
+    const question = { id: "q", text: "Who leads next?", options: { a: "node-1", b: "node-2" }, source: "scenario" as const };
+    for (const waits of [{ open: true }, { correct: "b" }]) {
+      const asked = { ...view, classroom: { admission: "open" as const, question: { ...question, ...waits } } };
       expect(drawn(asked, scenarioLine).textContent).toBe("");
       expect(text(drawn(asked).querySelector(".play-state b"))).toBe("waits for the lecturer");
     }
-    expect(text(drawn({ ...view, classroom: { door: "open", question } }, scenarioLine))).toContain("step 4");
+    expect(text(drawn({ ...view, classroom: { admission: "open", question } }, scenarioLine))).toContain("step 4");
   });
 
   it("stays for a moment after the end, then goes", () => {
     const value = SCENARIOS["passed"]!();
-    const ended = value.play!.ended!;
+    const ended = value.current!.ended_at!;
     expect(text(drawn(viewOf(value, { now: ended + 1_000 }), scenarioLine))).toContain("passed7 facts checked");
     expect(text(drawn(viewOf(value, { now: ended + 60_000 }), scenarioLine))).toBe("");
     expect(text(drawn(viewOf(SCENARIOS["none"]!()), scenarioLine))).toBe("");

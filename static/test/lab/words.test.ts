@@ -46,16 +46,16 @@ describe("a choice", () => {
   });
 });
 
-const fault = (more: Partial<Fault>): Fault => ({ id: "f1", kind: "link.cut", who: "node-1", to: "ensemble", since: 1_000, undo: "link.heal", ...more });
+const fault = (more: Partial<Fault>): Fault => ({ id: "f1", kind: "link.cut", subject: "node-1", to: "ensemble", since: 1_000, undo: "link.heal", ...more });
 
 describe("a fault", () => {
   it.each([
     [fault({}), "No packets pass between node-1 and all servers", "node-1 cut off"],
-    [fault({ both: false, who: "ensemble", to: "node-1" }), "No packets pass from all servers to node-1", "node-1 cut one way"],
-    [fault({ who: "server-1", to: "server-2", both: false }), "No packets pass from server 1 to server 2", "server 1 → server 2 cut"],
-    [fault({ kind: "link.slow", words: "+200 ms" }), "Between node-1 and all servers: +200 ms", "node-1 slow"],
-    [fault({ kind: "server.pause", who: "server-2", to: "" }), "server 2 is paused", "server 2 is paused"],
-    [fault({ kind: "server.exit", who: "server-2", to: "" }), "server 2 stopped unexpectedly", "server 2 stopped unexpectedly"],
+    [fault({ both: false, subject: "ensemble", to: "node-1" }), "No packets pass from all servers to node-1", "node-1 cut one way"],
+    [fault({ subject: "server-1", to: "server-2", both: false }), "No packets pass from server 1 to server 2", "server 1 → server 2 cut"],
+    [fault({ kind: "link.slow", message: "+200 ms" }), "Between node-1 and all servers: +200 ms", "node-1 slow"],
+    [fault({ kind: "server.pause", subject: "server-2", to: "" }), "server 2 is paused", "server 2 is paused"],
+    [fault({ kind: "server.exit", subject: "server-2", to: "" }), "server 2 stopped unexpectedly", "server 2 stopped unexpectedly"],
   ])("is told", (one, words, short) => {
     expect(faultWords(one)).toBe(words);
     expect(faultBrief(one)).toBe(short);
@@ -71,8 +71,8 @@ describe("a fault", () => {
 
   it("is undone by what its kind takes", () => {
     expect(undoing(fault({ both: false }))).toEqual({ method: "link.heal", id: "node-1>ensemble", body: { from: "node-1", to: "ensemble", both: false } });
-    expect(undoing(fault({ kind: "server.kill", undo: "server.start", who: "server-2" }))).toEqual({ method: "server.start", id: "2" });
-    expect(undoing(fault({ kind: "node.pause", undo: "node.resume", who: "node-2" }))).toEqual({ method: "node.resume", id: "node-2" });
+    expect(undoing(fault({ kind: "server.kill", undo: "server.start", subject: "server-2" }))).toEqual({ method: "server.start", id: "2" });
+    expect(undoing(fault({ kind: "node.pause", undo: "node.resume", subject: "node-2" }))).toEqual({ method: "node.resume", id: "node-2" });
   });
 
   it("stands in the order in which they began", () => {

@@ -83,20 +83,20 @@ describe("the workload on the lab's page", () => {
   it("says what the check found", () => {
     const right = drawn(having(workload(sample("five").stage)));
     expect(text(right.querySelector(".workload-check"))).toBe("2,310 tasks checked. None is lost or done twice.");
-    const wrong = drawn(having(workload(sample("five").stage, { violated: 1, violations: [{ task: 7, what: "lost", at: 1 }] })));
+    const wrong = drawn(having(workload(sample("five").stage, { violation_count: 1, violations: [{ task: 7, kind: "lost", at: 1 }] })));
     expect(text(wrong.querySelector(".workload-check[role=alert]"))).toBe("1 task lost or done twice. Task 7 is lost.");
   });
 
   it("writes names from the tree as text", () => {
     const hostile = "<img src=x>\u202e";
-    const element = drawn(having({ state: "making", workers: { [hostile]: { node: hostile, queue: 1 } } }));
+    const element = drawn(having({ state: "creating", workers: { [hostile]: { node: hostile, queue: 1 } } }));
     expect(element.querySelector("img")).toBeNull();
     expect(text(element.querySelector("tbody"))).not.toContain("\u202e");
   });
 
   it("lists 40 workers at the most", () => {
     const workers = Object.fromEntries(Array.from({ length: 60 }, (_, at) => [`n_${at}`, { queue: at }]));
-    const element = drawn(having({ state: "making", workers }));
+    const element = drawn(having({ state: "creating", workers }));
     expect(element.querySelectorAll("tbody tr")).toHaveLength(40);
     expect(text(element)).toContain("and 20 more");
   });

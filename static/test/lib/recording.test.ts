@@ -25,10 +25,10 @@ it("knows when the page showed an event", () => {
 
 it("shows the new leader of a class, and not the moment when its watch fired", () => {
   const phones: Frame[] = [
-    { at: 990, topic: "class", data: { leader: "fern" } },
-    { at: 2_003, topic: "class", patch: { leader: null } },
-    { at: 2_040, topic: "class", patch: { leader: "otter" } },
+    { at: 990, topic: "classroom", data: { leader: "fern" } },
+    { at: 2_003, topic: "classroom", patch: { leader: null } },
+    { at: 2_040, topic: "classroom", patch: { leader: "otter" } },
   ];
   const lesson = new Stretch({ begin: 990, end: 5_000, complete: true, frames: [...phones, { at: 2_010, topic: "timeline", data: {} }] });
-  expect(lesson.value("class", lesson.shown(2_001.5))).toEqual({ leader: "otter" });
+  expect(lesson.value("classroom", lesson.shown(2_001.5))).toEqual({ leader: "otter" });
 });

@@ -4,10 +4,10 @@ import { expect, it } from "vitest";
 import { NOW, sample } from "../../gallery/samples";
 import type { Store } from "../../src/lib/store";
 import type { View } from "../../src/lib/view";
-import type { Lens } from "../../src/protocol";
+import type { Tracing } from "../../src/protocol";
 import { clientsView } from "../../src/sessions/clients";
 
-function text(lens: Lens | null): string {
+function text(lens: Tracing | null): string {
   const store = { subscribe: () => () => {}, value: () => lens } as unknown as Store;
   const view: View = { ...sample("failover"), store, now: NOW };
   const root = document.createElement("div");
@@ -16,12 +16,12 @@ function text(lens: Lens | null): string {
 }
 
 it("says where to connect, and of each client what it does wrong", () => {
-  const steps = [{ at: NOW, what: "list", path: "/election", watch: true }, { at: NOW, what: "get", path: "/x", failed: "no such znode" }];
-  const wrong = { session: "0x1", znodes: ["/election/c_0000000002"], watches: ["/election"], children: ["/election"], verdict: "wrong" as const, says: "Watches all children: each change wakes it.", group: "/election", place: 2, steps };
+  const steps = [{ at: NOW, operation: "getChildren", path: "/election", watch: true }, { at: NOW, operation: "getData", path: "/x", error: "NoNode" }];
+  const wrong = { session: "0x1", znodes: ["/election/c_0000000002"], watches: ["/election"], children: ["/election"], verdict: "wrong" as const, message: "Watches all children: each change wakes it.", group: "/election", position: 2, steps };
   const said = text({ address: "127.0.0.1:2181", clients: [wrong] });
   expect(said).toContain("Connect a client of your own to 127.0.0.1:2181.");
   expect(said).toContain("c_0000000002 Watches all children: each change wakes it.2nd in /election · session 0x1");
-  expect(said).toMatch(/list \/election and watch.*get \/x no such znode/);
+  expect(said).toMatch(/getChildren \/election and watch.*getData \/x NoNode/);
 });
 
 it("says how to see them where there is no address", () => {

@@ -33,7 +33,7 @@ from zkbridge.model.process_log import Record
 from zkbridge.model.workload import ASSIGN, STATUS, TASKS, Ledger, in_order, number_of, read
 from zkbridge.model.znode import next_number
 from zkbridge.protocol.events import Story
-from zkbridge.protocol.scenarios import Ended, Play
+from zkbridge.protocol.scenarios import FinishedRun, ScenarioRun
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * SCALE)]
 
@@ -69,7 +69,7 @@ async def playing(demo: Command) -> AsyncIterator[Player]:
     """On a lab in which nothing hinders anything."""
     async with Player(str(run_dir.sockets(demo.path) / "bridge.sock")) as player:
         async with asyncio.timeout(60 * SCALE):
-            await player.known(lambda value: "kinds" in value.known and not value.known["kinds"].hindered)
+            await player.known(lambda value: "kinds" in value.available and not value.available["kinds"].blocked_reason)
         yield player
 
 
@@ -79,7 +79,7 @@ async def player(demo: Command) -> AsyncIterator[Player]:
         yield player
 
 
-async def seen_again(person: Person, player: Player, name: str, told: list[Play]) -> Play:
+async def seen_again(person: Person, player: Player, name: str, told: list[ScenarioRun]) -> ScenarioRun:
     """How it ended. What a page showed meanwhile is the same in the recording, frame by frame."""
     async with Page(person, *TOPICS) as page:  # type: ignore[arg-type]
         began = time.time() * 1000
@@ -106,12 +106,12 @@ def records(demo: Command) -> list[Record]:
     return [msgspec.json.decode(line, type=Record) for line in lines if b'"asked"' in line]
 
 
-def at(words: str, do: Callable[[Play], object]) -> Callable[[Play], None]:
+def at(words: str, do: Callable[[ScenarioRun], object]) -> Callable[[ScenarioRun], None]:
     """Calls ``do``, once, as soon as a step whose words begin so is running."""
     done: list[bool] = []
 
-    def tell(play: Play) -> None:
-        if not done and play.steps and play.steps[-1].words.startswith(words):
+    def tell(play: ScenarioRun) -> None:
+        if not done and play.steps and play.steps[-1].description.startswith(words):
             done.append(True)
             do(play)
 
@@ -189,21 +189,21 @@ TABLES = {
 async def test_what_a_class_must_see_is_so(demo: Command, operator: Person, player: Player, name: str) -> None:
     """Its headlines are about the lesson, and it can be seen again later."""
     before = await asyncio.to_thread(standing, demo)
-    told: list[Play] = []
+    told: list[ScenarioRun] = []
     ended = await seen_again(operator, player, name, told)
-    assert ended.state == "passed", f"{ended.words} {[fact for fact in ended.facts if not fact.holds]}"
-    assert ended.facts and all(fact.holds for fact in ended.facts)
+    assert ended.state == "passed", f"{ended.message} {[fact for fact in ended.checks if not fact.passed]}"
+    assert ended.checks and all(fact.passed for fact in ended.checks)
     assert [table.title for table in ended.tables if table.shown] == TABLES.get(name, [])
     assert [write.verdict for write in ended.writes] == (["accepted", "refused"] if name == "zombie" else [])
-    assert all(step.state == "done" and step.ms is not None for step in ended.steps)
+    assert all(step.state == "done" and step.duration_ms is not None for step in ended.steps)
     scenario = next(one for one in SCENARIOS if one.name == name)
     assert len(ended.questions) == len(scenario.questions), "each was asked"
-    assert all(len(asked.options) == 3 and asked.right is not None and asked.why for asked in ended.questions)
-    assert len({play.steps[-1].words for play in told if play.steps}) > 1, "steps are told as they happen"
-    losses = [record.at for record in records(demo) if record.at >= ended.began and record.action in LOSSES]
+    assert all(len(asked.options) == 3 and asked.correct is not None and asked.explanation for asked in ended.questions)
+    assert len({play.steps[-1].description for play in told if play.steps}) > 1, "steps are told as they happen"
+    losses = [record.at for record in records(demo) if record.at >= ended.started_at and record.action in LOSSES]
     assert not losses or losses[0] >= ended.questions[0].at, "the class is asked before the first loss"
     if name in SLOW:
-        ends = [step.at + (step.ms or 0.0) for step in ended.steps]
+        ends = [step.at + (step.duration_ms or 0.0) for step in ended.steps]
         assert all(step.at - end >= PAUSE * 1000 - 50 for step, end in zip(ended.steps[1:], ends, strict=False))
     assert await asyncio.to_thread(standing, demo) == before
     known = await player.known()
@@ -237,10 +237,10 @@ async def test_without_an_heir_it_fails_and_says_why(demo: Command, player: Play
     lab = LabClient(description.read(demo.path).endpoint)
     killing: list[asyncio.Task[None]] = []
 
-    def kill_the_heir(play: Play) -> None:
-        heir = next(fact.expected for fact in play.facts if fact.words == "Who leads while the countdown runs")
-        line = [record for record in play.steps if record.words.startswith("Kill")]
-        assert heir in line[-1].words, "the leader's name stands in the step"
+    def kill_the_heir(play: ScenarioRun) -> None:
+        heir = next(fact.expected for fact in play.checks if fact.description == "Who leads while the countdown runs")
+        line = [record for record in play.steps if record.description.startswith("Kill")]
+        assert heir in line[-1].description, "the leader's name stands in the step"
         killing.append(asyncio.create_task(_kill_next(lab, demo, heir)))
 
     before = await asyncio.to_thread(standing, demo)
@@ -250,7 +250,7 @@ async def test_without_an_heir_it_fails_and_says_why(demo: Command, player: Play
     # Either session may end first; the one behind them is woken by the last.
     silent = r"node-\d+ leads, but its watch on /election/c_\d{10} did not fire, though node-\d+ was next in line"
     another = r"Not as expected: Who leads after the kill: node-\d+ instead of node-\d+"
-    assert re.match(f"{silent}|{another}", ended.words), ended.words
+    assert re.match(f"{silent}|{another}", ended.message), ended.message
     assert await asyncio.to_thread(standing, demo) == before, "what failed is put back too"
 
 
@@ -267,7 +267,7 @@ async def test_one_that_is_cancelled_puts_everything_back(demo: Command, player:
     cancelling: list[asyncio.Task[None]] = []
     tell = at("Wait until the herd", lambda _: cancelling.append(asyncio.create_task(player.cancel())))
     ended = await player.play("herd-chain", tell)
-    assert (ended.state, ended.words) == ("cancelled", "It was cancelled.")
+    assert (ended.state, ended.message) == ("cancelled", "It was cancelled.")
     assert [step.state for step in ended.steps[-2:]] == ["failed", "done"]
     assert await asyncio.to_thread(standing, demo) == before
 
@@ -279,10 +279,10 @@ async def test_what_a_killed_bridge_left_is_put_back_by_the_next(demo: Command, 
     with pytest.raises(CannotPlay, match="When it runs again, it puts everything back"):
         tell = at("Start 2 servers again", lambda _: os.kill(demo.running()["bridge"], signal.SIGKILL))
         ended = await player.play("quorum", tell)
-        pytest.fail(f"it ended by itself: {ended.words}")
+        pytest.fail(f"it ended by itself: {ended.message}")
     ended = await past_run(demo)
     assert (ended.name, ended.state) == ("quorum", "failed")
-    assert ended.words == (
+    assert ended.message == (
         "Zooscope was stopped while the scenario was running. After its restart, it put everything back."
     )
     assert await asyncio.to_thread(standing, demo) == before
@@ -331,7 +331,7 @@ async def reached(demo: Command) -> Player:
         await asyncio.sleep(0.1)
 
 
-async def past_run(demo: Command) -> Ended:
+async def past_run(demo: Command) -> FinishedRun:
     """The last run, as the bridge tells it that comes after a killed one."""
     async with asyncio.timeout(90 * SCALE):
         following = await reached(demo)
@@ -364,7 +364,7 @@ async def test_only_one_runs_and_none_while_something_is_broken(demo: Command, p
     await lab.signal(node, "STOP")
     try:
         async with asyncio.timeout(10 * SCALE):
-            await player.known(lambda value: bool(value.known["kinds"].hindered))
+            await player.known(lambda value: bool(value.available["kinds"].blocked_reason))
         with pytest.raises(CannotPlay, match=f"node.pause of {node}"):
             await player.play("kinds", lambda play: None)
     finally:
@@ -384,9 +384,9 @@ async def test_an_end_that_is_left_standing_is_as_it_was_until_it_is_put_back(de
         held.append(await asyncio.to_thread(standing, demo))
         await player.put_back()
 
-    def tell(play: Play) -> None:
+    def tell(play: ScenarioRun) -> None:
         if play.state == "holding" and not looking:
-            assert play.words.endswith("all as expected.") and play.until is not None
+            assert play.message.endswith("all as expected.") and play.until is not None
             looking.append(asyncio.create_task(look()))
 
     ended = await player.play("middle", tell, hold=True)
@@ -398,7 +398,7 @@ async def test_an_end_that_is_left_standing_is_as_it_was_until_it_is_put_back(de
 async def test_what_is_left_standing_by_a_killed_bridge_is_put_back_by_the_next(demo: Command, player: Player) -> None:
     before = await asyncio.to_thread(standing, demo)
 
-    def tell(play: Play) -> None:
+    def tell(play: ScenarioRun) -> None:
         if play.state == "holding":
             os.kill(demo.running()["bridge"], signal.SIGKILL)
 

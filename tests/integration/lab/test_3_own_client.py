@@ -39,32 +39,32 @@ async def played(operator: Person) -> dict[str, Any]:
         assert status < 300, told
 
         def ended() -> bool:
-            play = page.values.get("scenario", {}).get("play", {})
-            return bool(play.get("ended"))
+            play = page.values.get("scenario", {}).get("current", {})
+            return bool(play.get("ended_at"))
 
         await page.until("it has ended", ended, 150)
-        play: dict[str, Any] = page.values["scenario"]["play"]
+        play: dict[str, Any] = page.values["scenario"]["current"]
         return play
 
 
 async def test_a_right_client_passes_and_a_wrong_one_is_told_what_it_did(demo: Command, operator: Person) -> None:
     def lens() -> dict[str, Any]:
-        return operator.get("/api/lens")
+        return operator.get("/api/tracing")
 
     def joined(group: str) -> bool:
-        return any(one.get("group") == group and not one.get("lost") for one in lens()["clients"])
+        return any(one.get("group") == group and not one.get("disconnected_at") for one in lens()["clients"])
 
     address = lens()["address"]
     assert f"{address}  (traced on the Lab page" in demo.said
     with client(address, "chain"):
         wait_for("it is known", lambda: joined("/own/chain"))
         play = await played(operator)
-        assert play["state"] == "passed", [play["words"], *play.get("facts", [])]
+        assert play["state"] == "passed", [play["message"], *play.get("checks", [])]
         assert play["group"] == "/own/chain", "the figure shows this election"
-        assert play["steps"][-2]["found"].endswith(" is first in line, so it leads."), "the last result is of the end"
+        assert play["steps"][-2]["result"].endswith(" is first in line, so it leads."), "the last result is of the end"
     with client(address, "herd"):
         wait_for("it is known", lambda: joined("/own/herd"))
         play = await played(operator)
-    found = {fact["words"]: fact["found"] for fact in play["facts"]}
+    found = {fact["description"]: fact["actual"] for fact in play["checks"]}
     assert play["state"] == "failed"
     assert found["When one in the middle went"] == "was woken", found

@@ -56,7 +56,7 @@ def test_curators_recipes_are_not_blamed(ensemble: RunningEnsemble, programs: Pr
 
         def settled(count: int) -> bool:
             clients = [one for one in lens.ask()["clients"] if not one.get("lost")]
-            verdicts.extend(one["verdict"] + one["says"] for one in clients)
+            verdicts.extend(one["verdict"] + one["message"] for one in clients)
             return [one["verdict"] for one in clients if len(one["znodes"]) > 4] == ["right"] * count
 
         wait_for("both are right", lambda: settled(2))

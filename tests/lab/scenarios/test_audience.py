@@ -11,11 +11,11 @@ from zkbridge.lab.poll import Poll
 from zkbridge.lab.scenarios.audience import Audience
 from zkbridge.protocol.base import Message, Ms
 from zkbridge.protocol.frames import Call, Result
-from zkbridge.protocol.phones import Answer, Ask, Class, Close, Phone, Question
-from zkbridge.protocol.scenarios import Asked, Play
+from zkbridge.protocol.phones import Answer, Ask, Classroom, Close, Phone, Question
+from zkbridge.protocol.scenarios import ScenarioQuestion, ScenarioRun
 from zkbridge.protocol.topics import Topic
 
-ASKED = Asked("Who leads next?", ["node-5", "node-2"], 0.0, 1)
+ASKED = ScenarioQuestion("Who leads next?", ["node-5", "node-2"], 0.0, 1)
 
 
 class Room:
@@ -31,13 +31,13 @@ class Room:
         return self.poll.value(["ann"])
 
     def _value(self, topic: Topic, now: Ms) -> Message:
-        return Class("open", 4_000, self._phones, question=self.question)
+        return Classroom("open", 4_000, self._phones, question=self.question)
 
     async def _answer(self, call: Call) -> Result:
         value: dict[str, Any] = {}
-        if call.method == "class.question":
+        if call.method == "classroom.question":
             value = {"id": self.poll.ask(msgspec.convert(call.params, Ask))}
-        elif call.method == "class.question.close":
+        elif call.method == "classroom.question.close":
             self.poll.close(msgspec.convert(call.params, Close))
         else:
             self.poll.skip()
@@ -54,7 +54,7 @@ class Room:
         """What the class sees after the run has changed."""
         asked = msgspec.structs.replace(ASKED, **what)
         state = "running" if what else "failed"
-        self.audience.hear(Play("run", "one", "One", state, "ann", 0.0, questions=[asked]))
+        self.audience.hear(ScenarioRun("run", "one", "One", state, "ann", 0.0, questions=[asked]))
         await asyncio.sleep(0.01)
         return self.question
 
@@ -67,9 +67,9 @@ async def test_a_scenario_goes_on_when_the_lecturer_does_and_tells_what_was_righ
     assert not waiting.done() and (question.text, question.options) == (ASKED.text, {"a": "node-5", "b": "node-2"})
     room.poll.close(Close())
     await asyncio.wait_for(waiting, 5)
-    told = await room.hear(right=1, why="It was next in line.")
+    told = await room.hear(correct=1, explanation="It was next in line.")
     assert told is not None
-    assert (told.right, told.why, told.answers) == ("b", "It was next in line.", {"b": 1})
+    assert (told.correct, told.explanation, told.answers) == ("b", "It was next in line.", {"b": 1})
 
 
 async def test_an_answer_stays_until_the_lecturer_goes_on() -> None:
@@ -78,7 +78,7 @@ async def test_an_answer_stays_until_the_lecturer_goes_on() -> None:
     assert not await asyncio.wait_for(room.audience.seen(), 5), "nothing is known yet"
     room.poll.close(Close())
     await asyncio.wait_for(waiting, 5)
-    await room.hear(right=1, why="It was next in line.")
+    await room.hear(correct=1, explanation="It was next in line.")
     seeing = asyncio.create_task(room.audience.seen())
     await asyncio.sleep(0.2)
     assert not seeing.done(), "the class still talks about it"
@@ -93,7 +93,7 @@ async def test_no_answer_stays_when_the_run_is_over() -> None:
     waiting, _ = await room.asked()
     room.poll.close(Close())
     await asyncio.wait_for(waiting, 5)
-    assert await room.hear(right=1, why="It was next in line.") is not None
+    assert await room.hear(correct=1, explanation="It was next in line.") is not None
     assert await room.hear() is None
 
 

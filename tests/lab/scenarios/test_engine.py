@@ -23,7 +23,7 @@ from zkbridge.protocol.ensemble import Ensemble, Quorum, Server
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.groups import Node, Stage
 from zkbridge.protocol.lab import Fault, Lab
-from zkbridge.protocol.scenarios import Play, Scenarios
+from zkbridge.protocol.scenarios import ScenarioRun, Scenarios
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.workload import Workload
@@ -158,14 +158,14 @@ class Bench:
     async def run(self, by: str = "ann", **manner: bool) -> None:
         await self.engine.run(Call(1, "scenario.run", {"name": "one", **manner}, by))
 
-    async def end(self) -> Play:
+    async def end(self) -> ScenarioRun:
         assert self.engine._task is not None
         await asyncio.wait_for(self.engine._task, 10)
-        play = self.told[-1].play
+        play = self.told[-1].current
         assert play is not None
         return play
 
-    async def played(self) -> Play:
+    async def played(self) -> ScenarioRun:
         await self.run()
         return await self.end()
 
@@ -181,15 +181,15 @@ async def breaks(script: Script) -> None:
 async def test_it_passes_is_told_and_puts_back() -> None:
     bench = Bench(breaks)
     play = await bench.played()
-    assert (play.state, play.words, play.by) == ("passed", "1 fact checked, all as expected.", "ann")
-    assert [(step.words, step.state) for step in play.steps] == [
+    assert (play.state, play.message, play.user) == ("passed", "1 fact checked, all as expected.", "ann")
+    assert [(step.description, step.state) for step in play.steps] == [
         ("Break things", "done"),
         ("Put everything back", "done"),
     ]
     assert bench.lab.down == set() and bench.lab.nodes == 3
     assert bench.lab.asked == ["server.kill 2", "node.kill node-3", "server.start 2", "node.add"]
-    states = [value.play.state for value in bench.told if value.play is not None]
-    assert states[0] == "running" and "putting-back" in states and states[-1] == "passed"
+    states = [value.current.state for value in bench.told if value.current is not None]
+    assert states[0] == "running" and "resetting" in states and states[-1] == "passed"
     assert [(one.name, one.state) for one in bench.told[-1].past] == [("one", "passed")]
 
 
@@ -201,8 +201,8 @@ async def test_a_fact_that_does_not_hold_fails_it() -> None:
             script.fact("NoAnswerInTime", "soon", "5 s", False)
 
     play = await Bench(wrong).played()
-    assert (play.state, play.words) == ("failed", "Not as expected: Woken: 2 instead of 1 and 1 more.")
-    assert [fact.holds for fact in play.facts] == [False, True, False]
+    assert (play.state, play.message) == ("failed", "Not as expected: Woken: 2 instead of 1 and 1 more.")
+    assert [fact.passed for fact in play.checks] == [False, True, False]
 
 
 async def test_one_that_checks_nothing_has_not_passed() -> None:
@@ -210,7 +210,7 @@ async def test_one_that_checks_nothing_has_not_passed() -> None:
         async with script.step("Do nothing"):
             pass
 
-    assert (await Bench(idle).played()).words == "It checked nothing."
+    assert (await Bench(idle).played()).message == "It checked nothing."
 
 
 async def test_what_does_not_come_about_fails_it_and_is_put_back() -> None:
@@ -221,7 +221,7 @@ async def test_what_does_not_come_about_fails_it_and_is_put_back() -> None:
 
     bench = Bench(waits)
     play = await bench.played()
-    assert play.state == "failed" and "pigs fly" in play.words
+    assert play.state == "failed" and "pigs fly" in play.message
     assert [step.state for step in play.steps] == ["done", "failed", "done"]
     assert bench.lab.down == set() and bench.lab.nodes == 3
 
@@ -232,12 +232,12 @@ async def test_a_refusal_and_a_bug_fail_it_in_words() -> None:
 
     bench = Bench(refused)
     bench.lab.refuses = "server.kill"
-    assert (await bench.played()).words == "server.kill was refused: It did not work."
+    assert (await bench.played()).message == "server.kill was refused: It did not work."
 
     async def broken(script: Script) -> None:
         raise ZeroDivisionError
 
-    assert "itself failed (ZeroDivisionError)" in (await Bench(broken).played()).words
+    assert "itself failed (ZeroDivisionError)" in (await Bench(broken).played()).message
 
 
 async def test_what_cannot_be_put_back_is_said_and_nothing_is_passed(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -247,8 +247,8 @@ async def test_what_cannot_be_put_back_is_said_and_nothing_is_passed(monkeypatch
     play = await bench.played()
     assert play.state == "failed"
     assert (
-        "Some things could not be put back: This did not happen within" in play.words
-        and "all servers serve" in play.words
+        "Some things could not be put back: This did not happen within" in play.message
+        and "all servers serve" in play.message
     )
     assert bench.lab.nodes == 3, "the rest is put back all the same"
 
@@ -264,7 +264,7 @@ async def test_cancelled_it_is_put_back() -> None:
     await asyncio.sleep(0.02)
     await bench.engine.cancel(Call(2, "scenario.cancel", {"name": "one"}))
     play = await bench.end()
-    assert (play.state, play.words) == ("cancelled", "It was cancelled.")
+    assert (play.state, play.message) == ("cancelled", "It was cancelled.")
     assert bench.lab.down == set() and bench.lab.nodes == 3
     with pytest.raises(Refused, match="No scenario is running"):
         await bench.engine.cancel(Call(3, "scenario.cancel"))
@@ -323,13 +323,13 @@ async def test_nothing_is_played_where_something_is_hidden() -> None:
 
 async def test_what_hinders_is_told_as_time_passes() -> None:
     bench = Bench(breaks)
-    assert bench.told[-1].known["one"].hindered == ""
+    assert bench.told[-1].available["one"].blocked_reason == ""
     bench.lab.down = {"3"}
     bench.engine.tick()
-    assert bench.told[-1].known["one"].hindered == "", "it looks once a second"
+    assert bench.told[-1].available["one"].blocked_reason == "", "it looks once a second"
     bench.engine._looked -= LOOKS
     bench.engine.tick()
-    assert "Server 3 does not serve" in bench.told[-1].known["one"].hindered
+    assert "Server 3 does not serve" in bench.told[-1].available["one"].blocked_reason
 
 
 async def test_records_are_those_of_the_run() -> None:
@@ -437,18 +437,18 @@ async def test_a_bridge_that_was_killed_in_mid_run_is_made_good_by_the_next() ->
     assert first.lab.down == {"2"} and first.lab.nodes == 2
     following = Bench(breaks, first.lab, first.records)
     assert not following.engine.running, "not before all of the past is read"
-    assert "is not over" in following.told[-1].known["one"].hindered
+    assert "is not over" in following.told[-1].available["one"].blocked_reason
     with pytest.raises(Refused, match="first puts back"):
         await following.run()
     following.engine.read_all()
     following.engine.tick()
-    assert following.told[-1].play is not None and following.told[-1].play.state == "putting-back"
+    assert following.told[-1].current is not None and following.told[-1].current.state == "resetting"
     play = await following.end()
     assert first.lab.down == set() and first.lab.nodes == 3 and first.lab.beside == set()
-    assert (play.run, play.name, play.title, play.by) == (first.records[0].run, "one", "One", "ann")
-    assert play.state == "failed" and play.began == first.records[0].at
-    assert play.words.startswith("Zooscope was stopped while the scenario was running")
-    assert [one.words for one in following.told[-1].past] == [play.words]
+    assert (play.run, play.name, play.title, play.user) == (first.records[0].run, "one", "One", "ann")
+    assert play.state == "failed" and play.started_at == first.records[0].at
+    assert play.message.startswith("Zooscope was stopped while the scenario was running")
+    assert [one.message for one in following.told[-1].past] == [play.message]
     third = Bench(breaks, first.lab, first.records)
     third.engine.read_all()
     third.engine.tick()
@@ -548,17 +548,22 @@ async def test_the_class_is_asked_and_what_was_found_is_right() -> None:
         lambda asked: answered.wait(),  # type: ignore[arg-type,return-value]
     )
     question = Question("Who follows {leader}?", ("node-2", "nobody"), "It is next in line.")
-    script = Script(World(around, "ann"), Play("run", "one", "One", "running", "ann", 0.0), print, (question,))
+    script = Script(World(around, "ann"), ScenarioRun("run", "one", "One", "running", "ann", 0.0), print, (question,))
     asking = asyncio.create_task(script.ask(leader="node-1"))
     await asyncio.sleep(0.01)
     assert not asking.done() and [asked.text for asked in script.play.questions] == ["Who follows node-1?"]
     answered.set()
     await asking
     script.fact("Who leads", "node-1", "node-2", answer="node-2")
-    assert [(asked.right, asked.why) for asked in script.play.questions] == [(None, "")], "the reason may be wrong"
+    assert [(asked.correct, asked.explanation) for asked in script.play.questions] == [(None, "")], (
+        "the reason may be wrong"
+    )
     script.fact("Who leads", "node-2", "node-2", answer="node-2")
     (asked,) = script.play.questions
-    assert asked.right is not None and (asked.options[asked.right], asked.why) == ("node-2", "It is next in line.")
+    assert asked.correct is not None and (asked.options[asked.correct], asked.explanation) == (
+        "node-2",
+        "It is next in line.",
+    )
 
 
 def test_the_place_of_an_answer_does_not_tell_whether_it_is_right() -> None:

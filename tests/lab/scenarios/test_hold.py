@@ -12,19 +12,19 @@ from zkbridge.lab.scenarios.engine import LIMIT
 from zkbridge.lab.scenarios.script import Question, Script
 from zkbridge.protocol.base import Refused
 from zkbridge.protocol.frames import Call
-from zkbridge.protocol.scenarios import Play
+from zkbridge.protocol.scenarios import ScenarioRun
 
-PUT_BACK = Call(2, "scenario.putback", {"name": "one"})
+PUT_BACK = Call(2, "scenario.reset", {"name": "one"})
 CANCEL = Call(2, "scenario.cancel", {"name": "one"})
 
 
-def now(bench: Bench) -> Play:
-    play = bench.told[-1].play
+def now(bench: Bench) -> ScenarioRun:
+    play = bench.told[-1].current
     assert play is not None
     return play
 
 
-async def until(bench: Bench, state: str) -> Play:
+async def until(bench: Bench, state: str) -> ScenarioRun:
     for _ in range(1_000):
         if now(bench).state == state:
             return now(bench)
@@ -42,16 +42,16 @@ async def held() -> Bench:
 async def test_its_end_stands_until_it_is_put_back() -> None:
     bench = await held()
     play = now(bench)
-    assert play.words == "1 fact checked, all as expected." and play.ended is None
+    assert play.message == "1 fact checked, all as expected." and play.ended_at is None
     assert play.until == pytest.approx(time.time() * 1000 + LIMIT * 1000, abs=5_000)
-    assert [step.words for step in play.steps] == ["Break things"]
+    assert [step.description for step in play.steps] == ["Break things"]
     await asyncio.sleep(0.05)
     assert bench.lab.down == {"2"} and bench.lab.nodes == 2 and now(bench).state == "holding"
     assert [record.kind for record in bench.records] == ["playing"]
     await bench.engine.put_back(PUT_BACK)
     await bench.engine.put_back(PUT_BACK)
     ended = await bench.end()
-    assert (ended.state, ended.words, ended.until) == ("passed", play.words, None)
+    assert (ended.state, ended.message, ended.until) == ("passed", play.message, None)
     assert bench.lab.down == set() and bench.lab.nodes == 3
     assert [record.kind for record in bench.records] == ["playing", "played"]
 
@@ -67,7 +67,7 @@ async def test_cancelled_it_is_put_back_and_what_it_found_stays_found() -> None:
     for _ in range(2):
         await bench.engine.cancel(CANCEL)
     ended = await bench.end()
-    assert (ended.state, ended.words) == ("passed", "1 fact checked, all as expected.")
+    assert (ended.state, ended.message) == ("passed", "1 fact checked, all as expected.")
     assert bench.lab.down == set() and bench.lab.nodes == 3
 
 
@@ -78,7 +78,7 @@ async def test_one_that_failed_holds_too_and_stays_failed() -> None:
 
     bench = Bench(wrong)
     await bench.run(hold=True)
-    assert (await until(bench, "holding")).words == "Not as expected: Woken: 2 instead of 1."
+    assert (await until(bench, "holding")).message == "Not as expected: Woken: 2 instead of 1."
     await bench.engine.put_back(PUT_BACK)
     assert (await bench.end()).state == "failed"
 
@@ -89,7 +89,7 @@ async def test_one_that_is_cancelled_before_its_end_does_not_hold() -> None:
     await asyncio.sleep(0.02)
     await bench.engine.cancel(CANCEL)
     assert (await bench.end()).state == "cancelled" and bench.lab.down == set()
-    assert "holding" not in [value.play.state for value in bench.told if value.play is not None]
+    assert "holding" not in [value.current.state for value in bench.told if value.current is not None]
 
 
 async def test_cancelled_as_soon_as_it_began_it_is_put_back_and_told() -> None:
@@ -105,7 +105,7 @@ async def test_no_other_begins_while_it_holds() -> None:
     with pytest.raises(Refused, match="The scenario 'One' has not put everything back yet"):
         await bench.run()
     with pytest.raises(Refused, match="Another scenario is running: 'One'"):
-        await bench.engine.put_back(Call(3, "scenario.putback", {"name": "two"}))
+        await bench.engine.put_back(Call(3, "scenario.reset", {"name": "two"}))
     await bench.engine.put_back(PUT_BACK)
     await bench.end()
     assert (await bench.played()).state == "passed"
@@ -150,7 +150,7 @@ async def steps(script: Script) -> None:
     script.fact("Steps", 3, len(script.play.steps))
 
 
-def gaps(play: Play) -> list[float]:
+def gaps(play: ScenarioRun) -> list[float]:
     """ms from the beginning of each step to that of the next; steps take no time."""
     return [after.at - before.at for before, after in zip(play.steps, play.steps[1:], strict=False)]
 
@@ -196,4 +196,4 @@ async def test_cancelled_in_a_pause_it_is_put_back_at_once(monkeypatch: pytest.M
     await bench.engine.cancel(CANCEL)
     ended = await bench.end()
     assert ended.state == "cancelled"
-    assert [step.words for step in ended.steps] == ["Step 0", "Put everything back"]
+    assert [step.description for step in ended.steps] == ["Step 0", "Put everything back"]

@@ -10,8 +10,8 @@ from typing import Any
 
 from zkbridge.protocol.base import Message, Ms
 from zkbridge.protocol.frames import Call, Result
-from zkbridge.protocol.phones import Class, Question
-from zkbridge.protocol.scenarios import Asked, Play
+from zkbridge.protocol.phones import Classroom, Question
+from zkbridge.protocol.scenarios import ScenarioQuestion, ScenarioRun
 from zkbridge.protocol.topics import Topic, parse
 
 LOOK = 0.05
@@ -35,11 +35,11 @@ class Audience:
         """Whether the class was told what was right."""
         self._tasks: set[asyncio.Task[Any]] = set()
 
-    async def answers(self, asked: Asked) -> None:
+    async def answers(self, asked: ScenarioQuestion) -> None:
         """Ask the class. Returns when the lecturer goes on, or at once if no phone is awake."""
         if not _is_awake(self._class()):
             return
-        told = await self._call("class.question", text=asked.text, options=asked.options, by="scenario")
+        told = await self._call("classroom.question", text=asked.text, options=asked.options, source="scenario")
         self._asked, self._told = str(told.get("id", "")), False
 
         def is_open() -> bool:
@@ -49,7 +49,7 @@ class Audience:
         await self._until(is_open, SOON)
         await self._until(lambda: not is_open(), LONGEST)
         if is_open():
-            await self._call("class.question.close")
+            await self._call("classroom.question.close")
 
     async def seen(self) -> bool:
         """Wait until the lecturer has closed the question whose answer the class was told. Returns whether there was
@@ -60,30 +60,34 @@ class Audience:
         await self._remove()
         return True
 
-    def hear(self, play: Play | None) -> None:
+    def hear(self, play: ScenarioRun | None) -> None:
         """The run has changed. Tell the class what was right, as soon as the scenario has found it. When the run ends,
         remove the question."""
         if play is None or self._question() is None:
             return
         if play.state != "running":
             self._begin(self._remove())
-        elif play.questions and play.questions[-1].right is not None and not self._told:
+        elif play.questions and play.questions[-1].correct is not None and not self._told:
             last, self._told = play.questions[-1], True
-            self._begin(self._call("class.question.close", right=ascii_lowercase[last.right or 0], why=last.why))
+            self._begin(
+                self._call(
+                    "classroom.question.close", correct=ascii_lowercase[last.correct or 0], explanation=last.explanation
+                )
+            )
 
     async def _remove(self) -> None:
         if self._question() is not None:
             self._asked = ""
-            await self._call("class.question.skip")
+            await self._call("classroom.question.skip")
 
     def _question(self) -> Question | None:
         """What the scenario has asked, if the class still sees it."""
         question = self._class().question
         return question if question is not None and question.id == self._asked else None
 
-    def _class(self) -> Class:
-        value = self._value(parse("class"), time.time() * 1000)
-        assert isinstance(value, Class)
+    def _class(self) -> Classroom:
+        value = self._value(parse("classroom"), time.time() * 1000)
+        assert isinstance(value, Classroom)
         return value
 
     async def _until(self, question: Callable[[], bool], seconds: float) -> None:
@@ -104,6 +108,6 @@ class Audience:
         return (await self._answer(Call(0, method, params, "scenario"))).value or {}
 
 
-def _is_awake(value: Class) -> bool:
+def _is_awake(value: Classroom) -> bool:
     """Whether there is anybody to answer."""
     return any(phone.state == "in" for phone in value.phones.values())

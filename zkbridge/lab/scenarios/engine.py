@@ -39,7 +39,7 @@ from zkbridge.model.process_log import LabState, Record
 from zkbridge.protocol import COMMAND
 from zkbridge.protocol.base import Hex, Message, Ms, Refused
 from zkbridge.protocol.frames import Call, Result
-from zkbridge.protocol.scenarios import Begun, Cancel, Ended, Play, PlayState, PutBack, Run, Scenarios
+from zkbridge.protocol.scenarios import Begun, Cancel, FinishedRun, PlayState, PutBack, Run, ScenarioRun, Scenarios
 from zkbridge.protocol.scenarios import Scenario as Known
 from zkbridge.protocol.status import SERVED
 from zkbridge.protocol.topics import Topic
@@ -60,7 +60,7 @@ class Hold:
 
     async def stand(self, script: Script, words: str) -> None:
         """Return when somebody ends the hold, or after `LIMIT`. ``words`` is the result of the checks."""
-        script.end(state="holding", words=words, until=script.world.now + LIMIT * 1000)
+        script.end(state="holding", message=words, until=script.world.now + LIMIT * 1000)
         with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(self._let_go.wait(), LIMIT)
 
@@ -92,8 +92,8 @@ class Engine:
     ) -> None:
         self._scenarios = {scenario.name: scenario for scenario in scenarios} if lab else {}
         self._around, self._told, self._hidden, self._lab = around, tell, hidden, lab
-        self._past: deque[Ended] = deque(maxlen=MOST_PAST)
-        self._play: Play | None = None
+        self._past: deque[FinishedRun] = deque(maxlen=MOST_PAST)
+        self._play: ScenarioRun | None = None
         self._world: World | None = None
         self._task: asyncio.Task[None] | None = None
         self._cancelled = False
@@ -110,7 +110,7 @@ class Engine:
         self.calls: dict[str, Callable[[Call], Awaitable[Message]]] = {
             "scenario.run": self.run,
             "scenario.cancel": self.cancel,
-            "scenario.putback": self.put_back,
+            "scenario.reset": self.put_back,
         }
 
     @property
@@ -197,7 +197,7 @@ class Engine:
             raise Refused("invalid-state", f"'{scenario.title}' cannot run now. {hindered}", hint)
         by = call.by or "somebody"
         world = World(self._around, f"scenario {scenario.name}, for {by}")
-        play = Play(uuid.uuid4().hex[:12], scenario.name, scenario.title, "running", by, world.began)
+        play = ScenarioRun(uuid.uuid4().hex[:12], scenario.name, scenario.title, "running", by, world.began)
         before = lab_state(world)
         lock = self._around.lock()
         if lock is None:
@@ -240,7 +240,7 @@ class Engine:
         self._hold.let_go()
         return Begun(play.run)
 
-    def _under_way(self, name: str) -> Play:
+    def _under_way(self, name: str) -> ScenarioRun:
         """The current run. Raise `Refused` if there is none, or if it is of another scenario than ``name``."""
         if not self.running or self._play is None:
             raise Refused("invalid-state", "No scenario is running.")
@@ -255,7 +255,7 @@ class Engine:
         script.slow = False
         if hold and state != "cancelled":
             await self._hold.stand(script, words)
-        script.end(state="putting-back", until=None)
+        script.end(state="resetting", until=None)
         await self._finish(script, before, state, words)
 
     def _take_up(self, lock: IO[bytes]) -> None:
@@ -267,7 +267,7 @@ class Engine:
         scenario = self._scenarios.get(left.action)
         world = World(self._around, f"scenario {left.action}, for {left.by}", left.at)
         title = scenario.title if scenario is not None else left.action
-        play = Play(left.run, left.action, title, "putting-back", left.by, left.at)
+        play = ScenarioRun(left.run, left.action, title, "resetting", left.by, left.at)
         logger.warning("an earlier bridge did not finish the scenario %s: putting everything back", left.action)
         self._left, self._world, self._play, self._lock = None, world, play, lock
         words = "Zooscope was stopped while the scenario was running. After its restart, it put everything back."
@@ -287,15 +287,17 @@ class Engine:
         if troubles:
             state = "failed" if state == "passed" else state
             words = " ".join([words, "Some things could not be put back:", *troubles])
-        script.end(state=state, words=words, ended=script.world.now)
+        script.end(state=state, message=words, ended_at=script.world.now)
         done = script.play
-        assert done.ended is not None and done.state in ("passed", "failed", "cancelled")
+        assert done.ended_at is not None and done.state in ("passed", "failed", "cancelled")
         self._past.appendleft(
-            Ended(done.run, done.name, done.title, done.state, done.by, done.began, done.ended, done.words)
+            FinishedRun(
+                done.run, done.name, done.title, done.state, done.user, done.started_at, done.ended_at, done.message
+            )
         )
         self._world = None
         try:
-            self._around.write(Record(done.ended, WHO, "played", action=done.name, run=done.run))
+            self._around.write(Record(done.ended_at, WHO, "played", action=done.name, run=done.run))
         except OSError:
             logger.exception("the end of a scenario cannot be recorded; the next bridge may put things back again")
         if self._lock is not None:
@@ -313,17 +315,17 @@ class Engine:
         except Exception as error:
             logger.exception("scenario %s broke", scenario.name)
             return "failed", f"The scenario itself failed ({type(error).__name__}). Zooscope's log has the details."
-        wrong = [fact for fact in script.play.facts if not fact.holds]
+        wrong = [fact for fact in script.play.checks if not fact.passed]
         if wrong:
             first = wrong[0]
             more = f" and {len(wrong) - 1} more" if len(wrong) > 1 else ""
             return (
                 "failed",
-                f"Not as expected: {first.words}: {first.found} instead of {first.expected}{more}.",
+                f"Not as expected: {first.description}: {first.actual} instead of {first.expected}{more}.",
             )
-        if not script.play.facts:
+        if not script.play.checks:
             return "failed", "It checked nothing."
-        return "passed", f"{count(len(script.play.facts), 'fact')} checked, all as expected."
+        return "passed", f"{count(len(script.play.checks), 'fact')} checked, all as expected."
 
     async def _back(self, script: Script, before: LabState) -> list[str]:
         async with script.step("Put everything back") as told:
@@ -337,7 +339,7 @@ class Engine:
             )
         return troubles
 
-    def _keep(self, play: Play) -> None:
+    def _keep(self, play: ScenarioRun) -> None:
         self._play = play
         self._refresh()
 
@@ -424,7 +426,7 @@ def staged(
 
     def told(scenarios: Scenarios) -> None:
         tell(scenarios)
-        audience.hear(scenarios.play)
+        audience.hear(scenarios.current)
 
     around = ScenarioContext(
         value,

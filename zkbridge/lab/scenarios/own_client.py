@@ -12,7 +12,7 @@ from zkbridge.lab.scenarios.script import PATIENCE, NotSo, Scenario, Script, Wor
 from zkbridge.model.znode import join, name_of
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.editing import OPEN
-from zkbridge.protocol.lens import Lens, LensClient
+from zkbridge.protocol.lens import TracedClient, Tracing
 from zkbridge.zookeeper.requests import Make
 
 OTHERS = 4
@@ -51,7 +51,9 @@ async def play(script: Script) -> None:
         async with script.step("End one in the middle") as told:
             at = await _leave(world, others, 1)
             await asyncio.sleep(WOKEN)
-            woken = [step for step in _now(world, client).steps if step.at >= at and step.what.startswith("woken")]
+            woken = [
+                step for step in _now(world, client).steps if step.at >= at and step.operation.startswith("event:")
+            ]
             found = "was woken" if woken else "was not woken"
             told.words = f"One in the middle ended, and {_called(client)} {found}."
         script.fact("When one in the middle went", "was not woken", found)
@@ -69,21 +71,21 @@ async def play(script: Script) -> None:
                 at = await _leave(world, others, -1)
             client = await _settled(world, client, at)
             told.words = _told(client)
-        script.fact("Its place when it was alone", 1, client.place)
+        script.fact("Its place when it was alone", 1, client.position)
         script.fact("The last verdict", "right", client.verdict)
 
 
-def _latest(world: World) -> LensClient:
+def _latest(world: World) -> TracedClient:
     """The client that connected last, of those in an election."""
-    lens = world.topic(Lens, "lens")
-    found = next((one for one in lens.clients if one.group and one.lost is None), None)
+    lens = world.topic(Tracing, "tracing")
+    found = next((one for one in lens.clients if one.group and one.disconnected_at is None), None)
     if found is None:
         raise NotSo(f"No client takes part in an election. Connect yours to {lens.address}, and let it join one.")
     return found
 
 
-def _now(world: World, client: LensClient) -> LensClient:
-    for one in world.topic(Lens, "lens").clients:
+def _now(world: World, client: TracedClient) -> TracedClient:
+    for one in world.topic(Tracing, "tracing").clients:
         if one.session == client.session:
             return one
     raise NotSo("The client is gone.")
@@ -107,13 +109,13 @@ async def _leave(world: World, others: list[tuple[Path, AsyncExitStack]], number
     return at
 
 
-async def _back(script: Script, group: Path, began: Ms) -> LensClient:
+async def _back(script: Script, group: Path, began: Ms) -> TracedClient:
     """The client after its session was ended: with a new one, and a new znode in the same group."""
     world = script.world
 
-    def joined() -> LensClient | None:
-        clients = world.topic(Lens, "lens").clients
-        return next((one for one in clients if one.group == group and one.since >= began and one.place), None)
+    def joined() -> TracedClient | None:
+        clients = world.topic(Tracing, "tracing").clients
+        return next((one for one in clients if one.group == group and one.since >= began and one.position), None)
 
     async with script.step("Wait until it joins again") as told:
         try:
@@ -128,12 +130,12 @@ async def _back(script: Script, group: Path, began: Ms) -> LensClient:
     return client
 
 
-async def _settled(world: World, client: LensClient, since: Ms) -> LensClient:
+async def _settled(world: World, client: TracedClient, since: Ms) -> TracedClient:
     """The client when there is a verdict on what it did since then; if it does nothing, as it is."""
 
-    def judged() -> LensClient | None:
+    def judged() -> TracedClient | None:
         now = _now(world, client)
-        return now if now.judged >= since and now.verdict != "unknown" else None
+        return now if now.judged_at >= since and now.verdict != "unknown" else None
 
     try:
         return await world.until("the client does something about it", judged, PATIENCE)
@@ -141,20 +143,22 @@ async def _settled(world: World, client: LensClient, since: Ms) -> LensClient:
         return _now(world, client)
 
 
-def _connected(client: LensClient, since: Ms) -> bool:
-    return client.lost is None and any(step.what == "connected" and step.at >= since for step in client.steps)
+def _connected(client: TracedClient, since: Ms) -> bool:
+    return client.disconnected_at is None and any(
+        step.operation == "connected" and step.at >= since for step in client.steps
+    )
 
 
-def _watched(client: LensClient) -> str:
+def _watched(client: TracedClient) -> str:
     return " and ".join(map(name_of, client.watches)) or "nothing"
 
 
-def _told(client: LensClient) -> str:
+def _told(client: TracedClient) -> str:
     """What the client does now. A verdict begins with a verb: 'Watches c_1, which is ahead of it.'"""
-    return f"{_called(client)} {client.says[:1].lower()}{client.says[1:]}"
+    return f"{_called(client)} {client.message[:1].lower()}{client.message[1:]}"
 
 
-def _called(client: LensClient) -> str:
+def _called(client: TracedClient) -> str:
     return client.name or f"Session {client.session}"
 
 

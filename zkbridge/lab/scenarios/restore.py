@@ -45,9 +45,9 @@ def broken(world: World) -> str:
     """What must be repaired before a run, in words; '' if there is nothing."""
     faults = world.lab().faults.values()
     if faults:
-        names = " and ".join(f"{fault.kind} of {fault.who}" for fault in list(faults)[:2])
+        names = " and ".join(f"{fault.kind} of {fault.subject}" for fault in list(faults)[:2])
         return f"Something in the lab is already broken ({names}). Heal everything first."
-    if world.workload().state in ("making", "finishing"):
+    if world.workload().state in ("creating", "finishing"):
         return "A workload is running. Wait until it ends, or stop it."
     ensemble = world.ensemble()
     down = [server.id for server in ensemble.servers.values() if not _serves(server)]

@@ -26,7 +26,7 @@ from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.groups import Groups, Node, NodeState, Stage
 from zkbridge.protocol.lab import Lab
-from zkbridge.protocol.scenarios import Asked, Fact, Play, ResultSpan, Step, Table, Write
+from zkbridge.protocol.scenarios import Check, ResultSpan, ScenarioQuestion, ScenarioRun, Step, Table, Write
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import Topic, parse, spell
 from zkbridge.protocol.workload import Workload
@@ -78,7 +78,7 @@ class ScenarioContext(msgspec.Struct, frozen=True):
     """tickTime of the lab's servers, ms."""
     write: Callable[[Record], None]
     """Adds a record to the lab's records. Raises `OSError` if that fails."""
-    answers: Callable[[Asked], Awaitable[None]] = nobody
+    answers: Callable[[ScenarioQuestion], Awaitable[None]] = nobody
     """Returns when the class has answered a question."""
     seen: Callable[[], Awaitable[bool]] = unseen
     """If the class was just told what was right: returns when the lecturer goes on, with True."""
@@ -273,8 +273,8 @@ class Script:
     def __init__(
         self,
         world: World,
-        play: Play,
-        tell: Callable[[Play], None],
+        play: ScenarioRun,
+        tell: Callable[[ScenarioRun], None],
         questions: Sequence[Question] = (),
         *,
         slow: bool = False,
@@ -301,7 +301,7 @@ class Script:
             ms = round(self.world.now - at, 1)
             steps = list(self.play.steps)
             text, spans = result_of(told.words)
-            steps[place] = msgspec.structs.replace(steps[place], state=state, ms=ms, found=text, spans=spans)
+            steps[place] = msgspec.structs.replace(steps[place], state=state, duration_ms=ms, result=text, spans=spans)
             self._change(steps=steps)
 
     async def pause(self) -> None:
@@ -320,7 +320,7 @@ class Script:
         question = self._questions[len(self.play.questions)]
         words = question.text.format(**names)
         options = shuffled(words, {option.format(**names) for option in question.options})
-        asked = Asked(words, options, self.world.now, len(self.play.steps))
+        asked = ScenarioQuestion(words, options, self.world.now, len(self.play.steps))
         self._change(questions=[*self.play.questions, asked])
         await self.world.around.answers(asked)
 
@@ -330,13 +330,13 @@ class Script:
         """A check. By default it passes if both values are equal; ``holds`` overrides this. ``answer``: what
         is right of the last question's options, as it was found. If the check fails, the question stays open."""
         so = expected == found if holds is None else holds
-        fact = Fact(words, str(expected), str(found), so, self.world.now, self._place)
-        self._change(facts=[*self.play.facts, fact])
+        fact = Check(words, str(expected), str(found), so, self.world.now, self._place)
+        self._change(checks=[*self.play.checks, fact])
         if answer is None or not so:
             return
         *others, asked = self.play.questions
         right, why = asked.options.index(str(answer)), self._questions[len(others)].why
-        self._change(questions=[*others, msgspec.structs.replace(asked, right=right, why=why)])
+        self._change(questions=[*others, msgspec.structs.replace(asked, correct=right, explanation=why)])
 
     def show(self, group: Path) -> None:
         """From now on, the figure shows this group, as soon as it exists."""
@@ -344,12 +344,12 @@ class Script:
 
     def wrote(self, by: str, token: Hex, verdict: Literal["", "accepted", "refused"] = "") -> None:
         """From now on, the figure shows the storage outside ZooKeeper, and the last write of each node."""
-        others = [write for write in self.play.writes if write.by != by]
+        others = [write for write in self.play.writes if write.node != by]
         self._change(writes=[*others, Write(by, token, verdict)])
 
     def brief(self, at: Ms) -> None:
         """The main moment began ``at``, and was too short to be seen. The page offers to go through it slowly."""
-        self._change(brief=at)
+        self._change(highlight_at=at)
 
     def table(self, title: str, head: Sequence[str], rows: Sequence[Sequence[object]], *, shown: bool = False) -> None:
         """Add a table, or replace the one with this title. ``shown``: in place of the figure, from now on."""
