@@ -19,7 +19,7 @@ FRONTEND_SOURCES := $(shell find static/src -type f ! -name protocol.d.ts 2>/dev
 NODE := static/node_modules/.zooscope
 DIST := static/dist/.zooscope
 
-.PHONY: help demo wheel docs screenshots pin check fuzz soak bench
+.PHONY: help demo wheel docs docs-images screenshots pin check fuzz soak bench
 .PHONY: test test-all test-frontend test-python test-postgres test-kerberos test-deployment test-applications
 .DELETE_ON_ERROR:
 
@@ -47,6 +47,7 @@ help:
 	@echo
 	@echo "Develop"
 	@echo "  make docs               Build the documentation site in build/docs/"
+	@echo "  make docs-images        Regenerate docs/images/ from the running product: ONLY=cluster or ONLY=failover"
 	@echo "  make screenshots        Capture every UI state in tests/browser/shots/"
 	@echo "  make pin                Write the installed Python package versions to .constraints.txt"
 	@echo
@@ -140,6 +141,10 @@ screenshots: .venv/.zooscope-test .venv/.java .venv/.chromium $(DIST)
 docs: NEEDS = venv
 docs: .venv/.zooscope-docs
 	.venv/bin/zensical build --strict --clean
+
+docs-images: NEEDS += chromium
+docs-images: .venv/.zooscope-test .venv/.zooscope-docs .venv/.java .venv/.chromium $(DIST)
+	.venv/bin/python -m tests.browser.docs_images $(ONLY)
 
 # Run this after upgrading packages with .venv/bin/python -m pip.
 pin: .venv/.zooscope-test .venv/.zooscope-docs
