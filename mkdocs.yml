@@ -62,6 +62,10 @@ nav:
       - reference/curl.md
       - reference/protocol.md
       - reference/export-format.md
+      - reference/cli.md
+      - reference/compatibility.md
   - Development:
       - development/architecture.md
+      - development/testing.md
       - development/soak-test.md
+      - development/documentation.md

@@ -55,7 +55,7 @@ def section(document: str, heading: str) -> str:
     return found[1]
 
 
-README = blocks(section((ROOT / "README.md").read_text(), "From a shell"))
+README = blocks(section((ROOT / "README.md").read_text(), "REST API"))
 DOCUMENT = blocks((ROOT / "docs/reference/curl.md").read_text())
 
 

@@ -18,7 +18,7 @@ from zkbridge.protocol.patch import apply
 from zkbridge.protocol.schema import schema
 
 ROOT = Path(__file__).resolve().parents[2]
-PAGES = [ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md"))]
+PAGES = [*sorted(ROOT.glob("*.md")), *sorted(ROOT.glob("docs/**/*.md"))]
 
 
 def sections(name: str) -> dict[str, str]:
