@@ -45,7 +45,7 @@ class Demo(Site):
             run.path, servers, relayed=relayed, super_digest=self._owner.digest, password=self._owner.password
         )
         cluster = Cluster(
-            "demo", self.ensemble.hosts, "demo", allow_changes=True, preview=preview, digest_file=self._identity
+            "demo", self.ensemble.hosts, "demo", allow_changes=True, preview_bytes=preview, digest_file=self._identity
         )
         self.records = run.path / "records.jsonl"
         lan = network.Network(run.path, run.sockets) if relayed else None
