@@ -1,274 +1,31 @@
-"""Django settings."""
+"""Django settings, derived from the environment variables that `dashboard.environment` declares.
+
+Importing this module writes nothing. Commands create the state directory and the secret key.
+"""
 
 from __future__ import annotations
 
 import hashlib
-import importlib.util
 import json
 import logging
 import os
 import re
 import secrets
 import sys
-from collections.abc import Mapping
 from datetime import UTC, datetime
 from ipaddress import ip_address
 from pathlib import Path
-from typing import Any
-from urllib.parse import SplitResult, parse_qsl, unquote, urlsplit
+from urllib.parse import urlsplit
 
 from csp.constants import NONE, SELF
 from django.core.exceptions import ImproperlyConfigured
 
-from dashboard import addresses, clusters
+from dashboard import clusters, environment
 
-# Which database: SQLite beside the secret key, or what DATABASE_URL names. No value of it is ever repeated.
-
-OPTIONS = (
-    "application_name",
-    "connect_timeout",
-    "sslcert",
-    "sslkey",
-    "sslmode",
-    "sslrootcert",
-    "target_session_attrs",
-)
-"""Options after the '?' of a URL, besides ``host``, which is the folder of a Unix socket."""
-
-PROMPT = {"connect_timeout": "5", "tcp_user_timeout": "5000", "keepalives_idle": "5", "keepalives_interval": "2"}
-"""If the host of the database is gone, its connections end after some seconds. By default, they would keep all requests
-waiting for a quarter of an hour, also when another host already answers at the same address."""
-
-FORMS = "postgres://user@host:5432/name or sqlite:////folder/file"
-
-
-class BadValue(ValueError):
-    """Raised if a variable of the environment is not valid. The text names it."""
-
-
-def database(environ: Mapping[str, str], run: Path) -> dict[str, Any]:
-    """Django's settings of it. Raise `BadValue`.
-
-    DATABASE_URL                     sqlite:////folder/file or postgres://user:password@host:port/name?sslmode=…
-    ZOOSCOPE_DATABASE_PASSWORD_FILE  file that holds the password, which need not stand in DATABASE_URL then
-    """
-    url = environ.get("DATABASE_URL", "").strip()
-    if not url:
-        return _sqlite(run / "zooscope.sqlite3")
-    try:
-        parts = urlsplit(url)
-        port = parts.port
-    except ValueError:
-        raise BadValue(f"DATABASE_URL is not valid. It must be {FORMS}.") from None
-    if parts.scheme == "sqlite":
-        path = unquote(parts.path)[1:]
-        if parts.netloc or parts.query or not path.startswith("/"):
-            raise BadValue("DATABASE_URL must have the full path of a file, as in sqlite:////folder/file.")
-        return _sqlite(Path(path))
-    if parts.scheme not in ("postgres", "postgresql"):
-        raise BadValue(f"DATABASE_URL must be {FORMS}.")
-    return _postgres(parts, port, environ.get("ZOOSCOPE_DATABASE_PASSWORD_FILE", "").strip())
-
-
-def _sqlite(path: Path) -> dict[str, Any]:
-    """Readers never wait for the writer, and a writer takes its lock at once rather than half-way through."""
-    return {
-        "ENGINE": "django.db.backends.sqlite3",
-        "NAME": path,
-        "CONN_MAX_AGE": None,
-        "OPTIONS": {
-            "timeout": 10,
-            "transaction_mode": "IMMEDIATE",
-            "init_command": "PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; PRAGMA foreign_keys=ON;",
-        },
-    }
-
-
-def _postgres(parts: SplitResult, port: int | None, password_file: str) -> dict[str, Any]:
-    if None in (importlib.util.find_spec("psycopg"), importlib.util.find_spec("psycopg_pool")):
-        raise BadValue("DATABASE_URL names PostgreSQL, which needs packages: pip install 'zooscope[postgres]'.")
-    name = unquote(parts.path).removeprefix("/")
-    if not name or "/" in name:
-        raise BadValue(f"DATABASE_URL must name one database, as in {FORMS}.")
-    password = unquote(parts.password or "")
-    if password_file:
-        password = _password("ZOOSCOPE_DATABASE_PASSWORD_FILE", password_file)
-    options = dict(parse_qsl(parts.query, keep_blank_values=True))
-    host = options.pop("host", "") or unquote(parts.hostname or "")
-    for unknown in options.keys() - set(OPTIONS):
-        raise BadValue(f"DATABASE_URL has the unknown option {unknown[:40]!r}. Known are: host, {', '.join(OPTIONS)}.")
-    return {
-        "ENGINE": "django.db.backends.postgresql",
-        "NAME": name,
-        "USER": unquote(parts.username or ""),
-        "PASSWORD": password,
-        "HOST": host,
-        "PORT": str(port or ""),
-        # A connection is looked at before it is used again: a database that was started anew is no error.
-        "CONN_HEALTH_CHECKS": True,
-        "OPTIONS": {"application_name": "zooscope", **PROMPT, **options},
-    }
-
-
-def _password(name: str, file: str) -> str:
-    """The only line of ``file``, which the variable ``name`` names."""
-    try:
-        found = Path(file).read_text().rstrip("\r\n")
-    except (OSError, UnicodeDecodeError) as error:
-        words = getattr(error, "strerror", None) or "it is not text"
-        raise BadValue(f"{name} cannot be read: {words}.") from None
-    if not found.strip() or "\n" in found:
-        raise BadValue(f"{name} must have exactly one line, the password.")
-    return found
-
-
+# The directory of manage.py: a checkout, or the "zooscope" package of an installed wheel.
 BASE_DIR = Path(__file__).resolve().parent.parent
-"""The folder of ``manage.py``: a checkout, or the folder ``zooscope`` of an installed wheel."""
 
-
-def _text(name: str, default: str, most: int) -> str:
-    value = os.environ.get(name, "").strip() or default
-    if len(value) > most or not value.isprintable():
-        raise ImproperlyConfigured(f"{name} must be at most {most} printable characters.")
-    return value
-
-
-def _path(name: str, default: Path) -> Path:
-    value = os.environ.get(name, "")
-    if not value:
-        return default
-    if "\0" in value or not Path(value).is_absolute():
-        raise ImproperlyConfigured(f"{name} must be an absolute path, not {value!r}.")
-    return Path(value)
-
-
-def _number(name: str, default: int) -> int:
-    text = os.environ.get(name, "").strip()
-    if not text:
-        return default
-    if not re.fullmatch("[0-9]{1,15}", text) or not int(text):
-        raise ImproperlyConfigured(f"{name} must be a positive number, not {text!r}.")
-    return int(text)
-
-
-def _choice(name: str, default: str, choices: tuple[str, ...]) -> str:
-    value = os.environ.get(name, "") or default
-    if value not in choices:
-        raise ImproperlyConfigured(f"{name} must be one of {', '.join(choices)}, not {value!r}.")
-    return value
-
-
-def _origin(text: str) -> str:
-    """The origin as browsers spell it, and as it is compared: without the usual port. '' if ``text`` is none."""
-    try:
-        parts = urlsplit(text)
-        sound = parts.scheme in ("http", "https") and parts.hostname and (parts.port is None or parts.port > 0)
-    except ValueError:
-        return ""
-    if not sound or text.lower() != f"{parts.scheme}://{parts.netloc}".lower() or set(text) & set("@* \t"):
-        return ""
-    return text.lower().removesuffix({"http": ":80", "https": ":443"}[parts.scheme])
-
-
-def _origins(name: str) -> list[str]:
-    listed = os.environ.get(name, "")
-    found = {text.strip(): _origin(text.strip()) for text in listed.split(",")} if listed else {}
-    for text, origin in found.items():
-        if not origin:
-            raise ImproperlyConfigured(
-                f"{name} must be a list of full origins such as https://zoo.example:8443, separated by "
-                f"commas. {text!r} is not a full origin."
-            )
-    return list(found.values())
-
-
-def _url(name: str) -> tuple[str, str]:
-    """The origin and the path of an address, such as 'https://tools.example' and '/zooscope'; '' and '' if it is not
-    set."""
-    text = os.environ.get(name, "").strip()
-    if not text:
-        return "", ""
-    found = re.fullmatch(r"(\w+://[^/]+)((?:/(?!\.+(?:/|$))[\w.~-]+)*)/?", text, re.ASCII)
-    origin = _origin(found[1]) if found else ""
-    if not found or not origin:
-        raise ImproperlyConfigured(
-            f"{name} must be the full address at which people open Zooscope, such as "
-            f"https://tools.example/zooscope/. {text!r} is not a full address."
-        )
-    return origin, found[2]
-
-
-def _sign_out(name: str) -> str:
-    """An address on this host or elsewhere; '' if it is not set."""
-    value = os.environ.get(name, "").strip()
-    if value and not re.fullmatch(r"(https?://[^/\s]+)?/[!-~]*", value):
-        raise ImproperlyConfigured(f"{name} must be an address such as /oauth2/sign_out, not {value!r}.")
-    return value
-
-
-def _proxies(name: str) -> tuple[addresses.Network, ...]:
-    try:
-        return addresses.networks(os.environ.get(name, ""))
-    except ValueError as error:
-        raise ImproperlyConfigured(
-            f"{name} must be a list of addresses or networks such as 10.0.0.0/8: {error}."
-        ) from None
-
-
-def _header(name: str, default: str) -> str:
-    """The name of a header; '' if there is none."""
-    value = os.environ.get(name, "").strip() or default
-    if not re.fullmatch("[A-Za-z0-9-]*", value):
-        raise ImproperlyConfigured(f"{name} must be the name of a header, such as X-Forwarded-User, not {value!r}.")
-    return value
-
-
-def _roles(name: str) -> dict[str, str]:
-    """The role that each group of the identity provider gives."""
-    found = {}
-    for part in filter(None, map(str.strip, os.environ.get(name, "").split(","))):
-        group, _, role = map(str.strip, part.rpartition("="))
-        if not group or role not in ("viewer", "operator", "admin"):
-            raise ImproperlyConfigured(
-                f"{name} must say which role each group gives: viewer, operator or admin, as in "
-                f"'zk-admins=admin, staff=viewer'. {part!r} does not."
-            )
-        found[group] = role
-    return found
-
-
-def _password_of(name: str) -> str:
-    """The password in the file that this variable names; '' if it is not set."""
-    file = os.environ.get(name, "").strip()
-    try:
-        return _password(name, file) if file else ""
-    except BadValue as error:
-        raise ImproperlyConfigured(str(error)) from None
-
-
-def _openid() -> dict[str, Any]:
-    """The OpenID Connect provider, as allauth wants it; empty if there is none."""
-    issuer = _text("ZOOSCOPE_OIDC_ISSUER", "", 300)
-    if not issuer:
-        return {}
-    if not _origin("/".join(issuer.split("/")[:3])):
-        raise ImproperlyConfigured(f"ZOOSCOPE_OIDC_ISSUER must be a full address, not {issuer!r}.")
-    secret = _password_of("ZOOSCOPE_OIDC_CLIENT_SECRET_FILE")
-    if not (URL and ROLES and secret):
-        raise ImproperlyConfigured(
-            "ZOOSCOPE_OIDC_ISSUER also needs ZOOSCOPE_URL, ZOOSCOPE_GROUP_ROLES, the groups that may "
-            "use Zooscope, and ZOOSCOPE_OIDC_CLIENT_SECRET_FILE."
-        )
-    if importlib.util.find_spec("allauth") is None:
-        raise ImproperlyConfigured("ZOOSCOPE_OIDC_ISSUER needs packages: pip install 'zooscope[sso]'.")
-    return {
-        # It is stored with each person. At another provider, somebody else can have the same number.
-        "provider_id": hashlib.sha256(issuer.encode()).hexdigest()[:16],
-        "name": _text("ZOOSCOPE_OIDC_NAME", "your company", 60),
-        "client_id": _text("ZOOSCOPE_OIDC_CLIENT_ID", "zooscope", 200),
-        "secret": secret,
-        "settings": {"server_url": issuer},
-    }
+_general, _sso = environment.load(os.environ)
 
 
 def _is_loopback(host: str) -> bool:
@@ -278,24 +35,20 @@ def _is_loopback(host: str) -> bool:
         return host == "localhost" or host.endswith(".localhost")
 
 
-def _secret(path: Path) -> str:
-    """The key in ``path``. Without one Django itself refuses to serve, unless nothing was configured at all."""
+def _read_secret_key(path: Path) -> str:
     try:
         key = path.read_text().strip()
     except FileNotFoundError:
-        configured = "ZOOSCOPE_STATE_DIR" in os.environ or "ZOOSCOPE_SECRET_KEY_FILE" in os.environ
-        return "" if configured else secrets.token_urlsafe(48)
+        # An empty key makes Django refuse to serve. A temporary one is only safe if nothing is stored.
+        return "" if _general.state_dir or _general.secret_key_file else secrets.token_urlsafe(48)
     except (OSError, UnicodeDecodeError) as error:
-        raise ImproperlyConfigured(f"The secret key in {path} cannot be read: {error}.") from error
+        raise ImproperlyConfigured(f"Cannot read the secret key in {path}: {error}.") from error
     if len(key) < 40:
-        raise ImproperlyConfigured(
-            f"The secret key in {path} is too short. Delete the file, and Zooscope creates a new one."
-        )
+        raise ImproperlyConfigured(f"The secret key in {path} is too short. Delete the file to generate a new key.")
     return key
 
 
-def _home() -> Path:
-    """``.run`` in a checkout; of an installed Zooscope where the system keeps what programs store for their user."""
+def _get_default_home() -> Path:
     if (BASE_DIR / "pyproject.toml").exists():
         return BASE_DIR / ".run"
     if sys.platform == "darwin":
@@ -303,42 +56,50 @@ def _home() -> Path:
     return Path(os.environ.get("XDG_DATA_HOME") or Path.home() / ".local/share") / "zooscope"
 
 
-# Where things are
-HOME = Path(os.environ.get("ZOOSCOPE_HOME") or _home()).absolute()
-RUN = _path("ZOOSCOPE_STATE_DIR", HOME)
-SECRET_KEY_FILE = _path("ZOOSCOPE_SECRET_KEY_FILE", RUN / "secret-key")
+# Files and clusters
+HOME = Path(_general.home or _get_default_home()).absolute()
+RUN = Path(_general.state_dir or HOME)
+SECRET_KEY_FILE = Path(_general.secret_key_file or RUN / "secret-key")
 try:
     CLUSTERS = clusters.load(
-        os.environ, _text("ZOOSCOPE_NAME", "zookeeper", 60), _path("ZOOSCOPE_BRIDGE_SOCKET", RUN / "bridge.sock"), RUN
+        os.environ,
+        os.environ.get("ZOOSCOPE_NAME", "").strip() or "zookeeper",
+        Path(_general.bridge_socket or RUN / "bridge.sock"),
+        RUN,
     )
 except clusters.BadConfig as error:
     raise ImproperlyConfigured(str(error)) from None
-_ORIGIN, PREFIX = _url("ZOOSCOPE_URL")
-"""The path of each address of Zooscope begins with PREFIX. `dashboard.asgi` adds it where a proxy has removed it."""
-URL = _ORIGIN + PREFIX
-ORIGINS = list(dict.fromkeys(filter(None, [_ORIGIN, *_origins("ZOOSCOPE_ORIGINS")])))
+
+# Public URL. Every path starts with PREFIX, which `dashboard.asgi` restores if a reverse proxy has stripped it.
+_origin = _general.url.origin if _general.url else ""
+PREFIX = _general.url.prefix if _general.url else ""
+URL = _origin + PREFIX
+ORIGINS = list(dict.fromkeys(str(origin) for origin in (_origin, *_general.origins) if origin))
 ORIGINS = ORIGINS or ["http://127.0.0.1:8000", "http://localhost:8000"]
-PROXIES = _proxies("ZOOSCOPE_TRUSTED_PROXIES")
+PROXIES = _general.trusted_proxies
 
 # Single sign-on
-REMOTE_USER = _header("ZOOSCOPE_AUTH_PROXY_USER_HEADER", "")
-REMOTE_GROUPS = _header("ZOOSCOPE_AUTH_PROXY_GROUPS_HEADER", "X-Forwarded-Groups")
-ROLES = _roles("ZOOSCOPE_GROUP_ROLES")
-SIGN_OUT = _sign_out("ZOOSCOPE_SIGN_OUT_URL")
-REMOTE_PASSWORD = _password_of("ZOOSCOPE_AUTH_PROXY_PASSWORD_FILE")
-if REMOTE_USER and not (PROXIES and ROLES and REMOTE_PASSWORD):
-    raise ImproperlyConfigured(
-        "ZOOSCOPE_AUTH_PROXY_USER_HEADER also needs ZOOSCOPE_TRUSTED_PROXIES, "
-        "ZOOSCOPE_AUTH_PROXY_PASSWORD_FILE, and ZOOSCOPE_GROUP_ROLES, the groups that may use "
-        "Zooscope."
-    )
-OIDC = _openid()
+REMOTE_USER = _sso.auth_proxy_user_header
+REMOTE_GROUPS = _sso.auth_proxy_groups_header
+REMOTE_PASSWORD = environment.read_secret_file("ZOOSCOPE_AUTH_PROXY_PASSWORD_FILE", _sso.auth_proxy_password_file)
+ROLES = _sso.group_roles
+SIGN_OUT = _sso.sign_out_url
+OIDC = {}
+if _sso.oidc_issuer:
+    OIDC = {
+        # Stored with each user, because subject IDs are only unique within one issuer.
+        "provider_id": hashlib.sha256(_sso.oidc_issuer.encode()).hexdigest()[:16],
+        "name": _sso.oidc_name,
+        "client_id": _sso.oidc_client_id,
+        "secret": environment.read_secret_file("ZOOSCOPE_OIDC_CLIENT_SECRET_FILE", _sso.oidc_client_secret_file),
+        "settings": {"server_url": _sso.oidc_issuer},
+    }
 OIDC_NAME = OIDC.get("name", "")
-OIDC_GROUPS = _text("ZOOSCOPE_OIDC_GROUPS_CLAIM", "groups", 60)
+OIDC_GROUPS = _sso.oidc_groups_claim
 
 # Django
 DEBUG = False
-SECRET_KEY = _secret(SECRET_KEY_FILE)
+SECRET_KEY = _read_secret_key(SECRET_KEY_FILE)
 ROOT_URLCONF = "dashboard.urls"
 ASGI_APPLICATION = "dashboard.asgi.application"
 DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"
@@ -388,10 +149,11 @@ USE_TZ = True
 TIME_ZONE = "UTC"
 APPEND_SLASH = False
 
-try:
-    DATABASES = {"default": database(os.environ, RUN)}
-except BadValue as error:
-    raise ImproperlyConfigured(str(error)) from None
+DATABASES = {
+    "default": environment.configure_database(
+        os.environ.get("DATABASE_URL", "").strip(), _general.database_password_file, RUN
+    )
+}
 
 # Who is asking. Two demos on one host share a cookie jar (ports do not divide it), so names tell them apart.
 _MARK = hashlib.sha256((URL or str(RUN)).encode()).hexdigest()[:8]
@@ -460,7 +222,7 @@ MAX_BODIES = {
 }
 UPLOADS = frozenset({"/api/jobs/import", "/api/jobs/compare-file"})
 """Addresses with a file as the body, which is written to the disk."""
-MAX_UPLOAD = _number("ZOOSCOPE_MAX_UPLOAD_BYTES", 1_000_000_000)
+MAX_UPLOAD = _general.max_upload_bytes
 DATA_UPLOAD_MAX_MEMORY_SIZE = max(MAX_BODY, *MAX_BODIES.values())
 
 # The front end: vite writes it to static/dist with a hash in each name below assets/.
@@ -478,13 +240,13 @@ LOGGING = {
     "handlers": {
         "terminal": {
             "class": "logging.StreamHandler",
-            "formatter": _choice("ZOOSCOPE_LOG_FORMAT", "text", ("text", "json")),
+            "formatter": _general.log_format,
             "filters": ["mask"],
         }
     },
     "root": {
         "handlers": ["terminal"],
-        "level": _choice("ZOOSCOPE_LOG_LEVEL", "INFO", ("DEBUG", "INFO", "WARNING", "ERROR")),
+        "level": _general.log_level,
     },
     "loggers": {
         "django": {"handlers": [], "propagate": True},

@@ -2,11 +2,18 @@
 
 import argparse
 import getpass
+import os
+import sys
 import textwrap
+from collections.abc import Iterable
 from importlib.metadata import version
 from typing import Any
 
+from django.conf import settings
 from django.core.management.base import BaseCommand, CommandParser
+
+from dashboard import environment
+from zkbridge.protocol.clusters import Cluster
 
 HELP_WIDTH_CHARS = 78
 
@@ -42,6 +49,18 @@ class ZooscopeCommand(BaseCommand):
         # This formatter keeps the line breaks of the examples, but it does not wrap the description.
         parser.description = textwrap.fill(self.help, HELP_WIDTH_CHARS, break_on_hyphens=False)
         return parser
+
+    def execute(self, *arguments: Any, **options: Any) -> str | None:
+        # A file given with --config can refer to more variables, so the command checks them once it has read the file.
+        if not options.get("config"):
+            check_environment(settings.CLUSTERS)
+        return super().execute(*arguments, **options)
+
+
+def check_environment(clusters: Iterable[Cluster]) -> None:
+    """Warn about unknown ``ZOOSCOPE_*`` variables, and raise `ImproperlyConfigured` for misspelled ones."""
+    for warning in environment.check_variable_names(os.environ, clusters):
+        print(warning, file=sys.stderr)
 
 
 def get_audit_actor() -> str:

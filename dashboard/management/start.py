@@ -13,7 +13,7 @@ from django.core.management.base import CommandParser
 from msgspec.structs import replace
 
 from dashboard import clusters
-from dashboard.management.base import ZooscopeCommand
+from dashboard.management.base import ZooscopeCommand, check_environment
 from zkbridge.history.recorder import Kept
 from zkbridge.lab import java
 from zkbridge.launcher import options, run_dir, site
@@ -27,6 +27,7 @@ from zkbridge.monitoring.service import Monitoring
 from zkbridge.protocol.alert_rules import DEFAULTS
 from zkbridge.protocol.clusters import (
     HISTORY_DAYS,
+    HISTORY_RETENTION_DAYS,
     HISTORY_SIZE,
     HISTORY_SIZES,
     PREVIEW,
@@ -150,7 +151,7 @@ def add_cluster_arguments(parser: CommandParser) -> None:
         "history in Zooscope's data directory, charts in memory",
     )
     add_option(parser, "--history-size-mb", "MB", "disk limit of the change history; 0 disables it", HISTORY_SIZE)
-    add_option(parser, "--history-retention-days", "DAYS", "retention of the change history", 30)
+    add_option(parser, "--history-retention-days", "DAYS", "retention of the change history", HISTORY_RETENTION_DAYS)
 
 
 def read_host(flag_value: str) -> str:
@@ -224,6 +225,8 @@ def chosen(*, config: str, zookeeper: str, **others: Any) -> tuple[Cluster, ...]
         reject_cluster_options({"zookeeper": zookeeper, **others}, "--config")
         clusters.reject_variables_beside_file(os.environ)
         found = clusters.read(Path(file))
+        if config:
+            check_environment(found)
     else:
         zookeeper = zookeeper or os.environ.get("ZOOSCOPE_ZOOKEEPER", "").strip()
         if not zookeeper:

@@ -34,7 +34,7 @@ client.stop()
 @pytest.mark.parametrize("learner", ["", "plain"], ids=["connection lists", "learner"])
 async def test_crash_and_graceful_stop_are_distinguished(ensemble: RunningEnsemble, learner: str) -> None:
     stack = Stack(ensemble.hosts)
-    stack.environment["ZOOSCOPE_HISTORY"] = str(stack.folder / "history")
+    stack.environment["ZOOSCOPE_HISTORY_DIR"] = str(stack.folder / "history")
     if learner:
         stack.environment["ZOOSCOPE_LEARNER"] = learner
 

@@ -52,7 +52,7 @@ def test_a_demo_shows_each_step_and_survives_the_loss_of_bridge_web_and_relay(ru
     lab = {"server-1", "server-2", "server-3", "node-1", "node-2", "node-3", "relay", "storage", "phones"}
     assert set(before) == lab | {"bridge", "web", "trace"}
     (watched,) = json.loads((demo.path / "web/clusters.json").read_text())["clusters"].values()
-    assert watched["preview"] == 2048 and watched["allow_changes"] is True
+    assert watched["preview_bytes"] == 2048 and watched["allow_changes"] is True
     for name in ("bridge", "web", "relay", "trace"):
         os.kill(before[name], signal.SIGKILL)
     wait_for("all run again", lambda: demo.running().keys() == before.keys(), 15)

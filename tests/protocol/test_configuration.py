@@ -9,7 +9,17 @@ from pathlib import Path
 import pytest
 
 from zkbridge.protocol.alert_rules import Rule
-from zkbridge.protocol.clusters import MOST, BadConfig, Cluster, Notices, Sasl, Tls, Webhook, from_variables, parse
+from zkbridge.protocol.clusters import (
+    MAX_CLUSTERS,
+    BadConfig,
+    Cluster,
+    Notices,
+    Sasl,
+    Tls,
+    Webhook,
+    from_variables,
+    parse,
+)
 
 WHOLE = """
 [clusters.prod]
@@ -91,42 +101,45 @@ def wrong(text: str) -> str:
 @pytest.mark.parametrize(
     ("line", "words"),
     [
-        ("zookeper = 'a'", "[clusters.a], zookeper: is not known. Known are: zookeeper, title,"),
-        ("zookeeper = 1", "[clusters.a], zookeeper: must be a text."),
-        ("zookeeper = ' '", "[clusters.a], zookeeper: is missing"),
+        ("zookeper = 'a'", "[clusters.a], zookeper: unknown key. Did you mean zookeeper?"),
+        ("zookeeper = 1", "[clusters.a], zookeeper: must be a string."),
+        ("zookeeper = ' '", "[clusters.a], zookeeper: is required"),
         ("allow_changes = 'yes'", "[clusters.a], allow_changes: must be true or false."),
-        ("protected = '/a'", "[clusters.a], protected: must be a list."),
-        ("protected = [1]", "[clusters.a], protected: each item must be a text."),
-        ("hidden = ['a']", "[clusters.a], hidden: must list paths of znodes. The path 'a' does not start with '/'."),
-        ("redacted = ['/a//b']", "[clusters.a], redacted: must list paths of znodes."),
+        ("protected = '/a'", "[clusters.a], protected: must be a list of znode paths."),
+        ("protected = [1]", "[clusters.a], protected: must be a list of znode paths."),
+        (
+            "hidden = ['a']",
+            "hidden: must be a list of znode paths. The path 'a' does not start with '/'.",
+        ),
+        ("redacted = ['/a//b']", "[clusters.a], redacted: must be a list of znode paths."),
         ("hidden = ['/']", "[clusters.a], hidden: would hide the whole tree."),
         (
             "hidden = ['/b']\n[clusters.a.alerts.few]\nkind = 'members'\npath = '/b/c'\nfewer = 1",
             "[clusters.a.alerts.few], path: is hidden on this cluster,",
         ),
         ("private = 1", "[clusters.a], private: must be true or false."),
-        ("preview_bytes = 63", "[clusters.a], preview_bytes: must be a whole number from 64 to 65536."),
-        ("admin_port = 65536", "[clusters.a], admin_port: must be a port from 1 to 65535."),
-        ("admin_port = -1", "[clusters.a], admin_port: must be a port from 1 to 65535."),
-        ("admin_port = 'http'", "[clusters.a], admin_port: must be a whole number."),
-        ("preview_bytes = 1.5", "[clusters.a], preview_bytes: must be a whole number."),
-        (r'title = "a\u0007"', "[clusters.a], title: must be at most 60 printable characters."),
-        (f"label = '{'x' * 21}'", "[clusters.a], label: must be at most 20 printable characters."),
-        ("name = 'b'", "[clusters.a], name: is not known"),
+        ("preview_bytes = 63", "[clusters.a], preview_bytes: must be an integer from 64 to 65536."),
+        ("admin_port = 65536", "[clusters.a], admin_port: must be an integer from 0 to 65535."),
+        ("admin_port = -1", "[clusters.a], admin_port: must be an integer from 0 to 65535."),
+        ("admin_port = 'http'", "[clusters.a], admin_port: must be an integer from 0 to 65535."),
+        ("preview_bytes = 1.5", "[clusters.a], preview_bytes: must be an integer from 64 to 65536."),
+        (r'title = "a\u0007"', "[clusters.a], title: must contain only printable characters."),
+        (f"label = '{'x' * 21}'", "[clusters.a], label: must be a string of at most 20 characters."),
+        ("name = 'b'", "[clusters.a], name: unknown key."),
         ("tls = 'yes'", "[clusters.a], tls: must be a table."),
         (
             "[clusters.a.tls]\nverify = false",
-            "[clusters.a.tls], verify: is not known. Known are: ca, certificate, key,",
+            "[clusters.a.tls], verify: unknown key. Valid keys: ca, certificate, key,",
         ),
-        ("[clusters.a.tls]\ncertificate = 'c'", "[clusters.a.tls], key: is missing"),
-        ("[clusters.a.tls]\nkey = 'k'", "[clusters.a.tls], certificate: is missing"),
+        ("[clusters.a.tls]\ncertificate = 'c'", "[clusters.a.tls], key: is required"),
+        ("[clusters.a.tls]\nkey = 'k'", "[clusters.a.tls], certificate: is required"),
         ("[clusters.a.tls]\nkey_password_file = 'k'", "[clusters.a.tls], key_password_file: has no effect"),
-        ("[clusters.a.sasl]\nuser = 'u'", "[clusters.a.sasl], mechanism: is missing."),
-        ("[clusters.a.sasl]\nmechanism = 'PLAIN'", "[clusters.a.sasl], mechanism: must be DIGEST-MD5 or GSSAPI."),
-        ("[clusters.a.sasl]\nmechanism = 'DIGEST-MD5'", "[clusters.a.sasl], user: is missing"),
-        ("[clusters.a.sasl]\nmechanism = 'DIGEST-MD5'\nuser = 'u'", "[clusters.a.sasl], password_file: or"),
+        ("[clusters.a.sasl]\nuser = 'u'", "[clusters.a.sasl], mechanism: is required."),
+        ("[clusters.a.sasl]\nmechanism = 'PLAIN'", "[clusters.a.sasl], mechanism: must be one of DIGEST-MD5, GSSAPI."),
+        ("[clusters.a.sasl]\nmechanism = 'DIGEST-MD5'", "[clusters.a.sasl], user: is required"),
+        ("[clusters.a.sasl]\nmechanism = 'DIGEST-MD5'\nuser = 'u'", "[clusters.a.sasl], password_file: set either"),
         ("[clusters.a.sasl]\nmechanism = 'GSSAPI'\npassword_file = 'p'", "password_file: has no effect"),
-        ("digest_file = 'a'\ndigest_env = 'B'", "[clusters.a], digest_env: cannot be used together with"),
+        ("digest_file = 'a'\ndigest_env = 'B'", "[clusters.a], digest_env: cannot be combined with"),
     ],
 )
 def test_what_cannot_be_used_is_refused_by_its_name(line: str, words: str) -> None:
@@ -146,8 +159,8 @@ def test_what_cannot_be_used_is_refused_by_its_name(line: str, words: str) -> No
             "the name of an environment variable",
         ),
         ("[clusters.a.tls]\nkey_password = 's3cret'", "key_password_file"),
-        ("preview_bytes = 's3cret'", "whole number"),
-        ("[clusters.a.sasl]\nmechanism = 's3cret'", "must be DIGEST-MD5"),
+        ("preview_bytes = 's3cret'", "an integer"),
+        ("[clusters.a.sasl]\nmechanism = 's3cret'", "must be one of DIGEST-MD5"),
     ],
 )
 def test_a_secret_in_the_file_is_refused_and_not_repeated(line: str, instead: str) -> None:
@@ -158,14 +171,17 @@ def test_a_secret_in_the_file_is_refused_and_not_repeated(line: str, instead: st
 @pytest.mark.parametrize(
     ("text", "words"),
     [
-        ("", "has no table [clusters.NAME]"),
-        ("clusters = 1", "has no table [clusters.NAME]"),
-        ("[clusters]", "has no table [clusters.NAME]"),
+        ("", "defines no cluster"),
+        ("clusters = 1", "defines no cluster"),
+        ("[clusters]", "defines no cluster"),
         ("[clusters]\na = 1", "[clusters.a] must be a table."),
         ("debug = true", "unknown key or table 'debug'"),
-        ("[clusters.'a/b']\nzookeeper = 'a'", "[clusters.a/b]: a name has 1 to 60"),
-        ("[clusters.'..']\nzookeeper = 'a'", "[clusters...]: a name has 1 to 60"),
-        ("\n".join(f"[clusters.c{n}]\nzookeeper = 'a'" for n in range(MOST + 1)), f"has {MOST + 1} clusters"),
+        ("[clusters.'a/b']\nzookeeper = 'a'", "[clusters.a/b]: the name must be 1 to 60"),
+        ("[clusters.'..']\nzookeeper = 'a'", "[clusters...]: the name must be 1 to 60"),
+        (
+            "\n".join(f"[clusters.c{n}]\nzookeeper = 'a'" for n in range(MAX_CLUSTERS + 1)),
+            f"has {MAX_CLUSTERS + 1} clusters",
+        ),
     ],
 )
 def test_a_file_that_describes_no_clusters_is_refused(text: str, words: str) -> None:
@@ -297,38 +313,41 @@ BRIDGES = "bridges = {ca = 'a', certificate = 'c', key = 'k', listen = 'here:1'"
         ("alerts = 1", "[clusters.a.alerts] must be tables"),
         ("alerts = {x = 1}", "[clusters.a.alerts.x] must be a table."),
         ("alerts = {'/x' = {kind = 'stale'}}", "[clusters.a.alerts./x] a name has 1 to 60"),
-        ("webhook = {}", "[clusters.a.webhook], url: or url_env must be given"),
-        ("webhook = {url = 'https://h/s3cret', url_env = 'H'}", "[clusters.a.webhook], url: or url_env must be given"),
-        ("webhook = {url = 'ftp://h/s3cret'}", "[clusters.a.webhook], url: must be an address https://"),
-        ("webhook = {url = 'https:///s3cret'}", "[clusters.a.webhook], url: must be an address https://"),
+        ("webhook = {}", "[clusters.a.webhook], url: set either url or url_env"),
+        ("webhook = {url = 'https://h/s3cret', url_env = 'H'}", "[clusters.a.webhook], url: set either url or url_env"),
+        ("webhook = {url = 'ftp://h/s3cret'}", "[clusters.a.webhook], url: must be an http:// or https:// URL"),
+        ("webhook = {url = 'https:///s3cret'}", "[clusters.a.webhook], url: must be an http:// or https:// URL"),
         (
             "webhook = {url_env = 'https://h/s3cret'}",
             "[clusters.a.webhook], url_env: must be the name of an environment variable",
         ),
-        ("notices = {}", "[clusters.a.notices], urls_file: or urls_env must be given"),
+        ("notices = {}", "[clusters.a.notices], urls_file: set either urls_file or urls_env"),
         (
             "notices = {urls = 'mailto://s3cret'}",
-            "[clusters.a.notices], urls: is not known. Known are: urls_file, urls_env",
+            "[clusters.a.notices], urls: unknown key. Valid keys: urls_file, urls_env",
         ),
         (
             "notices = {urls_env = 'mailto://s3cret'}",
             "[clusters.a.notices], urls_env: must be the name of an environment variable",
         ),
-        (f"{BRIDGES}, redis_url = 'https://s3cret'}}", "[clusters.a.bridges], redis_url: must be an address redis://"),
+        (
+            f"{BRIDGES}, redis_url = 'https://s3cret'}}",
+            "[clusters.a.bridges], redis_url: must be a redis:// or rediss:// URL",
+        ),
         (
             f"{BRIDGES}, redis_url = 'redis://s3cret', redis_url_env = 'R'}}",
-            "[clusters.a.bridges], redis_url: cannot be used together with redis_url_file or redis_url_env",
+            "[clusters.a.bridges], redis_url: set only one of redis_url, redis_url_file and redis_url_env",
         ),
-        ("history_dir = 1", "[clusters.a], history_dir: must be a text."),
+        ("history_dir = 1", "[clusters.a], history_dir: must be a path."),
         (
             "election_path = 'zoo'",
-            "[clusters.a], election_path: must be the path of a znode. The path 'zoo' does not start",
+            "[clusters.a], election_path: must be a znode path. The path 'zoo' does not start",
         ),
-        ("election_path = '/'", "[clusters.a], election_path: must be a znode of its own, such as /zooscope."),
+        ("election_path = '/'", "[clusters.a], election_path: must be a dedicated znode, such as /zooscope."),
         ("election_path = '/a'\nhidden = ['/a/b']", "[clusters.a], election_path: must not be hidden or redacted"),
-        ("election_path = '/a'", "Add a table webhook or notices, or remove this key."),
-        ("history_size_mb = 99", "[clusters.a], history_size_mb: must be a whole number of MB from 100 to 99999, or 0"),
-        ("history_retention_days = 0", "[clusters.a], history_retention_days: must be a whole number from 1 to 36500."),
+        ("election_path = '/a'", "Add a webhook or notices table, or remove this key."),
+        ("history_size_mb = 99", "[clusters.a], history_size_mb: must be an integer from 100 to 99999, or 0"),
+        ("history_retention_days = 0", "[clusters.a], history_retention_days: must be an integer from 1 to 36500."),
     ],
 )
 def test_where_alerts_go(lines: str, words: str) -> None:

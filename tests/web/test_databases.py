@@ -13,9 +13,10 @@ from typing import Any
 
 import pytest
 from asgiref.sync import sync_to_async
+from django.core.exceptions import ImproperlyConfigured
 
 from dashboard.connections import KeptThreads
-from dashboard.settings import BadValue, database
+from dashboard.environment import configure_database
 from tests import postgres
 from tests.postgres import SCALE
 
@@ -25,28 +26,24 @@ RUN = Path("/run/zooscope")
 
 
 def test_sqlite_is_in_the_run_unless_it_is_named() -> None:
-    assert database({}, RUN)["NAME"] == RUN / "zooscope.sqlite3"
-    named = database({"DATABASE_URL": "sqlite:////var/lib/my%20zoo.sqlite3"}, RUN)
+    assert configure_database("", "", RUN)["NAME"] == RUN / "zooscope.sqlite3"
+    named = configure_database("sqlite:////var/lib/my%20zoo.sqlite3", "", RUN)
     assert named["NAME"] == Path("/var/lib/my zoo.sqlite3") and named["OPTIONS"]["transaction_mode"] == "IMMEDIATE"
 
 
 def test_postgresql(tmp_path: Path) -> None:
     url = "postgres://ann%40x:s3%3Acret@db.example:5433/zoo?sslmode=verify-full&sslrootcert=/ca.pem"
-    found = database({"DATABASE_URL": url}, RUN)
+    found = configure_database(url, "", RUN)
     assert {key: found[key] for key in ("NAME", "USER", "PASSWORD", "HOST", "PORT")} == {
         "NAME": "zoo",
         "USER": "ann@x",
         "PASSWORD": "s3:cret",
         "HOST": "db.example",
-        "PORT": "5433",
+        "PORT": 5433,
     }
-    assert found["OPTIONS"]["sslmode"] == "verify-full" and found["OPTIONS"]["connect_timeout"] == "5"
+    assert found["OPTIONS"]["sslmode"] == "verify-full" and found["OPTIONS"]["connect_timeout"] == 5
     (tmp_path / "password").write_text("of the file\n")
-    environ = {
-        "DATABASE_URL": "postgresql:///zoo?host=/var/run/postgresql",
-        "ZOOSCOPE_DATABASE_PASSWORD_FILE": str(tmp_path / "password"),
-    }
-    found = database(environ, RUN)
+    found = configure_database("postgresql:///zoo?host=/var/run/postgresql", str(tmp_path / "password"), RUN)
     assert (found["HOST"], found["PORT"], found["PASSWORD"]) == ("/var/run/postgresql", "", "of the file")
 
 
@@ -55,18 +52,18 @@ def test_postgresql(tmp_path: Path) -> None:
     [
         ("mysql://a:s3cret@b/c", "DATABASE_URL must be postgres://"),
         ("s3cret", "DATABASE_URL must be postgres://"),
-        ("postgres://a:s3cret@b:port/c", "DATABASE_URL is not valid"),
-        ("postgres://a:s3cret@[b/c", "DATABASE_URL is not valid"),
+        ("postgres://a:s3cret@b:port/c", "DATABASE_URL must be postgres://"),
+        ("postgres://a:s3cret@[b/c", "DATABASE_URL must be postgres://"),
         ("postgres://a:s3cret@b", "must name one database"),
         ("postgres://a:s3cret@b/c/d", "must name one database"),
         ("postgres://a:s3cret@b/c?password=s3cret", "has the unknown option 'password'"),
-        ("sqlite:///s3cret", "must have the full path of a file"),
-        ("sqlite://s3cret/a", "must have the full path of a file"),
+        ("sqlite:///s3cret", "must contain an absolute path"),
+        ("sqlite://s3cret/a", "must contain an absolute path"),
     ],
 )
 def test_what_cannot_be_used_is_refused_and_not_repeated(url: str, words: str) -> None:
-    with pytest.raises(BadValue) as caught:
-        database({"DATABASE_URL": url}, RUN)
+    with pytest.raises(ImproperlyConfigured) as caught:
+        configure_database(url, "", RUN)
     assert words in str(caught.value) and "s3cret" not in str(caught.value)
 
 
@@ -75,15 +72,14 @@ def test_a_password_that_cannot_be_read(content: bytes | None, words: str, tmp_p
     file = tmp_path / "password"
     if content is not None:
         file.write_bytes(content)
-    environ = {"DATABASE_URL": "postgres://a@b/c", "ZOOSCOPE_DATABASE_PASSWORD_FILE": str(file)}
-    with pytest.raises(BadValue, match=f"^ZOOSCOPE_DATABASE_PASSWORD_FILE .*{words}"):
-        database(environ, RUN)
+    with pytest.raises(ImproperlyConfigured, match=f"^ZOOSCOPE_DATABASE_PASSWORD_FILE .*{words}"):
+        configure_database("postgres://a@b/c", str(file), RUN)
 
 
 def test_a_driver_that_is_missing_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(importlib.util, "find_spec", lambda name: None)
-    with pytest.raises(BadValue, match=r"pip install 'zooscope\[postgres\]'"):
-        database({"DATABASE_URL": "postgres://a@b/c"}, RUN)
+    with pytest.raises(ImproperlyConfigured, match=r"pip install 'zooscope\[postgres\]'"):
+        configure_database("postgres://a@b/c", "", RUN)
 
 
 async def test_requests_share_threads_but_no_request_waits_for_another() -> None:

@@ -42,12 +42,7 @@ class Watched(msgspec.Struct, frozen=True):
     @property
     def secrets(self) -> tuple[str, ...]:
         """Environment variables that only its bridge needs."""
-        sasl, webhook, notices = self.cluster.sasl, self.cluster.webhook, self.cluster.notices
-        found = [self.cluster.digest_env]
-        found += [sasl.password_env] if sasl is not None else []
-        found += [webhook.url_env] if webhook is not None else []
-        found += [notices.urls_env] if notices is not None else []
-        return tuple(filter(None, found))
+        return self.cluster.bridge_secret_variables
 
 
 def watched(clusters: Sequence[Cluster], sockets: Path) -> tuple[Watched, ...]:

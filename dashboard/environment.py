@@ -1,0 +1,297 @@
+"""The ``ZOOSCOPE_*`` environment variables that apply to a whole installation.
+
+Cluster settings are declared in `zkbridge.protocol.clusters`. The docstrings of the fields in both modules are the
+source of docs/reference/configuration.md.
+"""
+
+from __future__ import annotations
+
+import difflib
+import importlib.util
+import re
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+from typing import Annotated, Any, Literal, Self
+from urllib.parse import urlsplit
+
+import dj_database_url
+import msgspec
+from django.core.exceptions import ImproperlyConfigured
+from msgspec import Meta
+
+from dashboard import addresses
+from zkbridge.protocol.clusters import SECRET_VARIABLES, Cluster, cluster_variables, get_variable_name
+from zkbridge.protocol.config_fields import InvalidField, convert_fields
+
+
+class Origin(str):
+    """An origin as browsers send it: in lowercase, and without the scheme's default port."""
+
+    def __new__(cls, text: str) -> Self:
+        parts = urlsplit(text)
+        is_http = parts.scheme in ("http", "https") and parts.hostname and parts.port != 0
+        if not is_http or text.lower() != f"{parts.scheme}://{parts.netloc}".lower() or set(text) & set("@* \t"):
+            raise ValueError("not an origin")
+        return super().__new__(cls, text.lower().removesuffix({"http": ":80", "https": ":443"}[parts.scheme]))
+
+
+class PublicUrl:
+    """An origin and a path prefix. The prefix is empty, or starts with a slash and does not end with one."""
+
+    def __init__(self, text: str) -> None:
+        match = re.fullmatch(r"(\w+://[^/]+)((?:/(?!\.+(?:/|$))[\w.~-]+)*)/?", text, re.ASCII)
+        if match is None:
+            raise ValueError("not a URL")
+        self.origin = Origin(match[1])
+        self.prefix = match[2]
+
+
+class Networks(tuple[addresses.Network, ...]):
+    def __new__(cls, text: str) -> Self:
+        return super().__new__(cls, addresses.networks(text))
+
+
+AbsolutePath = Annotated[str, Meta(pattern="^/", title="an absolute path")]
+FilePath = Annotated[str, Meta(title="a file path")]
+HeaderName = Annotated[str, Meta(pattern=r"^[A-Za-z0-9-]+\Z", title="an HTTP header name")]
+HttpUrl = Annotated[
+    str, Meta(pattern=r"^(?i:https?)://([\w.-]+|\[[\w:.]+\])(:\d{1,5})?(/\S*)?\Z", title="an http:// or https:// URL")
+]
+ShortText = Annotated[str, Meta(max_length=60)]
+GroupRoles = Annotated[
+    dict[Annotated[str, Meta(min_length=1)], Literal["viewer", "operator", "admin"]],
+    Meta(title="comma-separated GROUP=ROLE pairs, where ROLE is viewer, operator or admin"),
+]
+
+
+class General(msgspec.Struct, frozen=True):
+    home: Annotated[str, Meta(title="a directory path")] = ""
+    """Data directory of `demo`, `serve` and `trace`. Defaults to `.run` in a checkout, and otherwise to `zooscope` in
+    `$XDG_DATA_HOME` (`~/.local/share`), or in `~/Library/Application Support` on macOS."""
+    state_dir: AbsolutePath = ""
+    """Directory for the SQLite database, the secret key and the bridge sockets if you run `web` and `bridge` yourself.
+    Defaults to `ZOOSCOPE_HOME`. It also selects the instance that commands such as `users` and `links` act on."""
+    secret_key_file: AbsolutePath = ""
+    """File with the key that signs sessions and invite links. Defaults to `secret-key` in `ZOOSCOPE_STATE_DIR`, and is
+    created if it does not exist."""
+    database_password_file: FilePath = ""
+    """File with the PostgreSQL password. It overrides a password in `DATABASE_URL`."""
+    bridge_socket: AbsolutePath = ""
+    """Unix socket on which `zooscope web` reaches its bridge if there is no configuration file. Defaults to
+    `bridge.sock` in `ZOOSCOPE_STATE_DIR`."""
+    url: Annotated[PublicUrl | None, Meta(title="a full URL such as https://tools.example/zooscope/")] = None
+    """Public URL of the dashboard. It determines links, cookies, the path prefix and the allowed hosts."""
+    origins: Annotated[tuple[Origin, ...], Meta(title="comma-separated origins such as https://zoo.example:8443")] = ()
+    """Additional origins from which browsers may open the dashboard."""
+    trusted_proxies: Annotated[Networks, Meta(title="comma-separated IP addresses or networks such as 10.0.0.0/8")] = ()
+    """Reverse proxies whose `X-Forwarded-For` header is trusted."""
+    max_upload_bytes: Annotated[int, Meta(gt=0, title="a positive integer")] = 1_000_000_000
+    """Maximum size of an export file that is uploaded for an import or a diff."""
+    log_level: Literal["DEBUG", "INFO", "WARNING", "ERROR"] = "INFO"
+    """Minimum level of log messages."""
+    log_format: Literal["text", "json"] = "text"
+    """With `json`, each log line is a JSON object."""
+
+
+class SingleSignOn(msgspec.Struct, frozen=True):
+    group_roles: GroupRoles = {}
+    """Maps the identity provider's groups to roles, such as `zk-admins=admin, staff=viewer`. The group `*` matches
+    every authenticated user."""
+    oidc_issuer: HttpUrl = ""
+    """Issuer URL of an OpenID Connect provider. Requires `ZOOSCOPE_URL`, `ZOOSCOPE_GROUP_ROLES`,
+    `ZOOSCOPE_OIDC_CLIENT_SECRET_FILE` and the `sso` extra."""
+    oidc_client_id: Annotated[str, Meta(max_length=200)] = "zooscope"
+    """OIDC client ID."""
+    oidc_client_secret_file: FilePath = ""
+    """File with the OIDC client secret."""
+    oidc_groups_claim: ShortText = "groups"
+    """Claim that lists the user's groups."""
+    oidc_name: ShortText = "SSO"
+    """Name of the provider on the sign-in button."""
+    auth_proxy_user_header: HeaderName = ""
+    """Header in which an authenticating proxy sends the username. Requires `ZOOSCOPE_TRUSTED_PROXIES`,
+    `ZOOSCOPE_AUTH_PROXY_PASSWORD_FILE` and `ZOOSCOPE_GROUP_ROLES`."""
+    auth_proxy_groups_header: HeaderName = "X-Forwarded-Groups"
+    """Header in which the proxy sends the user's groups."""
+    auth_proxy_password_file: FilePath = ""
+    """File with the password that the proxy must send, using HTTP Basic authentication, along with these headers."""
+    sign_out_url: Annotated[
+        str, Meta(pattern=r"^(https?://[^/\s]+)?/[!-~]*\Z", title="a URL or a path such as /oauth2/sign_out")
+    ] = ""
+    """Where users sign out of the identity provider."""
+
+
+# These variables are read elsewhere. Most are the equivalent of a command-line flag.
+_OTHER_VARIABLES = ("config", "name", "host", "port", "trace_port", "servers", "nodes", "lab_ports", "timeout_scale")
+
+KNOWN_VARIABLES = frozenset(
+    {
+        *map(get_variable_name, (*General.__struct_fields__, *SingleSignOn.__struct_fields__, *_OTHER_VARIABLES)),
+        *cluster_variables(),
+        *SECRET_VARIABLES,
+    }
+)
+
+# Kubernetes injects these for every Service whose name starts with "zooscope":
+# https://kubernetes.io/docs/concepts/services-networking/service/#environment-variables
+_SERVICE_LINK = re.compile(r"\w+_(SERVICE_HOST=|SERVICE_PORT(_\w+)?=|PORT_\d+_(TCP|UDP|SCTP)|PORT=(tcp|udp|sctp)://)")
+
+_POSTGRES_OPTIONS = (
+    "application_name",
+    "connect_timeout",
+    "sslcert",
+    "sslkey",
+    "sslmode",
+    "sslrootcert",
+    "target_session_attrs",
+)
+
+# With libpq's defaults, connections to a failed host block requests for 15 minutes, even after a failover.
+_POSTGRES_TIMEOUTS = {"connect_timeout": 5, "tcp_user_timeout": 5000, "keepalives_idle": 5, "keepalives_interval": 2}
+
+_DATABASE_URL_FORMATS = "postgres://user@host:5432/name or sqlite:////path/to/file"
+
+
+def load(environ: Mapping[str, str]) -> tuple[General, SingleSignOn]:
+    """Parse and validate the settings. An empty variable counts as unset.
+
+    Raises:
+        ImproperlyConfigured: A value is invalid, or a setting lacks another one that it depends on.
+    """
+    general = General(**_read_fields(environ, General))
+    sso = SingleSignOn(**_read_fields(environ, SingleSignOn))
+    if sso.auth_proxy_user_header:
+        _require(
+            "auth_proxy_user_header",
+            trusted_proxies=general.trusted_proxies,
+            auth_proxy_password_file=sso.auth_proxy_password_file,
+            group_roles=sso.group_roles,
+        )
+    if sso.oidc_issuer:
+        _require(
+            "oidc_issuer",
+            url=general.url,
+            oidc_client_secret_file=sso.oidc_client_secret_file,
+            group_roles=sso.group_roles,
+        )
+        if importlib.util.find_spec("allauth") is None:
+            raise ImproperlyConfigured("ZOOSCOPE_OIDC_ISSUER requires the sso extra: pip install 'zooscope[sso]'.")
+    return general, sso
+
+
+def _read_fields(environ: Mapping[str, str], struct: type[msgspec.Struct]) -> dict[str, Any]:
+    values = {
+        name: text for name in struct.__struct_fields__ if (text := environ.get(get_variable_name(name), "").strip())
+    }
+    try:
+        return convert_fields(values, struct, from_text=True)
+    except InvalidField as error:
+        message = f"{get_variable_name(error.name)} {error.message} Got {values[error.name][:200]!r}."
+        raise ImproperlyConfigured(message) from None
+
+
+def _require(dependent: str, **required: object) -> None:
+    if missing := [get_variable_name(name) for name, value in required.items() if not value]:
+        raise ImproperlyConfigured(f"{get_variable_name(dependent)} also requires {', '.join(missing)}.")
+
+
+def check_variable_names(environ: Mapping[str, str], clusters: Iterable[Cluster]) -> list[str]:
+    """Reject misspelled variables, which would silently disable a setting such as ``ZOOSCOPE_HIDDEN``.
+
+    Variables that ``clusters`` refer to with an ``*_env`` key are known too.
+
+    Returns:
+        A warning for each unknown ``ZOOSCOPE_*`` variable that resembles no setting. Such a variable may belong to the
+        user's own scripts, so it is not an error.
+
+    Raises:
+        ImproperlyConfigured: An unknown variable resembles a setting.
+    """
+    known = KNOWN_VARIABLES.union(*(cluster.referenced_variables for cluster in clusters))
+    warnings = []
+    for name, value in sorted(environ.items()):
+        if name in known or not value.strip() or _SERVICE_LINK.match(f"{name}={value}"):
+            continue
+        prefix, _, key = name.upper().replace("-", "_").partition("_")
+        if not difflib.get_close_matches(prefix, ["ZOOSCOPE"], cutoff=0.85):
+            continue
+        if suggestion := _suggest_variable(key):
+            raise ImproperlyConfigured(f"Unknown environment variable {name}. Did you mean {suggestion}?")
+        warnings.append(f"Ignoring unknown environment variable {name}. See docs/reference/configuration.md.")
+    return warnings
+
+
+def _suggest_variable(key: str) -> str | None:
+    keys = sorted(name.removeprefix("ZOOSCOPE_") for name in KNOWN_VARIABLES)
+    matches = difflib.get_close_matches(key, keys, cutoff=0.75)
+    # Also match a name with a word too many or too few, such as HIDDEN_PATHS or LOG.
+    matches += [known for known in keys if key.startswith(f"{known}_") or known.startswith(f"{key}_")]
+    return f"ZOOSCOPE_{matches[0]}" if matches else None
+
+
+def read_secret_file(variable: str, path: str) -> str:
+    """Return the single line in the file that ``variable`` names, or an empty string if ``path`` is empty."""
+    if not path:
+        return ""
+    try:
+        secret = Path(path).read_text().rstrip("\r\n")
+    except (OSError, UnicodeDecodeError) as error:
+        reason = getattr(error, "strerror", None) or "not a text file"
+        raise ImproperlyConfigured(f"{variable} cannot be read: {reason}.") from None
+    if not secret.strip() or "\n" in secret:
+        raise ImproperlyConfigured(f"{variable} must name a file with exactly one line.")
+    return secret
+
+
+def configure_database(url: str, password_file: str, state_dir: Path) -> dict[str, Any]:
+    """Return the entry for Django's ``DATABASES``. Without a URL, the database is a SQLite file in ``state_dir``.
+
+    Raises:
+        ImproperlyConfigured: The URL is invalid. The message does not repeat it, because it may contain a password.
+    """
+    if not url:
+        return _configure_sqlite(state_dir / "zooscope.sqlite3")
+    try:
+        config = dict(dj_database_url.parse(url, conn_health_checks=True))
+    except ValueError:
+        config = {}
+    if config.get("ENGINE") == "django.db.backends.postgresql":
+        return _configure_postgres(config, password_file)
+    if config.get("ENGINE") != "django.db.backends.sqlite3":
+        raise ImproperlyConfigured(f"DATABASE_URL must be {_DATABASE_URL_FORMATS}.")
+    if config.get("HOST") or config.get("OPTIONS") or not config["NAME"].startswith("/"):
+        raise ImproperlyConfigured("DATABASE_URL must contain an absolute path, as in sqlite:////path/to/file.")
+    return _configure_sqlite(Path(config["NAME"]))
+
+
+def _configure_sqlite(path: Path) -> dict[str, Any]:
+    return {
+        "ENGINE": "django.db.backends.sqlite3",
+        "NAME": path,
+        "CONN_MAX_AGE": None,
+        "OPTIONS": {
+            "timeout": 10,
+            # Take the write lock up front: upgrading a read lock fails immediately, regardless of the timeout.
+            "transaction_mode": "IMMEDIATE",
+            # In WAL mode, readers do not wait for the writer.
+            "init_command": "PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; PRAGMA foreign_keys=ON;",
+        },
+    }
+
+
+def _configure_postgres(config: dict[str, Any], password_file: str) -> dict[str, Any]:
+    if None in (importlib.util.find_spec("psycopg"), importlib.util.find_spec("psycopg_pool")):
+        raise ImproperlyConfigured("PostgreSQL requires the postgres extra: pip install 'zooscope[postgres]'.")
+    if not config["NAME"] or "/" in config["NAME"]:
+        raise ImproperlyConfigured("DATABASE_URL must name one database, as in postgres://user@host:5432/name.")
+    options = config.get("OPTIONS", {})
+    host = options.pop("host", config["HOST"])  # The directory of a Unix socket.
+    if unknown := sorted(options.keys() - set(_POSTGRES_OPTIONS)):
+        raise ImproperlyConfigured(
+            f"DATABASE_URL has the unknown option {unknown[0][:40]!r}. Supported: host, {', '.join(_POSTGRES_OPTIONS)}."
+        )
+    return config | {
+        "HOST": host,
+        "PASSWORD": read_secret_file("ZOOSCOPE_DATABASE_PASSWORD_FILE", password_file) or config["PASSWORD"],
+        "OPTIONS": {"application_name": "zooscope", **_POSTGRES_TIMEOUTS, **options},
+    }

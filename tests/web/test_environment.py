@@ -1,0 +1,92 @@
+"""Parsing of installation-wide variables, and detection of misspelled variable names."""
+
+from ipaddress import ip_network
+from pathlib import Path
+
+import pytest
+from django.core.exceptions import ImproperlyConfigured
+from django.core.management import call_command
+
+from dashboard import environment
+from dashboard.management import start
+
+
+def test_values_are_converted_to_their_declared_types() -> None:
+    general, sso = environment.load(
+        {
+            "ZOOSCOPE_TRUSTED_PROXIES": "10.0.0.0/8, ::1",
+            "ZOOSCOPE_MAX_UPLOAD_BYTES": " 5000 ",
+            "ZOOSCOPE_LOG_LEVEL": "",
+            "ZOOSCOPE_GROUP_ROLES": "cn=zk-admins=admin, * = viewer,",
+        }
+    )
+    assert general.trusted_proxies == (ip_network("10.0.0.0/8"), ip_network("::1"))
+    assert general.max_upload_bytes == 5000
+    assert general.log_level == "INFO"
+    assert sso.group_roles == {"cn=zk-admins": "admin", "*": "viewer"}
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "message"),
+    [
+        ("ZOOSCOPE_MAX_UPLOAD_BYTES", "1GB", "must be a positive integer. Got '1GB'."),
+        ("ZOOSCOPE_LOG_FORMAT", "xml", "must be one of json, text. Got 'xml'."),
+        ("ZOOSCOPE_TRUSTED_PROXIES", "nginx", "must be comma-separated IP addresses or networks"),
+        ("ZOOSCOPE_OIDC_ISSUER", "https://id.example/realms/a", "also requires ZOOSCOPE_URL, "),
+    ],
+)
+def test_invalid_value_names_the_variable_and_the_rule(name: str, value: str, message: str) -> None:
+    with pytest.raises(ImproperlyConfigured) as caught:
+        environment.load({name: value})
+    assert str(caught.value).startswith(f"{name} {message}")
+
+
+@pytest.mark.parametrize(
+    ("name", "suggestion"),
+    [
+        ("ZOOSCOPE_HIDEN", "HIDDEN"),
+        ("ZOOSCOPE_HIDE", "HIDDEN"),
+        ("ZOOSCOPE_HIDDEN_PATHS", "HIDDEN"),
+        ("ZOOSCOPE_REDACT", "REDACTED"),
+        ("ZOOSCOPE_TLS", "TLS_CA"),
+        ("ZOOSCOP_PROTECTED", "PROTECTED"),
+        ("zooscope_private", "PRIVATE"),
+    ],
+)
+def test_misspelled_variable_is_rejected_with_a_suggestion(name: str, suggestion: str) -> None:
+    with pytest.raises(ImproperlyConfigured, match=f"variable {name}. Did you mean ZOOSCOPE_{suggestion}\\?"):
+        environment.check_variable_names({name: "/secrets"}, [])
+
+
+def test_unrelated_variable_causes_a_warning_without_its_value() -> None:
+    (warning,) = environment.check_variable_names({"ZOOSCOPE_TOKEN": "s3cret", "ZOOKEEPER_HOME": "/opt"}, [])
+    assert "ZOOSCOPE_TOKEN" in warning and "s3cret" not in warning
+
+
+def test_kubernetes_service_links_are_ignored() -> None:
+    environ = {
+        "ZOOSCOPE_SERVICE_HOST": "10.0.0.11",
+        "ZOOSCOPE_SERVICE_PORT": "80",
+        "ZOOSCOPE_SERVICE_PORT_HTTP": "80",
+        "ZOOSCOPE_PORT_80_TCP": "tcp://10.0.0.11:80",
+        "ZOOSCOPE_PORT_80_TCP_ADDR": "10.0.0.11",
+        "ZOOSCOPE_DB_PORT": "tcp://10.0.0.12:5432",
+        "ZOOSCOPE_DB_SERVICE_HOST": "10.0.0.12",
+    }
+    assert environment.check_variable_names(environ, []) == []
+
+
+def test_commands_reject_misspelled_variables(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("ZOOSCOPE_HIDEN", "/secrets")
+    with pytest.raises(ImproperlyConfigured, match="ZOOSCOPE_HIDEN"):
+        call_command("bridge")
+
+
+def test_configuration_file_can_refer_to_any_variable(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    file = tmp_path / "zooscope.toml"
+    file.write_text("[clusters.a]\nzookeeper = 'zk'\ndigest_env = 'ZOOSCOPE_DIGEST_A'")
+    monkeypatch.setenv("ZOOSCOPE_DIGEST_A", "user:password")
+    assert start.chosen(config=str(file), zookeeper="")
+    monkeypatch.setenv("ZOOSCOPE_DIGEST_B", "user:password")
+    with pytest.raises(ImproperlyConfigured, match="ZOOSCOPE_DIGEST_B"):
+        start.chosen(config=str(file), zookeeper="")
