@@ -48,7 +48,9 @@ def history(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
     if request.param == "protected":
         znodes["/vault"] = Znode(czxid=2, locked=True)
     else:
-        rows += [row(7, "deleted", "/vault/secret-name"), row(8, "deleted", "/vault")]
+        rows += [row(7, "deleted", "/vault"), row(8, "created", "/vault", readable=True)]
+        rows.append(row(9, "deleted", "/vault/secret-name", number=messages.FOUND + 1))
+        znodes["/vault"] = Znode(czxid=8)
     store.add(rows, 0)
     tree = grown(znodes)
 

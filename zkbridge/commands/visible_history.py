@@ -46,7 +46,9 @@ class _Filter:
         return self.visibility.access(path, zxid, self.protected_until)
 
     def shows(self, row: Row) -> bool:
-        return row.kind == "gap" or self.access(_path_of(row), row.zxid).shows_name
+        # A deletion that was found by comparison has the zxid of the comparison, long after its znode was concealed.
+        zxid = ANY_ZXID if row.kind == "deleted" and row.number >= messages.FOUND else row.zxid
+        return row.kind == "gap" or self.access(_path_of(row), zxid).shows_name
 
     def name(self, session: int, recorded: str) -> str:
         return self.current_names.get(session, recorded)
