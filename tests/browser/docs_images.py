@@ -43,7 +43,7 @@ LAST_FRAME_MS = 3000
 CENTER_COLUMN_BOX = """() => {
     const summary = document.querySelector('.slot-story').getBoundingClientRect();
     const timeline = document.querySelector('.slot-timeline').getBoundingClientRect();
-    return [summary.left - 8, summary.top, summary.right + 8, timeline.bottom].map(Math.round);
+    return [summary.left - 8, summary.top - 12, summary.right + 8, timeline.bottom].map(Math.round);
 }"""
 
 
