@@ -16,7 +16,7 @@ SEED = "csrf_seed"
 """The part of a session from which its token is made. It is not a secret: a viewer's session can be read in the
 cookie."""
 
-SIGN_IN = ("/login", "/join")
+SIGN_IN = ("/login", "/invite")
 """Addresses whose forms need no session, so they have Django's own token. Somebody who is logged in can use them to log
 in as somebody else."""
 
@@ -26,10 +26,11 @@ def signed_in(request: HttpRequest, onward: str) -> HttpResponse:
     return _tell(request, get_random_string(12), onward)
 
 
-def before_tokens(request: HttpRequest) -> HttpResponse | None:
-    """Gives a token to sessions from before this version: once, with the first page that is opened. Pages that are
-    opened at the same time get the same token. Such sessions last 12 hours, so this is needed only for this time after
-    an upgrade."""
+def deliver_missing_token(request: HttpRequest) -> HttpResponse | None:
+    """Deliver the CSRF token to a session that a proxy's identity header created, which has no sign-in page.
+
+    Pages that are opened concurrently receive the same token.
+    """
     if SEED in request.session or request.method != "GET":
         return None
     return _tell(request, request.session.session_key or "", request.get_full_path())

@@ -33,43 +33,48 @@ HTTP_STATUS = {
 """The HTTP status of every code."""
 
 _WORDS = {
-    "bad-request": ("This request is not valid.", "Open Zooscope at the address that the terminal printed."),
-    "not-authenticated": ("You are not logged in, or your login has ended.", "Log in, or open a link to join."),
-    "not-permitted": ("You do not have the permission to do this.", "Ask an administrator."),
+    "bad-request": ("The request is invalid.", "Open Zooscope at the URL that it printed on startup."),
+    "not-authenticated": ("You are not signed in, or your session has expired.", "Sign in or open an invite link."),
+    "not-permitted": ("You do not have permission to do this.", "Ask an administrator."),
     "not-found": (
-        "There is no page at this address.",
-        "The bar at the top of the cluster's page leads to all pages.",
+        "Page not found.",
+        "Check the URL.",
     ),
-    "method-not-allowed": ("This address does not accept this method.", "See /api/openapi.json."),
-    "request-timeout": ("The request took too long to arrive.", "Send it again over a faster connection."),
-    "length-required": ("The request does not say how long its body is.", "Send it with a Content-Length."),
-    "rate-limited": ("Too many wrong tokens came from your address.", "Wait for the time in Retry-After."),
+    "method-not-allowed": ("This endpoint does not support the HTTP method.", "See /api/docs."),
+    "request-timeout": ("The request timed out while it was being received.", "Retry over a faster connection."),
+    "length-required": (
+        "The request has no valid Content-Length header.",
+        "Send the header; chunked bodies are not supported.",
+    ),
+    "rate-limited": (
+        "Too many requests with invalid API tokens came from your IP address.",
+        "Retry after the delay in the Retry-After header.",
+    ),
     "database-unavailable": (
-        "The database does not answer.",
-        "Try again soon. Whoever runs Zooscope finds the reason in its log.",
+        "The Zooscope database is unavailable.",
+        "Try again shortly. The Zooscope log has the details.",
     ),
-    "no-such-action": ("You have no action with this number.", "The number is in the answer to the action."),
-    "failed": ("Something went wrong in the web process.", "The log of the web process, in the terminal, says what."),
+    "no-such-action": ("None of your actions has this ID.", "Use the audit_id from the action's response."),
+    "failed": ("Internal server error.", "The web process log has the details."),
 }
 
 OTHER_ORIGIN = Problem(
     "not-permitted",
-    "This request did not come from a valid page of this Zooscope.",
-    "Reload the page and try again. If that does not help, start Zooscope with the address from "
-    "your browser in ZOOSCOPE_URL.",
+    "The request failed the CSRF origin check.",
+    "Reload the page and try again. If the error persists, set ZOOSCOPE_URL to the URL in your browser.",
 )
 
 NO_TOKEN = Problem(
     "not-permitted",
-    "This page has no valid CSRF token. The token is set when you log in, and it is missing or old.",
-    "Reload the page. If that does not help, log in again or open a new link.",
+    "The CSRF token is missing or out of date.",
+    "Reload the page. If the error persists, sign in again or open a new link.",
 )
 
 OTHER_ADDRESS = Problem(
     "bad-request",
-    "Zooscope was not started for the address in your browser.",
-    "Use the address that the terminal printed, or start Zooscope with yours in ZOOSCOPE_URL, such as "
-    "https://tools.example/zooscope/. Further addresses belong in ZOOSCOPE_ORIGINS.",
+    "Zooscope is not configured for this host name.",
+    "Use the URL that Zooscope printed on startup, or set ZOOSCOPE_URL to yours, such as "
+    "https://tools.example/zooscope/. List additional origins in ZOOSCOPE_ORIGINS.",
 )
 
 logger = logging.getLogger(__name__)
@@ -111,7 +116,7 @@ def door(
         assets = Assets()
     cluster = clusters.of(request)
     title = "" if cluster.private else cluster.title  # anybody can open these pages
-    usual = {"title": title, "assets": assets, "status": status, "command": COMMAND, "company": settings.OIDC_NAME}
+    usual = {"title": title, "assets": assets, "status": status, "command": COMMAND, "sso_name": settings.OIDC_NAME}
     shown = {**usual, **(context or {})}
     return render(request, f"door/{template}", shown, status=status)
 
@@ -129,7 +134,7 @@ def bad_request(request: HttpRequest, exception: Exception) -> HttpResponse:
     if not isinstance(exception, DisallowedHost):
         return answer(request, "bad-request")
     logger.warning(
-        "Refused a request for the host %.100r, which is in neither ZOOSCOPE_URL nor ZOOSCOPE_ORIGINS",
+        "Rejected a request for host %.100r, which is in neither ZOOSCOPE_URL nor ZOOSCOPE_ORIGINS",
         request.META.get("HTTP_HOST", ""),
     )
     return answer(request, OTHER_ADDRESS)
@@ -155,9 +160,9 @@ def forged(reason: str) -> Problem:
 
 def csrf_failure(request: HttpRequest, reason: str = "") -> HttpResponse:
     trouble = forged(reason)
-    logger.warning("Refused a %s: %.200r %s", request.method, reason, trouble.hint)
+    logger.warning("CSRF check failed for a %s request: %.200r %s", request.method, reason, trouble.hint)
     response = answer(request, trouble)
-    if reason == NO_TOKEN.message and request.path_info == "/leave":
+    if reason == NO_TOKEN.message and request.path_info == "/logout":
         # Who has lost the token leaves this browser at least. The session ends by itself.
         response.delete_cookie(settings.SESSION_COOKIE_NAME, settings.COOKIE_PATH, samesite="Lax")
     return response

@@ -17,10 +17,10 @@ class Action(models.Model):
     class Meta:
         managed = False
         default_permissions = ()
-        permissions = [(name, f"May {name}") for name in (*PERMISSIONS, VIEW)]
+        permissions = [(name, f"Can use {name}") for name in (*PERMISSIONS, VIEW)]
 
 
-class Token(models.Model):
+class AccessLink(models.Model):
     """A link to join. Only a digest is kept, so the database alone does not let anybody in."""
 
     class Role(models.TextChoices):
@@ -31,11 +31,11 @@ class Token(models.Model):
     role = models.CharField(max_length=8, choices=Role.choices)
     seed = models.CharField(max_length=32, blank=True)
     """For a viewers' link: its token is made from this and the secret key, so that the link can be shown again."""
-    made = models.DateTimeField(default=timezone.now)
-    expires = models.DateTimeField()
-    used = models.DateTimeField(null=True)
+    created_at = models.DateTimeField(default=timezone.now)
+    expires_at = models.DateTimeField()
+    last_used_at = models.DateTimeField(null=True)
     """When an operator used it, who can do so only once; or when a viewer last did, to the minute."""
-    revoked = models.DateTimeField(null=True)
+    revoked_at = models.DateTimeField(null=True)
 
 
 class Grant(models.Model):
@@ -53,21 +53,21 @@ class Grant(models.Model):
         constraints = [
             models.CheckConstraint(
                 condition=models.Q(user=None, group__isnull=False) | models.Q(user__isnull=False, group=None),
-                name="a_grant_is_to_one",
+                name="grant_has_user_or_group",
             )
         ]
 
 
-class ProvidedGroup(models.Model):
+class SsoGroupMembership(models.Model):
     """Somebody is in this group because the company's identity provider says so. See `dashboard.accounts.sign_on`."""
 
-    user = models.ForeignKey(settings.AUTH_USER_MODEL, models.CASCADE, related_name="provided_groups")
+    user = models.ForeignKey(settings.AUTH_USER_MODEL, models.CASCADE, related_name="sso_memberships")
     group = models.ForeignKey(Group, models.CASCADE)
-    by_hand = models.BooleanField()
+    assigned_manually = models.BooleanField()
     """An administrator had put the person into the group before. So the person stays in it."""
 
     class Meta:
-        constraints = [models.UniqueConstraint(fields=["user", "group"], name="a_group_is_provided_once")]
+        constraints = [models.UniqueConstraint(fields=["user", "group"], name="unique_sso_membership")]
 
 
 class SsoAccount(models.Model):
@@ -94,20 +94,20 @@ class ApiToken(models.Model):
     user = models.ForeignKey(settings.AUTH_USER_MODEL, models.CASCADE, related_name="api_tokens")
     name = models.CharField(max_length=60)
     digest = models.CharField(max_length=64, unique=True)
-    beginning = models.CharField(max_length=12)
+    prefix = models.CharField(max_length=12)
     """The first characters of the token, so that people recognise it."""
     scopes = models.TextField()
     """JSON: the permissions of the token. It never has more than its user."""
-    made = models.DateTimeField(default=timezone.now)
-    expires = models.DateTimeField()
-    used = models.DateTimeField(null=True)
+    created_at = models.DateTimeField(default=timezone.now)
+    expires_at = models.DateTimeField()
+    last_used_at = models.DateTimeField(null=True)
     """When it was last used, to the minute."""
-    revoked = models.DateTimeField(null=True)
+    revoked_at = models.DateTimeField(null=True)
     link = models.BigIntegerField(null=True)
     """The number of the link by which its maker came. The token ends with the link."""
 
 
-class Suspicion(models.Model):
+class RateLimitBucket(models.Model):
     """The number of recent wrong passwords or tokens of one address or account. See `dashboard.accounts.rate_limit`."""
 
     subject = models.CharField(max_length=120, unique=True)
@@ -120,11 +120,11 @@ class Immutable(TypeError):
     """Raised if code tries to change or remove a row of the audit log."""
 
 
-class AuditRows(models.QuerySet["AuditRow"]):
+class AuditEntryQuerySet(models.QuerySet["AuditEntry"]):
     """Rows can only be added and read."""
 
     def _refuse(self, *arguments: Any, **options: Any) -> NoReturn:
-        raise Immutable("Rows of the audit log are neither changed nor removed.")
+        raise Immutable("Audit log entries cannot be modified or deleted.")
 
     update = delete = bulk_update = update_or_create = _update = _raw_delete = _refuse  # type: ignore[assignment]
 
@@ -134,12 +134,12 @@ class AuditRows(models.QuerySet["AuditRow"]):
         return super().bulk_create(rows, *arguments, **options)
 
 
-class AuditRow(models.Model):
+class AuditEntry(models.Model):
     """One action of a person. It is written before the call, and closed once with the result. See
     `dashboard.accounts.audit_log`."""
 
     class Result(models.TextChoices):
-        OPEN = ""
+        PENDING = "pending"
         OK = "ok"
         FAILED = "failed"
         UNKNOWN = "unknown"
@@ -148,48 +148,48 @@ class AuditRow(models.Model):
         NONE = ""
         APPLIED = "applied"
         NOT_APPLIED = "not-applied"
-        CANNOT_TELL = "cannot-tell"
+        UNDETERMINED = "undetermined"
 
     at = models.DateTimeField(default=timezone.now)
-    who = models.CharField(max_length=150)
-    address = models.CharField(max_length=45)
+    user = models.CharField(max_length=150)
+    client_ip = models.CharField(max_length=45)
     """The client's IP address."""
-    via = models.CharField(max_length=80, blank=True)
+    api_token = models.CharField(max_length=80, blank=True)
     """The API token that was used, by its beginning and name; '' for a page."""
-    method = models.CharField(max_length=40)
+    action = models.CharField(max_length=40)
     cluster = models.CharField(max_length=60, blank=True)
     target = models.TextField(blank=True)
     """The id of the node or server, or the path of the znode; '' if the action creates one."""
     parameters = models.TextField()
-    """JSON, like ``answer``. Django's JSONField would open the database at the start of every command. For data of
+    """JSON, like ``response``. Django's JSONField would open the database at the start of every command. For data of
     znodes, there is only the length and a digest."""
-    request = models.UUIDField(null=True)
+    request_id = models.UUIDField(null=True)
     """The page's key for this request. A second request with the same key is answered from this row."""
-    result = models.CharField(max_length=8, choices=Result.choices, default=Result.OPEN)
-    """'' while the call is running, or if the web process ended before the result came."""
+    result = models.CharField(max_length=8, choices=Result.choices, default=Result.PENDING)
+    """'pending' while the call is running, or if the web process ended before the result came."""
     code = models.CharField(max_length=40, blank=True)
     """The code of the problem, if there was one."""
-    answer = models.TextField(blank=True)
-    ended = models.DateTimeField(null=True)
+    response = models.TextField(blank=True)
+    ended_at = models.DateTimeField(null=True)
     verdict = models.CharField(max_length=12, choices=Verdict.choices, default=Verdict.NONE)
     """What an unknown result turned out to be, from the later state of the ensemble. It is written once."""
-    found = models.TextField(blank=True)
+    verdict_message = models.TextField(blank=True)
     """The explanation of the verdict."""
 
-    objects = AuditRows.as_manager()
+    objects = AuditEntryQuerySet.as_manager()
 
     class Meta:
         ordering = ["-id"]
         base_manager_name = "objects"
-        constraints = [models.UniqueConstraint(fields=["who", "request"], name="one_row_a_request")]
+        constraints = [models.UniqueConstraint(fields=["user", "request_id"], name="unique_audit_request_id")]
 
     def save(self, *arguments: Any, **options: Any) -> None:
         if not self._state.adding:
-            raise Immutable("Rows of the audit log are not changed.")
+            raise Immutable("Audit log entries cannot be modified.")
         super().save(*arguments, **options)
 
     def delete(self, *arguments: Any, **options: Any) -> NoReturn:
-        raise Immutable("Rows of the audit log are not removed.")
+        raise Immutable("Audit log entries cannot be deleted.")
 
 
 class Job(models.Model):
@@ -206,19 +206,19 @@ class Job(models.Model):
     id = models.UUIDField(primary_key=True, default=uuid.uuid4)
     kind = models.CharField(max_length=40)
     """The permission that it needed: 'subtree.delete' …, or 'subtree.compare', which needs none."""
-    who = models.CharField(max_length=150)
+    user = models.CharField(max_length=150)
     cluster = models.CharField(max_length=60, blank=True)
     path = models.TextField()
     parameters = models.TextField()
     """JSON, like ``report``."""
-    row = models.ForeignKey(AuditRow, models.PROTECT, null=True)
+    audit_entry = models.ForeignKey(AuditEntry, models.PROTECT, null=True)
     """Its row in the audit log. A job that only reads has none."""
-    row_there = models.ForeignKey(AuditRow, models.PROTECT, null=True, related_name="+")
+    target_audit_entry = models.ForeignKey(AuditEntry, models.PROTECT, null=True, related_name="+")
     """The one of the other cluster, if it copies to another."""
     state = models.CharField(max_length=9, choices=State.choices, default=State.RUNNING)
     done = models.BigIntegerField(default=0)
     total = models.BigIntegerField(null=True)
-    words = models.TextField(blank=True)
+    message = models.TextField(blank=True)
     """What it is doing, and later what it did: 'Removed 412 of 500 znodes.'"""
     problem = models.TextField(blank=True)
     """The problem that ended it, as JSON."""
@@ -227,15 +227,15 @@ class Job(models.Model):
     """Somebody has cancelled it. It ends after the current step."""
     worker = models.CharField(max_length=40, blank=True)
     """The web process that runs it."""
-    begun = models.DateTimeField(default=timezone.now)
-    seen = models.DateTimeField(default=timezone.now)
+    started_at = models.DateTimeField(default=timezone.now)
+    last_seen_at = models.DateTimeField(default=timezone.now)
     """When its worker last updated the row."""
-    ended = models.DateTimeField(null=True)
+    ended_at = models.DateTimeField(null=True)
 
     class Meta:
-        ordering = ["-begun"]
+        ordering = ["-started_at"]
 
     @property
-    def rows(self) -> list[AuditRow]:
+    def rows(self) -> list[AuditEntry]:
         """Those in the audit log."""
-        return [row for row in (self.row, self.row_there) if row is not None]
+        return [row for row in (self.audit_entry, self.target_audit_entry) if row is not None]

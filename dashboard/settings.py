@@ -256,11 +256,11 @@ LOGGING = {
 }
 
 
-_TOKEN = re.compile(r"(/(?:enter|join)/|\bzs_)[^\s?#'\"<>]+")
+_TOKEN = re.compile(r"(/(?:login/link|invite|phone)/|\bzs_)[^\s?#'\"<>]+")
 
 
 class MaskTokens(logging.Filter):
-    """Removes tokens from addresses like ``/enter/…`` and ``/join/…``, the tokens of scripts from everything, and the
+    """Removes the tokens of login and invite links from URLs, API tokens from everything, and the
     tracebacks of refused requests."""
 
     def filter(self, record: logging.LogRecord) -> bool:

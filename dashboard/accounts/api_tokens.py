@@ -16,7 +16,6 @@ from django.utils import timezone
 from dashboard.accounts import audit_log
 from dashboard.accounts.audit_log import By
 from dashboard.accounts.invitations import OPERATOR
-from dashboard.accounts.permissions import NO_SEE_HIDDEN, SEE_HIDDEN
 from dashboard.models import ApiToken
 from zkbridge.protocol.calls import PERMISSIONS, VIEW
 
@@ -47,33 +46,32 @@ def make(
     name, wanted, most = name.strip(), list(dict.fromkeys(scopes)), most_days(user)
     days = min(DAYS, most) if days is None else days
     if not 0 < len(name) <= LONGEST_NAME or not name.isprintable():
-        raise BadToken(f"A token needs a name of 1 to {LONGEST_NAME} printable characters.")
+        raise BadToken(f"The token name must have 1 to {LONGEST_NAME} printable characters.")
     if most < days <= MOST_DAYS:
         raise BadToken(
-            "Tokens of people who came by a link last one day. With a name and a password, tokens can last longer."
+            "Tokens created after signing in with a link expire after one day. Sign in with a password to "
+            "create a longer-lived token."
         )
     if not 1 <= days <= MOST_DAYS:
-        raise BadToken(f"A token can last 1 to {MOST_DAYS} days.")
-    if SEE_HIDDEN in wanted:
-        raise BadToken(NO_SEE_HIDDEN)
+        raise BadToken(f"The token lifetime must be 1 to {MOST_DAYS} days.")
     for scope in wanted:
         if scope not in (*PERMISSIONS, VIEW):
-            raise BadToken(f"There is no permission {scope[:40]!r}.")
+            raise BadToken(f"Unknown permission {scope[:40]!r}.")
     if not may_have(user):
-        raise BadToken("Only operators, and people with a name and a password, can have tokens.")
+        raise BadToken("API tokens require an account with a password, or an operator login link.")
     if working(user).count() >= MOST:
-        raise BadToken(f"You already have {MOST} valid tokens, which is the limit. Revoke one first.")
+        raise BadToken(f"You have reached the limit of {MOST} active tokens. Revoke one first.")
     text = BEGINNING + secrets.token_urlsafe(32)
     token = ApiToken.objects.create(
         user=user,
         name=name,
         digest=_digest(text),
-        beginning=text[:8],
+        prefix=text[:8],
         scopes=json.dumps(wanted),
-        expires=timezone.now() + timedelta(days=days),
+        expires_at=timezone.now() + timedelta(days=days),
         link=link,
     )
-    audit_log.note(by, "token.make", spell(token), {"scopes": wanted, "days": days})
+    audit_log.note(by, "token.create", spell(token), {"scopes": wanted, "days": days})
     return token, text
 
 
@@ -83,7 +81,7 @@ def revoke(user: AbstractUser, pk: int, by: By | str) -> bool:
     token = working(user).filter(pk=pk).first()
     if token is None:
         return False
-    ApiToken.objects.filter(pk=pk).update(revoked=timezone.now())
+    ApiToken.objects.filter(pk=pk).update(revoked_at=timezone.now())
     audit_log.note(by, "token.revoke", spell(token), {})
     return True
 
@@ -102,33 +100,37 @@ def shown(text: str) -> ApiToken | None:
     now = timezone.now()
     token = (
         ApiToken.objects.select_related("user")
-        .filter(digest=_digest(text), revoked=None, expires__gt=now, user__is_active=True)
+        .filter(digest=_digest(text), revoked_at=None, expires_at__gt=now, user__is_active=True)
         .first()
     )
-    if token is not None and (token.used is None or now - token.used >= _MINUTE):
-        ApiToken.objects.filter(Q(used=None) | Q(used__lte=now - _MINUTE), pk=token.pk).update(used=now)
+    if token is not None and (token.last_used_at is None or now - token.last_used_at >= _MINUTE):
+        ApiToken.objects.filter(Q(last_used_at=None) | Q(last_used_at__lte=now - _MINUTE), pk=token.pk).update(
+            last_used_at=now
+        )
     return token
 
 
 def working(user: AbstractUser):  # type: ignore[no-untyped-def]
     """The person's valid tokens."""
-    return ApiToken.objects.filter(user=user.pk, revoked=None, expires__gt=timezone.now())
+    return ApiToken.objects.filter(user=user.pk, revoked_at=None, expires_at__gt=timezone.now())
 
 
 def listed(user: AbstractUser) -> list[ApiToken]:
     """The valid tokens, newest first, and then those that ended in the last 30 days."""
     now = timezone.now()
     lately = now - timedelta(days=30)
-    ended = Q(revoked__isnull=False) | Q(expires__lte=now)
-    recent = ApiToken.objects.filter(ended, Q(revoked=None) | Q(revoked__gt=lately), user=user.pk, expires__gt=lately)
+    ended = Q(revoked_at__isnull=False) | Q(expires_at__lte=now)
+    recent = ApiToken.objects.filter(
+        ended, Q(revoked_at=None) | Q(revoked_at__gt=lately), user=user.pk, expires_at__gt=lately
+    )
     return [*working(user).order_by("-id"), *recent.order_by("-id")[:MOST]]
 
 
 def state(token: ApiToken) -> str:
-    """'works', 'revoked' or 'expired'."""
-    if token.revoked is not None:
+    """'active', 'revoked' or 'expired'."""
+    if token.revoked_at is not None:
         return "revoked"
-    return "works" if token.expires > timezone.now() else "expired"
+    return "active" if token.expires_at > timezone.now() else "expired"
 
 
 def scopes(token: ApiToken) -> list[str]:
@@ -138,7 +140,7 @@ def scopes(token: ApiToken) -> list[str]:
 
 def spell(token: ApiToken) -> str:
     """The name of a token in the audit log: 'zs_Ab3x9… deploy'."""
-    return f"{token.beginning}… {token.name}"
+    return f"{token.prefix}… {token.name}"
 
 
 def most_days(user: AbstractUser) -> int:

@@ -12,9 +12,9 @@ from asgiref.sync import sync_to_async
 from django.db import IntegrityError, models, transaction
 from django.utils import timezone
 
-from dashboard.models import AuditRow, Immutable
+from dashboard.models import AuditEntry, Immutable
 
-Result = AuditRow.Result
+Result = AuditEntry.Result
 
 written: Counter[str] = Counter()
 """Rows that this process has written, by method."""
@@ -23,22 +23,22 @@ written: Counter[str] = Counter()
 class Repeated(Exception):
     """Raised if this person has already sent a request with this key. ``row`` has its result."""
 
-    def __init__(self, row: AuditRow) -> None:
-        super().__init__(f"request {row.request} is row {row.pk}")
+    def __init__(self, row: AuditEntry) -> None:
+        super().__init__(f"request {row.request_id} is row {row.pk}")
         self.row = row
 
 
-def write(row: AuditRow) -> None:
+def write(row: AuditEntry) -> None:
     """Write the new row of an action before it is called. Raise `Repeated` if its key already has a row."""
     try:
         with transaction.atomic():
             row.save()
     except IntegrityError:
-        first = AuditRow.objects.filter(who=row.who, request=row.request).first() if row.request else None
+        first = AuditEntry.objects.filter(user=row.user, request_id=row.request_id).first() if row.request_id else None
         if first is None:
             raise
         raise Repeated(first) from None
-    written[row.method] += 1
+    written[row.action] += 1
 
 
 @dataclass(frozen=True)
@@ -54,41 +54,41 @@ def note(by: By | str, method: str, target: str, parameters: dict[str, Any]) -> 
     """Write a row about a change in the database itself, in the same transaction. There is no call to wait for. ``by``:
     a name is enough for changes at the shell."""
     now, by = timezone.now(), By(by) if isinstance(by, str) else by
-    AuditRow.objects.create(
-        who=by.who,
-        address=by.address,
-        via=by.via,
-        method=method,
+    AuditEntry.objects.create(
+        user=by.who,
+        client_ip=by.address,
+        api_token=by.via,
+        action=method,
         target=target,
         parameters=json.dumps(parameters),
         result=Result.OK,
-        answer=json.dumps({"result": "ok"}),
+        response=json.dumps({"result": "ok"}),
         at=now,
-        ended=now,
+        ended_at=now,
     )
     written[method] += 1
 
 
 @sync_to_async
-def close(row: AuditRow, result: Result, answer: dict[str, Any], code: str = "") -> None:
+def close(row: AuditEntry, result: Result, answer: dict[str, Any], code: str = "") -> None:
     """Write the result, once. Raise `Immutable` if the row is already closed."""
-    still_open = models.QuerySet(AuditRow).filter(pk=row.pk, result=Result.OPEN)
-    if not still_open.update(result=result, code=code, answer=json.dumps(answer), ended=timezone.now()):
-        raise Immutable(f"Row {row.pk} of the audit log has been closed.")
+    still_open = models.QuerySet(AuditEntry).filter(pk=row.pk, result=Result.PENDING)
+    if not still_open.update(result=result, code=code, response=json.dumps(answer), ended_at=timezone.now()):
+        raise Immutable(f"Audit log entry {row.pk} already has a result.")
 
 
 @sync_to_async
-def judge(row: AuditRow, verdict: str, found: str) -> None:
+def judge(row: AuditEntry, verdict: str, found: str) -> None:
     """Write the later verdict on an unknown result, once."""
-    unknown = models.QuerySet(AuditRow).filter(pk=row.pk, result=Result.UNKNOWN, verdict=AuditRow.Verdict.NONE)
-    if not unknown.update(verdict=AuditRow.Verdict(verdict), found=found):
-        raise Immutable(f"Row {row.pk} of the audit log has its verdict, or needs none.")
+    unknown = models.QuerySet(AuditEntry).filter(pk=row.pk, result=Result.UNKNOWN, verdict=AuditEntry.Verdict.NONE)
+    if not unknown.update(verdict=AuditEntry.Verdict(verdict), verdict_message=found):
+        raise Immutable(f"Audit log entry {row.pk} already has a verdict, or its result is known.")
 
 
-async def read(pk: int) -> AuditRow:
-    return await AuditRow.objects.aget(pk=pk)
+async def read(pk: int) -> AuditEntry:
+    return await AuditEntry.objects.aget(pk=pk)
 
 
-async def of(who: str, pk: int) -> AuditRow | None:
+async def of(who: str, pk: int) -> AuditEntry | None:
     """The row with this number, if it belongs to ``who``."""
-    return await AuditRow.objects.filter(who=who, pk=pk).afirst() if pk < 1 << 63 else None
+    return await AuditEntry.objects.filter(user=who, pk=pk).afirst() if pk < 1 << 63 else None

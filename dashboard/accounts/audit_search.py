@@ -18,26 +18,25 @@ from django.utils.dateparse import parse_date, parse_datetime
 
 from dashboard.accounts import permissions
 from dashboard.accounts.permissions import User
-from dashboard.models import AuditRow
+from dashboard.models import AuditEntry
 from zkbridge.protocol.calls import PERMISSIONS, SCENARIO, WORKLOAD
 
-RESULTS = {"ok": "ok", "failed": "failed", "unknown": "unknown", "open": ""}
-"""The results that people can search for, and their values in a row."""
+RESULTS = tuple(AuditEntry.Result.values)
 
 METHODS = (
     *(name for name in PERMISSIONS if name not in ("audit.read", "users.manage")),
     *SCENARIO,
     *WORKLOAD,
     "alerts.test",
-    "people.add",
-    "people.password",
-    "people.role",
-    "people.grant",
-    "people.withdraw",
-    "people.deactivate",
-    "people.activate",
-    "people.revoke",
-    "token.make",
+    "user.create",
+    "user.password",
+    "user.role",
+    "permission.grant",
+    "permission.revoke",
+    "user.deactivate",
+    "user.activate",
+    "access_link.revoke",
+    "token.create",
     "token.revoke",
     "audit.prune",
 )
@@ -46,19 +45,19 @@ METHODS = (
 COLUMNS = (
     "id",
     "at",
-    "who",
-    "via",
-    "address",
-    "method",
+    "user",
+    "api_token",
+    "client_ip",
+    "action",
     "cluster",
     "target",
     "result",
     "code",
-    "ended",
+    "ended_at",
     "verdict",
-    "found",
+    "verdict_message",
     "parameters",
-    "answer",
+    "response",
 )
 AT_A_TIME = 1_000
 """Rows read at a time for a file."""
@@ -79,8 +78,8 @@ class BadFilter(ValueError):
 
 @dataclass(frozen=True)
 class Filters:
-    who: str = ""
-    method: str = ""
+    user: str = ""
+    action: str = ""
     path: str = ""
     """The target is this path or below it, or something was copied or moved there."""
     result: str = ""
@@ -105,30 +104,30 @@ async def reach(user: User) -> Reach:
     return Reach(cluster.name, cluster.hidden, tuple(one.name for one in settings.CLUSTERS if one.name not in seen))
 
 
-def found(filters: Filters, reach: Reach) -> "models.QuerySet[AuditRow]":
+def found(filters: Filters, reach: Reach) -> "models.QuerySet[AuditEntry]":
     """The matching rows, newest first. Raise `BadFilter`."""
-    if "\0" in f"{filters.who}{filters.method}{filters.path}":
-        raise BadFilter("A name or a path cannot contain the character U+0000.")  # which PostgreSQL takes in no text
-    rows: models.QuerySet[AuditRow] = AuditRow.objects.filter(cluster__in=("", reach.cluster))
+    if "\0" in f"{filters.user}{filters.action}{filters.path}":
+        raise BadFilter("Filters cannot contain the character U+0000.")  # which PostgreSQL takes in no text
+    rows: models.QuerySet[AuditEntry] = AuditEntry.objects.filter(cluster__in=("", reach.cluster))
     for number, prefix in enumerate(reach.hidden):
         rows = _without(rows, prefix, f"hidden_{number}")
     for name in reach.unseen:  # of grants
         rows = rows.exclude(parameters__contains=f'"cluster": {json.dumps(name)}')
-    if filters.who:
-        rows = rows.filter(who=filters.who)
-    if filters.method:
-        if filters.method not in METHODS:
-            raise BadFilter(f"There is no action {filters.method[:40]!r}. Names of actions look like znode.set.")
-        rows = rows.filter(method=filters.method)
+    if filters.user:
+        rows = rows.filter(user=filters.user)
+    if filters.action:
+        if filters.action not in METHODS:
+            raise BadFilter(f"Unknown action {filters.action[:40]!r}. Use a name such as znode.set.")
+        rows = rows.filter(action=filters.action)
     if filters.path:
         if not filters.path.startswith("/"):
-            raise BadFilter("A path begins with '/', such as /app.")
+            raise BadFilter("The path must start with '/', for example /app.")
         if path := filters.path.rstrip("/"):
             rows = _about(rows, path)
     if filters.result:
         if filters.result not in RESULTS:
-            raise BadFilter(f"A result is one of {', '.join(RESULTS)}.")
-        rows = rows.filter(result=RESULTS[filters.result])
+            raise BadFilter(f"The result must be one of {', '.join(RESULTS)}.")
+        rows = rows.filter(result=filters.result)
     if filters.since:
         rows = rows.filter(at__gte=_moment("since", filters.since, timedelta()))
     if filters.until:
@@ -137,7 +136,7 @@ def found(filters: Filters, reach: Reach) -> "models.QuerySet[AuditRow]":
 
 
 @sync_to_async
-def page(filters: Filters, reach: Reach, before: int | None, limit: int) -> tuple[list[AuditRow], int | None]:
+def page(filters: Filters, reach: Reach, before: int | None, limit: int) -> tuple[list[AuditEntry], int | None]:
     """The newest ``limit`` rows that are older than ``before``, and the start of the next page, or None."""
     rows = found(filters, reach)
     if before is not None:
@@ -146,24 +145,24 @@ def page(filters: Filters, reach: Reach, before: int | None, limit: int) -> tupl
     return listed[:limit], listed[limit - 1].pk if len(listed) > limit else None
 
 
-def told(row: AuditRow) -> dict[str, Any]:
+def told(row: AuditEntry) -> dict[str, Any]:
     """A row for JSON."""
     return {
         "id": row.pk,
         "at": row.at.isoformat(),
-        "who": row.who,
-        "via": row.via,
-        "address": row.address,
-        "method": row.method,
+        "user": row.user,
+        "api_token": row.api_token,
+        "client_ip": row.client_ip,
+        "action": row.action,
         "cluster": row.cluster,
         "target": row.target,
-        "result": row.result or "open",
+        "result": row.result,
         "code": row.code,
-        "ended": row.ended.isoformat() if row.ended else None,
+        "ended_at": row.ended_at.isoformat() if row.ended_at else None,
         "verdict": row.verdict,
-        "found": row.found,
+        "verdict_message": row.verdict_message,
         "parameters": _json(row.parameters),
-        "answer": _json(row.answer),
+        "response": _json(row.response),
     }
 
 
@@ -183,7 +182,7 @@ async def as_csv(filters: Filters, user: User) -> AsyncIterator[str]:
     yield _line(COLUMNS)
     async for rows in _all(filters, user):
         for row in rows:
-            values = told(row) | {"parameters": row.parameters, "answer": row.answer}
+            values = told(row) | {"parameters": row.parameters, "response": row.response}
             yield _line([harmless("" if values[name] is None else str(values[name])) for name in COLUMNS])
 
 
@@ -191,7 +190,7 @@ def harmless(text: str) -> str:
     return _FORMULA.sub(r"\1'", text)
 
 
-async def _all(filters: Filters, user: User) -> AsyncIterator[list[AuditRow]]:
+async def _all(filters: Filters, user: User) -> AsyncIterator[list[AuditEntry]]:
     """All rows, some at a time, so that a long log is never in memory as a whole, as long as ``user`` may read it."""
     before: int | None = None
     while True:
@@ -202,7 +201,7 @@ async def _all(filters: Filters, user: User) -> AsyncIterator[list[AuditRow]]:
             return
 
 
-def _about(rows: "models.QuerySet[AuditRow]", path: str) -> "models.QuerySet[AuditRow]":
+def _about(rows: "models.QuerySet[AuditEntry]", path: str) -> "models.QuerySet[AuditEntry]":
     """Those whose target, or where it was brought to, is ``path`` or lies below it. Without LIKE, to which 'a' may be
     'A'."""
     beginning = f'"to": {json.dumps(path)[:-1]}'
@@ -211,18 +210,18 @@ def _about(rows: "models.QuerySet[AuditRow]", path: str) -> "models.QuerySet[Aud
         to=StrIndex("parameters", Value(f'{beginning}"')),
         to_below=StrIndex("parameters", Value(f"{beginning}/")),
     )
-    brought = Q(method__in=("subtree.copy", "subtree.move")) & (Q(to__gt=0) | Q(to_below__gt=0))
+    brought = Q(action__in=("subtree.copy", "subtree.move")) & (Q(to__gt=0) | Q(to_below__gt=0))
     return rows.filter(Q(target=path) | Q(beginning=f"{path}/") | brought)
 
 
-def _without(rows: "models.QuerySet[AuditRow]", prefix: str, name: str) -> "models.QuerySet[AuditRow]":
+def _without(rows: "models.QuerySet[AuditEntry]", prefix: str, name: str) -> "models.QuerySet[AuditEntry]":
     """Those whose target is not at or below ``prefix``, and which name no such path: what came of a deed on a whole
     subtree, or of the end of a session, says in a sentence what was in its way."""
     spelled = json.dumps(prefix)[1:-1]
     named = f"{_BEFORE}{re.escape(spelled)}{_AFTER}"
     names = Q(target=prefix) | Q(**{name: f"{prefix}/"})
-    for column, text in (("parameters", spelled), ("answer", spelled), ("found", prefix)):
-        pattern = f"{_BEFORE}{re.escape(prefix)}{_AFTER}" if column == "found" else named
+    for column, text in (("parameters", spelled), ("response", spelled), ("verdict_message", prefix)):
+        pattern = f"{_BEFORE}{re.escape(prefix)}{_AFTER}" if column == "verdict_message" else named
         names |= Q(**{f"{column}__contains": text, f"{column}__regex": pattern})
     return rows.annotate(**{name: Left("target", len(prefix) + 1)}).exclude(names)
 
@@ -236,7 +235,7 @@ def _moment(name: str, text: str, whole_day: timedelta) -> datetime:
     except (ValueError, OverflowError):
         at = None
     if at is None:
-        raise BadFilter(f"{name!r} must be a day or a time, such as 2026-01-31 or 2026-01-31T18:30.")
+        raise BadFilter(f"{name!r} must be a date or a timestamp, such as 2026-01-31 or 2026-01-31T18:30.")
     return at
 
 

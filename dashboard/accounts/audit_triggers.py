@@ -13,12 +13,12 @@ from django.db import connection, transaction
 from dashboard.accounts import audit_log
 from dashboard.models import Job
 
-TABLE = "dashboard_auditrow"
-_FIXED = ("id", "at", "who", "address", "via", "method", "cluster", "target", "parameters", "request")
-_END = ("result", "code", "answer", "ended")
-_VERDICT = ("verdict", "found")
+TABLE = "dashboard_auditentry"
+_FIXED = ("id", "at", "user", "client_ip", "api_token", "action", "cluster", "target", "parameters", "request_id")
+_END = ("result", "code", "response", "ended_at")
+_VERDICT = ("verdict", "verdict_message")
 
-_REFUSED = "Rows of the audit log are neither changed nor removed."
+_REFUSED = "Audit log entries cannot be modified or deleted."
 
 
 def seal(connection: Any) -> None:
@@ -43,12 +43,12 @@ def _run(connection: Any, statements: list[str]) -> None:
 
 
 def _same(columns: tuple[str, ...], equal: str) -> str:
-    return " AND ".join(f"NEW.{name} {equal} OLD.{name}" for name in columns)
+    return " AND ".join(f'NEW."{name}" {equal} OLD."{name}"' for name in columns)
 
 
 def _allowed(equal: str) -> str:
     """Whether an update closes an open row, or judges one whose result is unknown."""
-    closes = f"OLD.result = '' AND NEW.result <> '' AND {_same(_VERDICT, equal)}"
+    closes = f"OLD.result = 'pending' AND NEW.result <> 'pending' AND {_same(_VERDICT, equal)}"
     judges = f"OLD.result = 'unknown' AND OLD.verdict = '' AND NEW.verdict <> '' AND {_same(_END, equal)}"
     return f"{_same(_FIXED, equal)} AND (({closes}) OR ({judges}))"
 
@@ -71,12 +71,13 @@ _POSTGRESQL = [
 @transaction.atomic
 def prune(before: datetime, by: str) -> int:
     """Remove the rows before this time, and return how many. Jobs stay, without their row."""
-    Job.objects.filter(row__at__lt=before).update(row=None)
+    Job.objects.filter(audit_entry__at__lt=before).update(audit_entry=None)
+    Job.objects.filter(target_audit_entry__at__lt=before).update(target_audit_entry=None)
     unseal(connection)
     with connection.cursor() as cursor:
         moment = connection.ops.adapt_datetimefield_value(before)
         cursor.execute(f"DELETE FROM {TABLE} WHERE at < %s", [moment])  # noqa: S608 - a name of our own
         gone: int = cursor.rowcount
     seal(connection)
-    audit_log.note(by, "audit.prune", "", {"before": before.isoformat(), "rows": gone})
+    audit_log.note(by, "audit.prune", "", {"before": before.isoformat(), "deleted": gone})
     return gone

@@ -21,7 +21,7 @@ async def count(request: HttpRequest, user: str) -> None:
     who, address = request.auth.get_username(), request.META.get("REMOTE_ADDR") or ""
     wait = await rate_limit.take(rate_limit.of_identity(who, address, f"{clusters.of(request).name} {user}"))
     if wait:
-        words = "You have tried too many users and passwords of ZooKeeper."
+        words = "Too many attempts with ZooKeeper credentials."
         raise Refused(errors.problem("rate-limited", words, f"Wait {ceil(wait)} s, then try again."), ceil(wait))
 
 

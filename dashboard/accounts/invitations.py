@@ -15,9 +15,7 @@ from datetime import timedelta
 from typing import Literal
 
 from asgiref.sync import sync_to_async
-from django.conf import settings
 from django.contrib.auth import get_user_model, login
-from django.contrib.auth.hashers import UNUSABLE_PASSWORD_PREFIX
 from django.contrib.auth.models import AbstractUser, Group
 from django.contrib.sessions.models import Session
 from django.db import transaction
@@ -33,19 +31,19 @@ from dashboard.accounts import audit_log, open_sockets, viewers
 from dashboard.accounts.audit_log import By
 from dashboard.accounts.permissions import OPERATORS
 from dashboard.addresses import customer
-from dashboard.models import ApiToken, Token
+from dashboard.models import AccessLink, ApiToken
 
-Role = Token.Role
+Role = AccessLink.Role
 LIFETIME = {Role.OPERATOR: timedelta(hours=24), Role.VIEWER: timedelta(days=30)}
 OPERATOR = "operator"
 """The user for all operators who come by a link."""
 LINK = "link"
 """Where the session of an operator has the number of the link."""
-VERB = {Role.OPERATOR: "enter", Role.VIEWER: "join"}
+VERB = {Role.OPERATOR: "login/link", Role.VIEWER: "invite"}
 
 Why = Literal["used", "expired", "revoked", "no-such-link"]
 
-_LINK = re.compile(r"(?:^|/)(?:(enter|join|phone)/)?([A-Za-z0-9_-]{32})/?$")
+_LINK = re.compile(r"(?:^|/)(?:(link|invite|phone)/)?([A-Za-z0-9_-]{32})/?$")
 
 
 class BadLink(Exception):
@@ -60,14 +58,14 @@ def issue(role: Role) -> str:
     """Create a link for this role, and return its token."""
     seed = secrets.token_urlsafe(18) if role == Role.VIEWER else ""
     token = _viewer_token(seed) if seed else secrets.token_urlsafe(24)
-    Token.objects.create(digest=_digest(token), role=role, seed=seed, expires=timezone.now() + LIFETIME[role])
+    AccessLink.objects.create(digest=_digest(token), role=role, seed=seed, expires_at=timezone.now() + LIFETIME[role])
     return token
 
 
 def viewers_token() -> str:
     """The token of the viewers' link: the current one if it is valid for another week, and otherwise a new one."""
     soon = timezone.now() + timedelta(days=7)
-    for row in Token.objects.filter(role=Role.VIEWER, revoked=None, expires__gt=soon).order_by("-id"):
+    for row in AccessLink.objects.filter(role=Role.VIEWER, revoked_at=None, expires_at__gt=soon).order_by("-id"):
         token = _viewer_token(row.seed)
         if _digest(token) == row.digest:  # it is not once the secret key has changed
             return token
@@ -80,23 +78,25 @@ def parse(pasted: str) -> str | None:
     return found[2] if found else None
 
 
-def spend(token: str, role: Role | None = None) -> Token:
+def spend(token: str, role: Role | None = None) -> AccessLink:
     """The link with this ``token``. Raise `BadLink`. An operator's token can be used only once, even if two people use
     it at the same time."""
-    row = Token.objects.filter(digest=_digest(token)).first()
+    row = AccessLink.objects.filter(digest=_digest(token)).first()
     now = timezone.now()
     if row is None or (role and row.role != role):
         raise BadLink("no-such-link")
-    if row.revoked:
+    if row.revoked_at:
         raise BadLink("revoked")
-    if row.used and row.role == Role.OPERATOR:
+    if row.last_used_at and row.role == Role.OPERATOR:
         raise BadLink("used")
-    if row.expires <= now:
+    if row.expires_at <= now:
         raise BadLink("expired")
-    if row.role == Role.OPERATOR and not Token.objects.filter(pk=row.pk, used=None, revoked=None).update(used=now):
+    if row.role == Role.OPERATOR and not AccessLink.objects.filter(
+        pk=row.pk, last_used_at=None, revoked_at=None
+    ).update(last_used_at=now):
         raise BadLink("used")
-    if row.role == Role.VIEWER and (row.used is None or now - row.used >= timedelta(minutes=1)):
-        Token.objects.filter(pk=row.pk).update(used=now)
+    if row.role == Role.VIEWER and (row.last_used_at is None or now - row.last_used_at >= timedelta(minutes=1)):
+        AccessLink.objects.filter(pk=row.pk).update(last_used_at=now)
     return row
 
 
@@ -112,57 +112,50 @@ def operator() -> AbstractUser:
 
 def revoke() -> None:
     """End all links and sessions, and the tokens of operators who came by a link."""
-    Token.objects.filter(revoked=None).update(revoked=timezone.now())
-    ApiToken.objects.filter(user__username=OPERATOR, revoked=None).update(revoked=timezone.now())
+    AccessLink.objects.filter(revoked_at=None).update(revoked_at=timezone.now())
+    ApiToken.objects.filter(user__username=OPERATOR, revoked_at=None).update(revoked_at=timezone.now())
     Session.objects.all().delete()
     for user in get_user_model().objects.filter(username=OPERATOR):
         user.set_unusable_password()  # a new one, which ends sessions that are still open somewhere
         user.save(update_fields=["password"])
 
 
-def open_links() -> list[tuple[Token, bool]]:
+def open_links() -> list[tuple[AccessLink, bool]]:
     """The links that let somebody in, or that have. Each with whether a browser is logged in by it, which is known only
     of operators."""
     now = timezone.now()
-    rows = Token.objects.filter(revoked=None).order_by("-role", "-id")
+    rows = AccessLink.objects.filter(revoked_at=None).order_by("-role", "-id")
     logged_in = {session.get_decoded().get(LINK) for session in Session.objects.filter(expire_date__gt=now)}
     found = [(row, row.role == Role.OPERATOR and row.pk in logged_in) for row in rows]
-    return [(row, inside) for row, inside in found if inside or (row.expires > now and not _is_spent(row))]
+    return [(row, inside) for row, inside in found if inside or (row.expires_at > now and not _is_spent(row))]
 
 
-def _is_spent(row: Token) -> bool:
-    return row.role == Role.OPERATOR and row.used is not None
+def _is_spent(row: AccessLink) -> bool:
+    return row.role == Role.OPERATOR and row.last_used_at is not None
 
 
 @transaction.atomic
 def revoke_one(pk: int, by: By | str) -> None:
     """End one link with the tokens that were made with it, and log out everybody who came by it. Nothing happens if it
     has ended already."""
-    row = Token.objects.filter(pk=pk, revoked=None).first()
+    row = AccessLink.objects.filter(pk=pk, revoked_at=None).first()
     if row is None:
         return
-    Token.objects.filter(pk=pk).update(revoked=timezone.now())  # which ends the sessions of viewers
+    AccessLink.objects.filter(pk=pk).update(revoked_at=timezone.now())  # which ends the sessions of viewers
     for session in Session.objects.all():
         if session.get_decoded().get(LINK) == pk:
             session.delete()
-    ApiToken.objects.filter(link=pk, revoked=None).update(revoked=timezone.now())
-    audit_log.note(by, "people.revoke", f"{row.role} link {pk}", {})
+    ApiToken.objects.filter(link=pk, revoked_at=None).update(revoked_at=timezone.now())
+    audit_log.note(by, "access_link.revoke", f"{row.role} link {pk}", {})
 
 
 def tidy() -> None:
     """Delete old links and sessions."""
     now = timezone.now()
     long_ago = now - viewers.AFTER
-    used = Q(role=Role.OPERATOR, used__lt=long_ago)
-    Token.objects.filter(used | Q(revoked__lt=long_ago) | Q(expires__lt=long_ago)).delete()
+    used = Q(role=Role.OPERATOR, last_used_at__lt=long_ago)
+    AccessLink.objects.filter(used | Q(revoked_at__lt=long_ago) | Q(expires_at__lt=long_ago)).delete()
     Session.objects.filter(expire_date__lt=now).delete()
-    # Once each viewer had a row of their own. Those who joined just before the upgrade still use it.
-    get_user_model().objects.filter(
-        username__regex=r"^viewer-[0-9a-f]{10}$",
-        password__startswith=UNUSABLE_PASSWORD_PREFIX,
-        groups__name=viewers.VIEWERS,
-        date_joined__lt=now - timedelta(seconds=settings.SESSION_COOKIE_AGE),
-    ).delete()
 
 
 def _digest(token: str) -> str:
@@ -232,7 +225,7 @@ async def _let_in(
         await _sign_in(request, token, role)
         open_sockets.ended(request, before)
     except BadLink as refused:
-        logger.info("refused a link to join by (%s) from %s", refused.why, request.META.get("REMOTE_ADDR"))
+        logger.info("Rejected a login or invite link (%s) from %s", refused.why, request.META.get("REMOTE_ADDR"))
         status = 404 if refused.why == "no-such-link" else 410
         joined = (await request.auser()).is_authenticated
         return errors.door(request, "link.html", {"why": refused.why, "role": role, "joined": joined}, status=status)
@@ -248,7 +241,7 @@ def _sign_in(request: HttpRequest, token: str, role: Role | None) -> None:
         login(request, operator(), backend=BACKEND)
         request.session[LINK] = link.pk
         name = OPERATOR
-    logger.info("%s joined from %s", name, request.META.get("REMOTE_ADDR"))
+    logger.info("%s signed in with a link from %s", name, request.META.get("REMOTE_ADDR"))
 
 
 def _is_ahead_of_time(request: HttpRequest) -> bool:

@@ -62,7 +62,7 @@ async def page(request: HttpRequest) -> HttpResponse:
     guess = rate_limit.of_password(name, address, devices.of(request, name))
     wait = await rate_limit.take(guess)
     if wait:
-        logger.warning("Too many wrong passwords from %s", address)
+        logger.warning("Rate limiting sign-in attempts from %s", address)
         response = await form(request, leads, "slow", wait=math.ceil(wait), status=429)
         response["Retry-After"] = str(math.ceil(wait))
         return response
@@ -71,7 +71,7 @@ async def page(request: HttpRequest) -> HttpResponse:
     except Full:
         return await form(request, leads, "busy", status=503)
     if user is None:
-        logger.warning("A wrong name or password from %s", address)
+        logger.warning("Failed sign-in attempt from %s", address)
         return await form(request, leads, "wrong", status=401)
     await rate_limit.forgive(guess)
     before = request.session.session_key
@@ -85,7 +85,7 @@ async def page(request: HttpRequest) -> HttpResponse:
 @sync_to_async
 def _let_in(request: HttpRequest, user: AbstractUser) -> None:
     sign_in(request, user, backend=BACKEND)
-    logger.info("%s logged in from %s", user.get_username(), request.META.get("REMOTE_ADDR"))
+    logger.info("%s signed in from %s", user.get_username(), request.META.get("REMOTE_ADDR"))
 
 
 async def form(request: HttpRequest, leads: str, why: str = "", *, status: int = 200, wait: int = 0) -> HttpResponse:

@@ -1,4 +1,4 @@
-"""What people with the permission ``users.manage`` can do for others, on the page /people and with the API.
+"""What people with the permission ``users.manage`` can do for others, on the page /users and with the API.
 
 At the shell, everything is possible. Here, nobody can give or take away more than they have, because they could give it
 to themselves: also by taking a role away, setting a password, and waiting until the role comes back.
@@ -22,11 +22,11 @@ from dashboard.accounts.audit_log import By
 from dashboard.accounts.people import ROLES, CannotChange
 from dashboard.accounts.permissions import User
 from dashboard.errors import Refused, problem
-from dashboard.models import ApiToken, ProvidedGroup
+from dashboard.models import ApiToken, SsoGroupMembership
 
 MANAGE = "users.manage"
 
-ACTS = ("add", "role", "grant", "withdraw", "password", "activate", "deactivate", "revoke")
+ACTS = ("add", "role", "grant", "revoke", "password", "activate", "deactivate", "revoke-link", "revoke-token")
 """The methods of `Manager` that change something. They are called as in ``zooscope users``."""
 
 
@@ -41,27 +41,30 @@ class Manager:
     def __init__(self, user: User, address: str) -> None:
         self.held = permissions.holdings(user)
         if not self.held.covers(MANAGE, "/", ""):
-            text = f"You do not have the permission {MANAGE} on all clusters."
+            text = f"You need the {MANAGE} permission on all clusters."
             raise Refused(permissions.beyond(user, MANAGE) or problem("not-permitted", text, "Ask an administrator."))
         self._by = By(user.get_username(), address, permissions.via(user))
 
     def carry_out(self, act: str, given: dict[str, Any], force: bool = False) -> None:
         """Do one of `ACTS` with these parameters, or nothing at all. Raise `CannotChange`; `NobodyLeft` only without
         ``force``."""
-        method = getattr(self, act)
+        method = getattr(self, act.replace("-", "_"))
         try:
             inspect.signature(method).bind(**given)
         except TypeError:
             takes = ", ".join(inspect.signature(method).parameters)
-            raise CannotChange(f"{act!r} needs other parameters. It takes: {takes}.") from None
+            raise CannotChange(f"Invalid parameters for {act!r}. It accepts: {takes}.") from None
         if any("\0" in value for value in given.values() if isinstance(value, str)):
-            raise CannotChange("No text can contain the character U+0000.")  # which PostgreSQL does not accept
+            raise CannotChange("Values cannot contain the character U+0000.")  # which PostgreSQL does not accept
         with transaction.atomic():
             list(Group.objects.select_for_update())  # so that not two of the last ones go at once
             managed = force or someone_manages()
             method(**given)
             if managed and not force and not someone_manages():
-                raise NobodyLeft("After this, nobody could manage people any more, except at the shell.")
+                raise NobodyLeft(
+                    "This change removes the last administrator. Users could then be managed only from the command "
+                    "line."
+                )
 
     def add(self, name: str, password: str, role: str) -> None:
         self._may_give(self._of_role(role))
@@ -73,15 +76,15 @@ class Manager:
         self._may_give([*self._of_role(role), *(self._of_role(before) if before else ())])
         people.set_role(name, role, self._by)
 
-    def grant(self, name: str, permission: str, below: str = "/", cluster: str = "", group: bool = False) -> None:
+    def grant(self, name: str, permission: str, prefix: str = "/", cluster: str = "", group: bool = False) -> None:
         self._may_look_at(cluster)
-        self._may_give([(permission, below, cluster)])
-        people.grant(_whom(name, group), permission, below, cluster, self._by)
+        self._may_give([(permission, prefix, cluster)])
+        people.grant(_whom(name, group), permission, prefix, cluster, self._by)
 
-    def withdraw(self, name: str, permission: str, below: str = "/", cluster: str = "", group: bool = False) -> None:
+    def revoke(self, name: str, permission: str, prefix: str = "/", cluster: str = "", group: bool = False) -> None:
         self._may_look_at(cluster)
-        self._may_give([(permission, below, cluster)])
-        people.withdraw(_whom(name, group), permission, below, cluster, self._by)
+        self._may_give([(permission, prefix, cluster)])
+        people.withdraw(_whom(name, group), permission, prefix, cluster, self._by)
 
     def password(self, name: str, password: str) -> None:
         self._may_be(name)
@@ -94,27 +97,27 @@ class Manager:
     def deactivate(self, name: str) -> None:
         people.set_active(name, False, self._by)
 
-    def revoke(self, link: int = 0, token: int = 0) -> None:
-        """End a link or a token. Nothing happens if it has ended already."""
-        if link:
-            invitations.revoke_one(link, self._by)
+    def revoke_link(self, link: int) -> None:
+        invitations.revoke_one(link, self._by)
+
+    def revoke_token(self, token: int) -> None:
         for found in ApiToken.objects.select_related("user").filter(pk=token):
             api_tokens.revoke(found.user, token, self._by)
 
     def everything(self) -> dict[str, Any]:
-        """Who may come in, and what each of them may do: `dashboard.api.people.Everybody`."""
-        company = {one.user_id: one.group.name for one in ProvidedGroup.objects.select_related("group")}
-        tokens = ApiToken.objects.select_related("user").filter(revoked=None, expires__gt=timezone.now())
+        """Who may come in, and what each of them may do: `dashboard.api.people.UserDirectory`."""
+        company = {one.user_id: one.group.name for one in SsoGroupMembership.objects.select_related("group")}
+        tokens = ApiToken.objects.select_related("user").filter(revoked_at=None, expires_at__gt=timezone.now())
         return {
-            "people": [
+            "users": [
                 {
                     "name": user.get_username(),
                     "role": people.role_of(user.groups.all()),
-                    "provided": user.pk in company,
+                    "role_from_sso": user.pk in company,
                     "active": user.is_active,
-                    "way": "password" if user.has_usable_password() else "company" if by_company(user) else "",
-                    "since": user.date_joined,
-                    "seen": user.last_login,
+                    "auth_method": "password" if user.has_usable_password() else "sso" if by_company(user) else "",
+                    "created_at": user.date_joined,
+                    "last_seen_at": user.last_login,
                     "grants": self._grants(user),
                 }
                 for user in people.everybody()
@@ -128,10 +131,10 @@ class Manager:
                 {
                     "id": link.pk,
                     "role": link.role,
-                    "since": link.made,
-                    "seen": link.used,
-                    "expires": link.expires,
-                    "logged_in": inside,
+                    "created_at": link.created_at,
+                    "last_used_at": link.last_used_at,
+                    "expires_at": link.expires_at,
+                    "signed_in": inside,
                 }
                 for link, inside in invitations.open_links()
             ],
@@ -139,12 +142,12 @@ class Manager:
                 {
                     "id": token.pk,
                     "name": token.name,
-                    "who": token.user.get_username(),
-                    "beginning": token.beginning,
+                    "user": token.user.get_username(),
+                    "prefix": token.prefix,
                     "scopes": api_tokens.scopes(token),
-                    "since": token.made,
-                    "seen": token.used,
-                    "expires": token.expires,
+                    "created_at": token.created_at,
+                    "last_used_at": token.last_used_at,
+                    "expires_at": token.expires_at,
                 }
                 for token in tokens.filter(user__is_active=True).order_by("user__username", "-id")
             ],
@@ -152,7 +155,7 @@ class Manager:
 
     def _grants(self, whose: AbstractUser | Group) -> list[dict[str, str]]:
         return [
-            {"permission": one.permission, "below": one.prefix, "cluster": one.cluster}
+            {"permission": one.permission, "prefix": one.prefix, "cluster": one.cluster}
             for one in whose.grants.all()  # type: ignore[union-attr]
             if self.shows(one.cluster)
         ]
@@ -164,21 +167,21 @@ class Manager:
 
     def _of_role(self, role: str) -> Iterable[tuple[str, str, str]]:
         if role not in ROLES:
-            raise CannotChange(f"There is no role {role[:40]!r}. There are: {', '.join(ROLES)}.")
+            raise CannotChange(f"Unknown role {role[:40]!r}. Available roles: {', '.join(ROLES)}.")
         return permissions.holdings_of_group(people.group(ROLES[role])).grants
 
     def _may_look_at(self, cluster: str) -> None:
         names = [one.name for one in settings.CLUSTERS if self.shows(one.name)]
         if cluster and cluster not in names:
             raise CannotChange(
-                f"There is no cluster {cluster[:60]!r} that you may look at. There are: {', '.join(names)}."
+                f"Unknown or inaccessible cluster {cluster[:60]!r}. Available clusters: {', '.join(names)}."
             )
 
     def _may_give(self, wanted: Iterable[tuple[str, str, str]]) -> None:
         lacks = [one for one in wanted if not self.held.covers(*one)]
         if lacks:
             names = ", ".join(sorted({name for name, _, _ in lacks})[:5])
-            raise CannotChange(f"You can give and take away only what you have yourself. You do not have: {names}.")
+            raise CannotChange(f"You can grant or revoke only permissions that you have. You are missing: {names}.")
 
     def _may_be(self, name: str) -> None:
         """Whoever sets a password can log in with it, also after single sign-on has given a role to this name."""
@@ -186,8 +189,8 @@ class Manager:
         theirs = permissions.holdings(user).grants if user is not None else ()
         provided = [one for role in set(settings.ROLES.values()) for one in self._of_role(role)]
         if not all(self.held.covers(*one) for one in (*theirs, *provided)):
-            more = "may do more than you, or can with single sign-on" if provided else "may do more than you"
-            raise CannotChange(f"{name} {more}, so you cannot let anybody in with this name.")
+            more = "has permissions that you lack" + (", or could get them through SSO" if provided else "")
+            raise CannotChange(f"{name} {more}, so you cannot set up access to this account.")
 
 
 def someone_manages() -> bool:

@@ -62,7 +62,7 @@ class Sockets:
                 if here and number == self.number:
                     await seen(here)
             except Exception:
-                logger.exception("could not read whether rights have changed, or mark users as seen")
+                logger.exception("Could not check for permission changes or update last-seen times")
                 continue
             if number != self.number:
                 self.number = number

@@ -50,7 +50,7 @@ class Adapter(DefaultSocialAccountAdapter):  # type: ignore[misc]
             response = _let_in(request, sociallogin)
         except Refused as refused:
             name = str(_claims(sociallogin).get("preferred_username", ""))
-            logger.warning("%.150r could not log in with OpenID Connect: %s", name, refused.problem.message)
+            logger.warning("OIDC sign-in refused for %.150r: %s", name, refused.problem.message)
             response = errors.answer(request, refused.problem)
         raise ImmediateHttpResponse(response)
 
@@ -68,13 +68,13 @@ def _let_in(request: HttpRequest, found: SocialLogin) -> HttpResponse:
     with transaction.atomic():
         user = found.user if found.is_existing else _user(str(claims.get("preferred_username", "")))
         if not user.is_active:
-            raise Refused(problem("not-permitted", "Your user was deactivated.", "Ask an administrator of Zooscope."))
+            raise Refused(problem("not-permitted", "Your account is deactivated.", "Ask a Zooscope administrator."))
         account.user, account.extra_data = user, {}  # these data are not needed again
         account.save()
         sent = claims.get(settings.OIDC_GROUPS)
         groups = [str(group) for group in sent] if isinstance(sent, list) else []
         sign_on.give_roles(user, groups)
-        sign_on.tell_groups(user, groups, f"from {request.META.get('REMOTE_ADDR')} with OpenID Connect")
+        sign_on.tell_groups(user, groups, f"from {request.META.get('REMOTE_ADDR')} with OIDC")
     sign_in(request, user, backend=sign_on.BY_OPENID)
     # A fixed time. Otherwise each change of the session would put it off, even for somebody who has left the company.
     request.session.set_expiry(timezone.now() + timedelta(seconds=settings.SESSION_COOKIE_AGE))
@@ -91,8 +91,8 @@ def _user(name: str) -> AbstractUser:
     """The user of somebody who comes for the first time. Raise `Refused` if it belongs to another person. At many
     providers, people can choose their names."""
     if not sign_on.is_sound(name):
-        words = "Your identity provider sends no name for you that Zooscope accepts."
-        raise Refused(problem("not-permitted", words, "The name must be in the claim preferred_username."))
+        words = "Your identity provider did not send a valid username."
+        raise Refused(problem("not-permitted", words, "Zooscope reads it from the preferred_username claim."))
     user = sign_on.claim_account(name, SsoAccount.Owner.OIDC)
     if SocialAccount.objects.filter(user=user).exists():  # It is linked to another subject at the provider.
         raise Refused(sign_on.NAME_CONFLICT)
@@ -102,19 +102,19 @@ def _user(name: str) -> AbstractUser:
 def _explain(request: HttpRequest, error: Exception | None, *, unknown: bool = False) -> HttpResponse:
     """Say why a login has failed. ``unknown``: whether this browser has started no such login."""
     cause = getattr(error, "__cause__", None)
-    logger.warning("A login with OpenID Connect failed: %r, because of %r", error, cause)
-    hint = "Log in again."
+    logger.warning("OIDC sign-in failed: %r, caused by %r", error, cause)
+    hint = "Sign in again."
     if isinstance(error, RequestException):
-        words, hint = "The identity provider does not answer.", "Try again later, or use a link."
+        words, hint = "The identity provider is unreachable.", "Try again later, or use an invite link."
     elif isinstance(cause, InvalidIssuerError):
-        words = "The answer came from another identity provider than the one that Zooscope knows."
-        hint = "Whoever runs Zooscope can compare ZOOSCOPE_OIDC_ISSUER with the issuer of the provider."
+        words = "The ID token has an unexpected issuer."
+        hint = "Ask an administrator to check that ZOOSCOPE_OIDC_ISSUER matches the provider's issuer."
     elif error is not None:
-        words = "The identity provider did not confirm this login. Perhaps it took too long."
+        words = "The identity provider did not confirm the sign-in. It may have timed out."
     elif unknown:
-        words = "This login was not started in this browser, or more than ten minutes ago."
+        words = "The sign-in expired or was not started in this browser."
     else:
-        words = "The identity provider did not let you in."
+        words = "The identity provider denied the sign-in."
     return errors.answer(request, problem("not-authenticated", words, hint))
 
 
@@ -133,7 +133,7 @@ def _served(view: Callable[..., HttpResponse]) -> Any:
         except RequestException as error:
             response = await sync_to_async(_explain)(request, error)
         except Full:
-            words = "Too many people are logging in now."
+            words = "Too many sign-ins are in progress."
             return errors.answer(request, problem("too-many", words, "Try again in a few seconds."))
         open_sockets.ended(request, before)
         return response
@@ -141,10 +141,10 @@ def _served(view: Callable[..., HttpResponse]) -> Any:
     return served
 
 
-class Company:
+class ProviderConverter:
     """The provider's id in addresses."""
 
-    regex = "company"
+    regex = "oidc"
 
     def to_python(self, value: str) -> str:
         return str(settings.OIDC["provider_id"])
@@ -153,8 +153,8 @@ class Company:
         return self.regex
 
 
-register_converter(Company, Company.regex)
+register_converter(ProviderConverter, ProviderConverter.regex)
 urlpatterns = [
-    path("login/<company:provider_id>", _served(views.login), name="openid_connect_login"),
-    path("login/<company:provider_id>/done", _served(views.callback), name="openid_connect_callback"),
+    path("login/<oidc:provider_id>", _served(views.login), name="openid_connect_login"),
+    path("login/<oidc:provider_id>/callback", _served(views.callback), name="openid_connect_callback"),
 ]

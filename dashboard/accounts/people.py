@@ -19,9 +19,9 @@ from django.db import transaction
 
 from dashboard.accounts import api_tokens, audit_log
 from dashboard.accounts.audit_log import By
-from dashboard.accounts.permissions import ADMINS, NO_SEE_HIDDEN, ON_PATHS, OPERATORS, SEE_HIDDEN
+from dashboard.accounts.permissions import ADMINS, ON_PATHS, OPERATORS
 from dashboard.accounts.viewers import NAME, VIEWERS
-from dashboard.models import Grant, ProvidedGroup, SsoAccount
+from dashboard.models import Grant, SsoAccount, SsoGroupMembership
 from zkbridge.protocol.calls import PERMISSIONS, VIEW
 from zkbridge.protocol.topics import BadTopic, check_path
 
@@ -50,18 +50,18 @@ def resembles_other_username(name: str) -> bool:
 def add(name: str, password: str, role: str, by: By | str) -> AbstractUser:
     """Add a person with one of the roles."""
     if get_user_model().objects.filter(username=name).exists() or resembles_other_username(name):
-        raise CannotChange(f"The name {name!r} is already in use.")
+        raise CannotChange(f"The username {name!r} is already in use.")
     if OF_LINKS.fullmatch(fold_username(name)):
-        raise CannotChange(f"{name!r} is reserved for people who come by a link. Choose another name.")
+        raise CannotChange(f"The username {name!r} is reserved for login and invite links. Choose another.")
     user = get_user_model()(username=name)
     try:
         user.clean_fields(exclude=["password"])
     except ValidationError as error:
-        raise CannotChange(f"The name {name!r} is not allowed: {' '.join(error.messages)}") from None
+        raise CannotChange(f"Invalid username {name!r}: {' '.join(error.messages)}") from None
     _set_password(user, password)
     user.save()
     user.groups.add(_group(ROLES[role]))
-    audit_log.note(by, "people.add", name, {"role": role})
+    audit_log.note(by, "user.create", name, {"role": role})
     return user
 
 
@@ -76,7 +76,7 @@ def set_password(name: str, password: str | None, by: By | str) -> None:
     else:
         _set_password(user, password)
     user.save(update_fields=["password"])
-    audit_log.note(by, "people.password", name, {})
+    audit_log.note(by, "user.password", name, {})
     end_sessions(user)
     api_tokens.revoke_all(user, by)
 
@@ -87,7 +87,7 @@ def change_password(user: AbstractUser, encoded: str, keep: str, address: str, *
     and returns them. It also ends the tokens, unless the person wants to keep them."""
     user.password = encoded
     user.save(update_fields=["password"])
-    audit_log.note(By(user.get_username(), address), "people.password", user.get_username(), {})
+    audit_log.note(By(user.get_username(), address), "user.password", user.get_username(), {})
     if not keep_tokens:
         api_tokens.revoke_all(user, user.get_username())
     return end_sessions(user, keep)
@@ -97,28 +97,26 @@ def change_password(user: AbstractUser, encoded: str, keep: str, address: str, *
 def set_role(name: str, role: str, by: By | str) -> None:
     """Replace the role. Other groups and grants stay. What single sign-on gives comes back with the next request."""
     user = named(name)
-    ProvidedGroup.objects.filter(user=user).delete()
+    SsoGroupMembership.objects.filter(user=user).delete()
     user.groups.remove(*Group.objects.filter(name__in=ROLES.values()))
     user.groups.add(_group(ROLES[role]))
-    audit_log.note(by, "people.role", name, {"role": role})
+    audit_log.note(by, "user.role", name, {"role": role})
 
 
 @transaction.atomic
 def grant(to: AbstractUser | Group, permission: str, prefix: str, cluster: str, by: By | str) -> None:
     """Give ``to`` a permission at ``prefix`` and below, on one ``cluster``, or with '' on all."""
     known = (*PERMISSIONS, VIEW)
-    if permission == SEE_HIDDEN:
-        raise CannotChange(NO_SEE_HIDDEN)
     if permission not in known:
-        raise CannotChange(f"There is no permission {permission!r}. There are: {', '.join(known)}.")
+        raise CannotChange(f"Unknown permission {permission!r}. Available permissions: {', '.join(known)}.")
     if prefix != "/" and permission not in ON_PATHS:
-        raise CannotChange(f"{permission} does not depend on a path, so it cannot be granted for a path.")
+        raise CannotChange(f"{permission} applies to a whole cluster and cannot be limited to a path.")
     try:
         check_path(prefix)
     except BadTopic as bad:
         raise CannotChange(bad.problem.message) from None
     Grant.objects.get_or_create(permission=permission, prefix=prefix, cluster=cluster, **whom(to))
-    audit_log.note(by, "people.grant", _name(to), _about(permission, prefix, cluster))
+    audit_log.note(by, "permission.grant", _name(to), _about(permission, prefix, cluster))
 
 
 @transaction.atomic
@@ -127,10 +125,10 @@ def withdraw(to: AbstractUser | Group, permission: str, prefix: str, cluster: st
     gone, _ = Grant.objects.filter(permission=permission, prefix=prefix, cluster=cluster, **whom(to)).delete()
     if not gone:
         raise CannotChange(
-            f"{_name(to)} has no such grant. 'zooscope users list' shows all grants. What a group may do can be "
-            "changed only for the whole group."
+            f"{_name(to)} has no such grant. Run 'zooscope users list' to see all grants. A permission "
+            "inherited from a group cannot be revoked from one member."
         )
-    audit_log.note(by, "people.withdraw", _name(to), _about(permission, prefix, cluster))
+    audit_log.note(by, "permission.revoke", _name(to), _about(permission, prefix, cluster))
 
 
 @transaction.atomic
@@ -139,7 +137,7 @@ def set_active(name: str, active: bool, by: By | str) -> None:
     user = named(name)
     user.is_active = active
     user.save(update_fields=["is_active"])
-    audit_log.note(by, "people.activate" if active else "people.deactivate", name, {})
+    audit_log.note(by, "user.activate" if active else "user.deactivate", name, {})
     if not active:
         end_sessions(user)
         api_tokens.revoke_all(user, by)
@@ -158,7 +156,7 @@ def end_sessions(user: AbstractUser, keep: str = "") -> list[str]:
 def named(name: str) -> AbstractUser:
     found: AbstractUser | None = get_user_model().objects.filter(username=name).first()
     if found is None:
-        raise CannotChange(f"There is no person with the name {name!r}.")
+        raise CannotChange(f"Unknown user {name!r}.")
     return found
 
 
@@ -166,7 +164,7 @@ def group(name: str) -> Group:
     found = Group.objects.filter(name=name).first()
     if found is None:
         known = ", ".join(Group.objects.order_by("name").values_list("name", flat=True))
-        raise CannotChange(f"There is no group {name!r}. There are: {known}.")
+        raise CannotChange(f"Unknown group {name!r}. Available groups: {known}.")
     return found
 
 
@@ -193,7 +191,7 @@ def check_password(user: AbstractUser, password: str) -> None:
     try:
         validate_password(password, user)
     except ValidationError as error:
-        raise CannotChange(f"This password is not allowed: {' '.join(error.messages)}") from None
+        raise CannotChange(f"Invalid password: {' '.join(error.messages)}") from None
 
 
 def _group(name: str) -> Group:

@@ -44,14 +44,6 @@ logger = logging.getLogger(__name__)
 SYSTEM = "/zookeeper"
 """Belongs to ZooKeeper, and is protected on every cluster."""
 
-SEE_HIDDEN = "see.hidden"
-"""A permission of earlier versions. Old tokens may still have it."""
-
-NO_SEE_HIDDEN = (
-    f"The permission {SEE_HIDDEN} no longer exists, because hidden znodes are hidden from "
-    "everybody. Use another entry for the same ensemble that hides less: see docs/operations/clusters.md."
-)
-
 User = AbstractBaseUser | AnonymousUser
 U = TypeVar("U", bound=User)
 Role = Literal["", "viewer", "operator", "admin"]
@@ -151,13 +143,10 @@ async def visible(user: User, clusters: Iterable[Cluster]) -> frozenset[str]:
 
 
 async def require_view(user: User) -> None:
-    """Raise `Refused` unless ``user`` may look at the current cluster. Old tokens for hidden znodes are refused too, so
-    that no script takes the visible part for the whole."""
+    """Raise `Refused` unless ``user`` may look at the current cluster."""
     access = _access(user)
     if not await visible(user, [access.cluster]):
         raise Refused(not_visible(access.cluster))
-    if SEE_HIDDEN in (access.scopes or ()) and (access.cluster.hidden or access.cluster.redacted):
-        raise Refused(problem("not-permitted", NO_SEE_HIDDEN, "Create a token without it."))
 
 
 async def check(user: User, name: str, path: str, *, below: bool = False) -> None:
@@ -191,7 +180,7 @@ async def somewhere(user: User, name: str) -> None:
 async def require(user: User, name: str) -> None:
     """Raise `Refused` unless ``user`` has this permission at all paths of the current cluster."""
     if not await allows(user, name):
-        logger.info("Refused %s to %s", name, user.get_username())
+        logger.info("Denied %s to %s", name, user.get_username())
         _allowed(_access(user).cluster, name)
         raise Refused(lacking(user, name))
 
@@ -264,20 +253,22 @@ def not_visible(cluster: Cluster) -> Problem:
     groups = [group for group in settings.ROLES if group != "*"]
     if cluster.private or not groups:
         return problem(
-            "not-permitted", "You may not look at this cluster.", f"Ask an administrator for the permission {VIEW}."
+            "not-permitted",
+            "You do not have access to this cluster.",
+            f"Ask an administrator for the {VIEW} permission.",
         )
     return problem(
         "not-permitted",
-        "You are logged in, but none of your groups may use Zooscope.",
-        f"Ask the administrators of your company to add you to one of these groups: {', '.join(groups)}. Then log in "
-        "again.",
+        "You are signed in, but none of your groups has access to Zooscope.",
+        "Ask your identity provider's administrator to add you to one of these groups: "
+        f"{', '.join(groups)}. Then sign in again.",
     )
 
 
 _ENDED = problem(
     "not-authenticated",
-    "Your login or token has ended since you started this, or your user was deactivated.",
-    "Log in, or create another token, and check how much was done.",
+    "Your session or API token is no longer valid, or your account was deactivated.",
+    "Sign in again or create a new token, then check how much of the operation completed.",
 )
 
 
@@ -287,9 +278,9 @@ def lacking(user: User, name: str, below: tuple[str, ...] = ()) -> Problem:
     if found is not None:
         return found
     if below:
-        words = f"You do not have the permission {name} at this path."
-        return problem("not-permitted", words, f"You have it below {_listed(below)}.")
-    return problem("not-permitted", f"You do not have the permission {name}.", "Ask an administrator.")
+        words = f"You do not have the {name} permission for this path."
+        return problem("not-permitted", words, f"You have it under {_listed(below)}.")
+    return problem("not-permitted", f"You do not have the {name} permission.", "Ask an administrator.")
 
 
 def beyond(user: User, name: str) -> Problem | None:
@@ -297,10 +288,8 @@ def beyond(user: User, name: str) -> Problem | None:
     scopes = _access(user).scopes
     if scopes is None or name in scopes:
         return None
-    words = f"This token does not have the permission {name}."
-    return problem(
-        "not-permitted", words, f"Create another token with {name}. A token can never do more than its user."
-    )
+    words = f"This API token does not have the {name} scope."
+    return problem("not-permitted", words, "Create a token with this scope. Its user also needs the permission.")
 
 
 def on_cluster(user: U, cluster: Cluster, scopes: Iterable[str] | None = None, via: str = "") -> U:
@@ -459,7 +448,7 @@ def _sound(path: str) -> None:
     try:
         check_path(path)
     except BadTopic as bad:
-        raise Refused(problem("bad-path", bad.problem.message, "A path looks like /a/b.")) from None
+        raise Refused(problem("bad-path", bad.problem.message, "Use an absolute path, such as /a/b.")) from None
 
 
 def _allowed(cluster: Cluster, name: str) -> None:
@@ -467,8 +456,8 @@ def _allowed(cluster: Cluster, name: str) -> None:
         raise Refused(
             problem(
                 "not-permitted",
-                "This Zooscope was started without --allow-changes, so it changes nothing on the cluster.",
-                "Whoever runs Zooscope can start it with --allow-changes.",
+                "The cluster is read-only because Zooscope was started without --allow-changes.",
+                "Ask an administrator to restart it with --allow-changes.",
             )
         )
 
@@ -477,9 +466,9 @@ def _not_protected(where: tuple[str, ...], path: str, below: bool) -> None:
     for prefix in where:
         covered = prefixes.covers(prefix, path)
         if covered or below and prefixes.covers(path, prefix):
-            what = f"{prefix} is" if covered else f"{prefix} is below this path and is"
-            words = f"{what} protected, so nobody can change it with Zooscope."
-            raise Refused(problem("protected", words, "Use ZooKeeper's own tools."))
+            what = f"{prefix} is" if covered else f"This subtree contains {prefix}, which is"
+            words = f"{what} protected and cannot be modified through Zooscope."
+            raise Refused(problem("protected", words, "Use zkCli.sh or another ZooKeeper client."))
 
 
 def _not_hidden(cluster: Cluster, name: str, path: str, below: bool) -> None:
@@ -488,14 +477,14 @@ def _not_hidden(cluster: Cluster, name: str, path: str, below: bool) -> None:
     if prefixes.at(cluster.hidden, path):
         return
     if below and name in TREE and prefixes.below(cluster.hidden, path):
-        words = "Something below this path is hidden on this cluster, so this cannot be done with the whole subtree."
+        words = "This subtree contains hidden znodes, so it cannot be modified recursively."
         raise Refused(problem("not-permitted", words, _ELSEWHERE))
     if name == "subtree.move" and (prefixes.at(cluster.redacted, path) or prefixes.below(cluster.redacted, path)):
-        words = "Some data below this path are redacted on this cluster, so the subtree cannot be moved."
+        words = "This subtree contains redacted data, so it cannot be moved."
         raise Refused(problem("not-permitted", words, _ELSEWHERE))
 
 
-_ELSEWHERE = "Another entry of the same ensemble may show more: see docs/operations/clusters.md."
+_ELSEWHERE = "Another cluster entry for the same ensemble may have fewer restrictions. See docs/operations/clusters.md."
 
 
 def _listed(where: tuple[str, ...]) -> str:

@@ -19,7 +19,7 @@ from django.db import transaction
 from django.utils import timezone
 
 from dashboard.addresses import customer
-from dashboard.models import Suspicion
+from dashboard.models import RateLimitBucket
 
 
 @dataclass(frozen=True)
@@ -100,7 +100,7 @@ def forgive(buckets: Iterable[Bucket]) -> None:
     """The guess was right, so it does not count."""
     with transaction.atomic():
         for subject, _ in buckets:
-            for row in Suspicion.objects.select_for_update().filter(subject=subject, level__gt=0):
+            for row in RateLimitBucket.objects.select_for_update().filter(subject=subject, level__gt=0):
                 row.level = max(0.0, row.level - 1)
                 row.save(update_fields=["level"])
 
@@ -115,18 +115,18 @@ def _due(buckets: Iterable[Bucket], now: datetime) -> list[Bucket]:
     return [(subject, limit) for subject, limit in wanted if limit is not spared]
 
 
-def _row(subject: str, now: datetime) -> Suspicion:
-    Suspicion.objects.get_or_create(subject=subject, defaults={"at": now})
-    return Suspicion.objects.select_for_update().get(subject=subject)
+def _row(subject: str, now: datetime) -> RateLimitBucket:
+    RateLimitBucket.objects.get_or_create(subject=subject, defaults={"at": now})
+    return RateLimitBucket.objects.select_for_update().get(subject=subject)
 
 
-def _left(row: Suspicion, limit: Limit, now: datetime) -> float:
+def _left(row: RateLimitBucket, limit: Limit, now: datetime) -> float:
     leaked = max(0.0, (now - row.at).total_seconds()) / limit.every  # the clock may have been set back
     return max(0.0, row.level - leaked)
 
 
 def _forget(now: datetime) -> None:
-    Suspicion.objects.filter(at__lt=now - FORGOTTEN).delete()
+    RateLimitBucket.objects.filter(at__lt=now - FORGOTTEN).delete()
 
 
 def _digest(name: str) -> str:

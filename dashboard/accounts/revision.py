@@ -17,8 +17,8 @@ WATCHED = {
     "auth_user_user_permissions": "INSERT OR UPDATE OR DELETE",
     "auth_group_permissions": "INSERT OR UPDATE OR DELETE",
     "dashboard_grant": "INSERT OR UPDATE OR DELETE",
-    "dashboard_apitoken": "UPDATE OF user_id, scopes, expires, revoked OR DELETE",
-    "dashboard_token": "UPDATE OF revoked OR DELETE",
+    "dashboard_apitoken": "UPDATE OF user_id, scopes, expires_at, revoked_at OR DELETE",
+    "dashboard_accesslink": "UPDATE OF revoked_at OR DELETE",
     "django_session": "DELETE",
 }
 """Tables that say who may do what, and which changes of them count. Those that are made whenever somebody joins do not:

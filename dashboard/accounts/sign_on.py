@@ -23,7 +23,7 @@ from django.http import HttpRequest
 from dashboard.accounts import audit_log
 from dashboard.accounts.people import OF_LINKS, ROLES, fold_username, resembles_other_username
 from dashboard.errors import Refused, problem
-from dashboard.models import AuditRow, ProvidedGroup, SsoAccount
+from dashboard.models import AuditEntry, SsoAccount, SsoGroupMembership
 
 BY = "single sign-on"
 """Who gives these roles, in the audit log."""
@@ -98,7 +98,7 @@ def claim_account(name: str, owner: SsoAccount.Owner) -> AbstractUser:
         if resembles_other_username(name):
             raise Refused(NAME_CONFLICT)
         SsoAccount.objects.create(user=user, owner=owner)
-        audit_log.note(BY, "people.add", name, {})
+        audit_log.note(BY, "user.create", name, {})
         return user
     claimable = SsoAccount.objects.filter(user=user, owner__in=(owner, SsoAccount.Owner.UNCLAIMED))
     if user.has_usable_password() or not claimable.update(owner=owner):
@@ -137,19 +137,19 @@ def tell_groups(user: AbstractUser, groups: Collection[str], how: str) -> None:
     """Log who has come, and with which groups of the provider. If none of them gives a role, the audit log has them
     too, once: admins can read it, and see what is missing in ZOOSCOPE_GROUP_ROLES."""
     name, listed = user.get_username(), ", ".join(sorted(filter(None, groups)))[:1_000] or "none"
-    logger.info("%s logged in %s. Groups from the provider: %r", name, how, listed)
+    logger.info("%s signed in %s. Groups from the identity provider: %r", name, how, listed)
     if not settings.ROLES.keys() & {ANYBODY, *groups}:
         sent = {"role": "", "groups": listed}
-        last = AuditRow.objects.filter(who=BY, method="people.role", target=name).first()
+        last = AuditEntry.objects.filter(user=BY, action="user.role", target=name).first()
         if last is None or json.loads(last.parameters) != sent:
-            audit_log.note(BY, "people.role", name, sent)
+            audit_log.note(BY, "user.role", name, sent)
 
 
 def give_roles(user: AbstractUser, groups: Collection[str]) -> None:
     """Give ``user`` the roles of these groups of the provider, and end those of its other groups. Roles that an
     administrator has given stay."""
     wanted = {ROLES[role] for group, role in settings.ROLES.items() if group == ANYBODY or group in groups}
-    provided = ProvidedGroup.objects.filter(user=user)
+    provided = SsoGroupMembership.objects.filter(user=user)
     names = provided.values_list("group__name", flat=True)
     if set(names.all()) == wanted:
         return
@@ -158,11 +158,11 @@ def give_roles(user: AbstractUser, groups: Collection[str]) -> None:
         if set(names.all()) == wanted:
             return  # a page sends several requests at once, and another one has done it
         for old in provided.exclude(group__name__in=wanted).select_related("group"):
-            if not old.by_hand:
+            if not old.assigned_manually:
                 user.groups.remove(old.group)
             old.delete()
         for group in Group.objects.filter(name__in=wanted).exclude(pk__in=provided.values("group")):
-            by_hand = user.groups.contains(group)
-            ProvidedGroup.objects.create(user=user, group=group, by_hand=by_hand)
+            assigned_manually = user.groups.contains(group)
+            SsoGroupMembership.objects.create(user=user, group=group, assigned_manually=assigned_manually)
             user.groups.add(group)
-        audit_log.note(BY, "people.role", user.get_username(), {"role": ", ".join(sorted(wanted))})
+        audit_log.note(BY, "user.role", user.get_username(), {"role": ", ".join(sorted(wanted))})

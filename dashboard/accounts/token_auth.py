@@ -29,7 +29,7 @@ async def user_of(request: HttpRequest, text: str) -> AbstractBaseUser:
     address = request.META.get("REMOTE_ADDR") or ""
     if token is None:
         wait = await rate_limit.take(rate_limit.of_token(address))
-        logger.warning("A token that does not work, from %s", address)
+        logger.warning("Invalid API token from %s", address)
         if wait:
             raise Refused(errors.problem("rate-limited"), math.ceil(wait))
         raise Refused(_NO_TOKEN)
@@ -46,6 +46,6 @@ async def holder(text: str) -> permissions.User:
 
 _NO_TOKEN = errors.problem(
     "not-authenticated",
-    "This token is not valid. It may have expired or been revoked, or its user was deactivated.",
-    "Create another one at /tokens.",
+    "Invalid API token. It may have expired or been revoked, or its user may be deactivated.",
+    "Create a new token at /tokens.",
 )

@@ -24,7 +24,7 @@ from django.middleware.csrf import rotate_token
 from django.utils import timezone
 from django.utils.crypto import salted_hmac
 
-from dashboard.models import Token
+from dashboard.models import AccessLink
 from dashboard.sharing import Person
 
 VIEWERS = "viewers"
@@ -46,8 +46,8 @@ So if somebody joins 2,000 times at once, this counts as 32 people. Over half a 
 In a class of 300 who join at once, about ten share the places of one person, which is enough.
 """
 
-NAME = re.compile(r"(viewer-[0-9a-f]{6})[0-9a-f]{4,6}")
-"""The first part of the name says who shares places. An earlier version had shorter names."""
+NAME = re.compile(r"(viewer-[0-9a-f]{6})[0-9a-f]{6}")
+"""The first part of the name says who shares places."""
 
 
 class Viewer(AnonymousUser):
@@ -94,7 +94,7 @@ class SessionStore(db.SessionStore):
         except signing.BadSignature:
             data = {}
         lately = timezone.now() - AFTER
-        if data and Token.objects.filter(seed=data[_LINK], revoked=None, expires__gt=lately).exists():
+        if data and AccessLink.objects.filter(seed=data[_LINK], revoked_at=None, expires_at__gt=lately).exists():
             return data
         self._session_key = None
         return {}
@@ -125,12 +125,12 @@ def new_name(address: str, now: float) -> str:
     return f"viewer-{salted_hmac(_SALT, group).hexdigest()[:6]}{secrets.token_hex(3)}"
 
 
-def sign_in(request: HttpRequest, link: Token, address: str) -> str:
+def sign_in(request: HttpRequest, link: AccessLink, address: str) -> str:
     """Start the session of a new viewer, who came by ``link`` from ``address``. Returns the name."""
     name = new_name(address, time.time())
     number = int(name.removeprefix("viewer-"), 16)
     request.session.flush()
     request.session.update({SESSION_KEY: str(number), BACKEND_SESSION_KEY: BACKEND, _LINK: link.seed})
-    request.session.set_expiry(link.expires + AFTER)
+    request.session.set_expiry(link.expires_at + AFTER)
     rotate_token(request)
     return name

@@ -74,7 +74,7 @@ api.add_router("/classroom", phones.lecturer)
 api.add_router("/alerts", alerts.router)
 api.add_router("/actions", actions.router)
 api.add_router("/tokens", tokens.router)
-api.add_router("/people", people.router)
+api.add_router("/users", people.router)
 api.add_router("/jobs", jobs.router)
 for several in (znodes, subtrees, decoders, audit):  # each has more than one address
     api.add_router("", several.router)
@@ -103,7 +103,7 @@ def invalid(request: HttpRequest, error: ValidationError) -> HttpResponse:
     missing = ", ".join(_place(found) for found in first if found["type"] == "missing")
     wrong = ", ".join(_place(found) for found in first if found["type"] != "missing")
     words = [f"Missing: {missing[:200]}."] if missing else []
-    words += [f"Unknown or not valid: {wrong[:200]}."] if wrong else []
+    words += [f"Unknown or invalid: {wrong[:200]}."] if wrong else []
     return errors.as_json(errors.problem("bad-request", " ".join(words), "/api/openapi.json describes all parameters."))
 
 

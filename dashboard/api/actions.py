@@ -24,14 +24,14 @@ from dashboard.accounts import audit_log, permissions
 from dashboard.accounts.audit_log import Result
 from dashboard.errors import Refused
 from dashboard.live.bridge_connection import CallFailed
-from dashboard.models import AuditRow
+from dashboard.models import AuditEntry
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.calls import PATIENCE
 
 WAIT_FOR_FIRST = 14.0
 """Seconds that a repeated request waits for the first one."""
 
-router = Router(tags=["me"])
+router = Router(tags=["audit"])
 
 logger = logging.getLogger(__name__)
 
@@ -66,7 +66,7 @@ class Command:
         """What an answer has besides ``problem``. It is read for each answer and kept nowhere."""
         return {}
 
-    def lost(self, hub: Any, row: AuditRow) -> None:
+    def lost(self, hub: Any, row: AuditEntry) -> None:
         """The result is unknown, and the row says so. Make sure that somebody finds it out."""
 
 
@@ -102,7 +102,7 @@ async def carry_out(request: HttpRequest, command: Command, status: int = 200) -
     return await asyncio.shield(task)
 
 
-async def written_down(request: HttpRequest, method: str, target: str, recorded: dict[str, Any]) -> AuditRow:
+async def written_down(request: HttpRequest, method: str, target: str, recorded: dict[str, Any]) -> AuditEntry:
     """Write the audit row before the action. Raise as `writing` does."""
     row = audit_row(request, method, target, recorded)
     with writing(row):
@@ -112,22 +112,22 @@ async def written_down(request: HttpRequest, method: str, target: str, recorded:
 
 def audit_row(
     request: HttpRequest, method: str, target: str, recorded: dict[str, Any], other_cluster: str = ""
-) -> AuditRow:
+) -> AuditEntry:
     """A new row, not written yet. The request's key is for the row of its own cluster."""
-    return AuditRow(
-        who=request.auth.get_username(),
-        address=request.META.get("REMOTE_ADDR") or "",
-        via=permissions.via(request.auth),
-        method=method,
+    return AuditEntry(
+        user=request.auth.get_username(),
+        client_ip=request.META.get("REMOTE_ADDR") or "",
+        api_token=permissions.via(request.auth),
+        action=method,
         cluster=other_cluster or clusters.of(request).name,
         target=target,
         parameters=json.dumps(recorded),
-        request=None if other_cluster else _key(request),
+        request_id=None if other_cluster else _key(request),
     )
 
 
 @contextlib.contextmanager
-def writing(row: AuditRow) -> Iterator[None]:
+def writing(row: AuditEntry) -> Iterator[None]:
     """While ``row`` is written. Raise `audit_log.Repeated` if the same request was sent with the same key, and
     `Refused` if the key was used for something else, or if the row cannot be written."""
     try:
@@ -139,20 +139,20 @@ def writing(row: AuditRow) -> Iterator[None]:
             ) from None
         raise
     except Exception:
-        logger.exception("The audit row of %s could not be written, so it was not called", row.method)
+        logger.exception("Could not write the audit log entry for %s; the action was not run", row.action)
         raise Refused(
             errors.problem(
                 "failed",
-                "This action cannot be written to the audit log, so nothing was done.",
-                "The log of the web process says why.",
+                "The action was not run because it could not be written to the audit log.",
+                "The web process log has the details.",
             )
         ) from None
 
 
 @contextlib.asynccontextmanager
-async def sending(row: AuditRow, words: Callable[[], str]) -> AsyncIterator[None]:
+async def sending(row: AuditEntry, words: Callable[[], str]) -> AsyncIterator[None]:
     """While a file is sent. Its audit row then says whether all of it was, and in ``words`` what is in it."""
-    result, code = Result.FAILED, "broken-off"
+    result, code = Result.FAILED, "interrupted"
     try:
         yield
         result, code = Result.OK, ""
@@ -160,48 +160,48 @@ async def sending(row: AuditRow, words: Callable[[], str]) -> AsyncIterator[None
         code = failed.problem.code
         raise
     finally:
-        await audit_log.close(row, result, {"words": words()}, code)
+        await audit_log.close(row, result, {"message": words()}, code)
 
 
-def _asked(row: AuditRow) -> tuple[object, ...]:
-    return row.method, row.cluster, row.target, json.loads(row.parameters)
+def _asked(row: AuditEntry) -> tuple[object, ...]:
+    return row.action, row.cluster, row.target, json.loads(row.parameters)
 
 
-async def _do(request: HttpRequest, command: Command, row: AuditRow, status: int) -> HttpResponse:
+async def _do(request: HttpRequest, command: Command, row: AuditEntry, status: int) -> HttpResponse:
     result, answer, code = Result.UNKNOWN, {"problem": as_dict(_LOST)}, _LOST.code
     try:
-        value = await command.do(hub(request), row.who)
+        value = await command.do(hub(request), row.user)
         result, answer, code = Result.OK, {"result": "ok", **value}, ""
     except CallFailed as failed:
         code = failed.problem.code
         result = Result.UNKNOWN if code == "unknown" else Result.FAILED
         answer = {"problem": as_dict(failed.problem)}
     except Exception:
-        logger.exception("The call of %s ended in an unexpected way", row.method)
+        logger.exception("Unexpected error in %s", row.action)
     finally:
         try:
             await audit_log.close(row, result, {"status": status, **answer}, code)
             if result == Result.UNKNOWN:
                 command.lost(hub(request).unasked, row)
         except Exception:
-            logger.exception("Row %s of the audit log stays without its result, %s", row.pk, result)
+            logger.exception("Could not store the result of audit log entry %s: %s", row.pk, result)
     return await _answer(request, command, row, answer, status)
 
 
-async def _first_answer(request: HttpRequest, command: Command, row: AuditRow) -> HttpResponse:
+async def _first_answer(request: HttpRequest, command: Command, row: AuditEntry) -> HttpResponse:
     """What the first request with this key was answered, once it has been."""
     give_up = asyncio.get_running_loop().time() + max(WAIT_FOR_FIRST, PATIENCE.get(command.method, 0) + 4)
-    while row.result == Result.OPEN:
+    while row.result == Result.PENDING:
         if asyncio.get_running_loop().time() > give_up:
             raise Refused(_LOST)
         await asyncio.sleep(0.1)
         row = await audit_log.read(row.pk)
-    answer = json.loads(row.answer)
+    answer = json.loads(row.response)
     return await _answer(request, command, row, answer, answer.pop("status"))
 
 
 async def _answer(
-    request: HttpRequest, command: Command, row: AuditRow, answer: dict[str, Any], status: int
+    request: HttpRequest, command: Command, row: AuditEntry, answer: dict[str, Any], status: int
 ) -> HttpResponse:
     if "problem" not in answer:
         return JsonResponse(answer, status=status)
@@ -218,7 +218,7 @@ def hub(request: HttpRequest) -> PersonsHub:
     found = getattr(request, "scope", {}).get("hub")
     if found is None:
         raise CallFailed(
-            errors.problem("bridge-unavailable", "Zooscope cannot reach the cluster now, so nothing was done.")
+            errors.problem("bridge-unavailable", "The bridge for this cluster is unavailable. Nothing was changed.")
         )
     return PersonsHub(found, request.auth)
 
@@ -287,26 +287,23 @@ _LOST = errors.problem(
     "The result was lost: the action may or may not have happened.",
     "Check the current state before you try again.",
 )
-_NO_ANSWER = errors.problem(
-    "bridge-unavailable", "Zooscope cannot reach the cluster now, so this is not known.", "Try again soon."
-)
+_NO_ANSWER = errors.problem("bridge-unavailable", "The bridge for this cluster did not respond.", "Try again shortly.")
 
 
-class Action(Schema):
-    result: Literal["", "ok", "failed", "unknown"]
-    """'' while it is running."""
-    verdict: Literal["", "applied", "not-applied", "cannot-tell"]
+class ActionStatus(Schema):
+    result: Literal["pending", "ok", "failed", "unknown"]
+    verdict: Literal["", "applied", "not-applied", "undetermined"]
     """What an unknown result turned out to be; '' until that is known."""
-    found: str
+    verdict_message: str
     """The explanation of the verdict."""
 
 
-@router.get("/{int:row}", response=Action, summary="The result of one of my actions")
-async def read(request: HttpRequest, row: int) -> Action:
-    found = await audit_log.of(request.auth.get_username(), row)
+@router.get("/{int:audit_id}", response=ActionStatus, summary="Get the outcome of one of your actions")
+async def read(request: HttpRequest, audit_id: int) -> ActionStatus:
+    found = await audit_log.of(request.auth.get_username(), audit_id)
     if found is None:
         raise Refused(errors.problem("no-such-action"))
-    return Action(result=found.result, verdict=found.verdict, found=found.found)
+    return ActionStatus(result=found.result, verdict=found.verdict, verdict_message=found.verdict_message)
 
 
 PAUSES = (0.5, 1.0, 2.0, 4.0, 8.0)
@@ -319,7 +316,7 @@ LONGEST = 280.0
 _verdicts_under_way: set[asyncio.Task[None]] = set()
 
 
-def find_verdict(hub: Any, row: AuditRow, question: dict[str, Any], method: str = "znode.verdict") -> None:
+def find_verdict(hub: Any, row: AuditEntry, question: dict[str, Any], method: str = "znode.verdict") -> None:
     """Find out in the background what became of a change whose result was lost, and write it into its row, once.
 
     ``question``: the parameters of ``method``, which is asked until there is an answer. Only questions are repeated,
@@ -331,23 +328,23 @@ def find_verdict(hub: Any, row: AuditRow, question: dict[str, Any], method: str 
     task.add_done_callback(_verdicts_under_way.discard)
 
 
-async def _find_verdict(hub: Any, row: AuditRow, question: dict[str, Any], method: str = "znode.verdict") -> None:
+async def _find_verdict(hub: Any, row: AuditEntry, question: dict[str, Any], method: str = "znode.verdict") -> None:
     """Ask until there is an answer, or too much time has passed; write the verdict."""
     give_up = asyncio.get_running_loop().time() + LONGEST
-    verdict = {"verdict": "cannot-tell", "words": f"The ensemble did not answer for {LONGEST / 60:.0f} minutes."}
+    verdict = {"verdict": "undetermined", "words": f"The ensemble did not respond for {LONGEST / 60:.0f} minutes."}
     turn = 0
     while asyncio.get_running_loop().time() < give_up:
         await asyncio.sleep(PAUSES[min(turn, len(PAUSES) - 1)])
         turn += 1
         try:
-            verdict = await hub.call(method, question, row.who)
+            verdict = await hub.call(method, question, row.user)
             break
         except CallFailed as failed:
-            logger.info("The result of row %s is not known yet: %s", row.pk, failed.problem.code)
+            logger.info("The outcome of audit log entry %s is still unknown: %s", row.pk, failed.problem.code)
             if failed.problem.code in ("bad-request", "no-such-method"):
-                verdict = {"verdict": "cannot-tell", "words": failed.problem.message}
+                verdict = {"verdict": "undetermined", "words": failed.problem.message}
                 break
     try:
         await audit_log.judge(row, verdict["verdict"], verdict["words"])
     except Exception:
-        logger.exception("Row %s of the audit log stays without its verdict, %s", row.pk, verdict["verdict"])
+        logger.exception("Could not store the verdict of audit log entry %s: %s", row.pk, verdict["verdict"])

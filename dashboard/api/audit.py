@@ -19,13 +19,13 @@ Text = Annotated[str, Field(max_length=4_096)]
 Stream = Callable[[Filters, User], AsyncIterator[str]]
 
 
-class RowsWanted(Schema):
-    who: Text = ""
-    method: Text = ""
+class AuditQuery(Schema):
+    user: Text = ""
+    action: Text = ""
     path: Text = ""
     """The znode, or one below it; also if something was copied or moved there."""
     result: Text = ""
-    """'ok', 'failed', 'unknown' or 'open'"""
+    """'ok', 'failed', 'unknown' or 'pending'"""
     since: Text = ""
     until: Text = ""
     """ISO 8601, in UTC unless it says otherwise."""
@@ -34,60 +34,60 @@ class RowsWanted(Schema):
         return Filters(**self.model_dump(include=set(Filters.__dataclass_fields__)))
 
 
-class PageWanted(RowsWanted):
+class AuditPageQuery(AuditQuery):
     before: Annotated[int, Field(ge=1, lt=1 << 63)] | None = None
     """``next`` of the last page."""
     limit: Annotated[int, Field(ge=1, le=500)] = 100
 
 
-class Row(Schema):
-    """Times are in ISO 8601. ``parameters`` and ``answer`` have only the length and a digest of data."""
+class AuditEntry(Schema):
+    """Times are in ISO 8601. Znode data is recorded only as its length and digest."""
 
     id: int
     at: str
-    who: str
-    via: str
-    address: str
-    method: str
+    user: str
+    api_token: str
+    client_ip: str
+    action: str
     cluster: str
     target: str
     result: str
     code: str
-    ended: str | None
+    ended_at: str | None
     verdict: str
-    found: str
+    verdict_message: str
     parameters: Any
-    answer: Any
+    response: Any
 
 
-class Rows(Schema):
-    rows: list[Row]
+class AuditPage(Schema):
+    entries: list[AuditEntry]
     next: int | None
     """Send this as ``before`` to get older rows; null at the end."""
 
 
-@router.get("/audit", response=Rows, summary="Rows of the audit log, newest first")
-async def rows(request: HttpRequest, wanted: Query[PageWanted]) -> HttpResponse:
+@router.get("/audit", response=AuditPage, summary="List audit log entries, newest first")
+async def list_entries(request: HttpRequest, wanted: Query[AuditPageQuery]) -> HttpResponse:
     reach = await _may(request)
     with _understood():
         listed, following = await audit_search.page(wanted.filters(), reach, wanted.before, wanted.limit)
-    return JsonResponse({"rows": [audit_search.told(row) for row in listed], "next": following})
+    return JsonResponse({"entries": [audit_search.told(row) for row in listed], "next": following})
 
 
-@router.get("/audit.csv", summary="The audit log as CSV", openapi_extra=file_of("text/csv"))
-async def as_csv(request: HttpRequest, wanted: Query[RowsWanted]) -> Any:
+@router.get("/audit.csv", summary="Export the audit log as CSV", openapi_extra=file_of("text/csv"))
+async def as_csv(request: HttpRequest, wanted: Query[AuditQuery]) -> Any:
     return await _file(request, wanted, audit_search.as_csv, "csv", "text/csv; charset=utf-8")
 
 
 @router.get(
-    "/audit.json", summary="The audit log as JSON", openapi_extra=file_of("application/json", {"type": "array"})
+    "/audit.json", summary="Export the audit log as JSON", openapi_extra=file_of("application/json", {"type": "array"})
 )
-async def as_json(request: HttpRequest, wanted: Query[RowsWanted]) -> Any:
+async def as_json(request: HttpRequest, wanted: Query[AuditQuery]) -> Any:
     return await _file(request, wanted, audit_search.as_json, "json", "application/json")
 
 
 async def _file(
-    request: HttpRequest, wanted: RowsWanted, stream: Stream, ending: str, kind: str
+    request: HttpRequest, wanted: AuditQuery, stream: Stream, ending: str, kind: str
 ) -> StreamingHttpResponse:
     reach = await _may(request)
     with _understood():
@@ -110,4 +110,4 @@ class _understood:  # noqa: N801 - reads as a word
 
     def __exit__(self, kind: object, error: object, trace: object) -> None:
         if isinstance(error, BadFilter):
-            raise Refused(errors.problem("bad-request", str(error), "See /api/openapi.json.")) from None
+            raise Refused(errors.problem("bad-request", str(error), "See /api/docs.")) from None

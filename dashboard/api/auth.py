@@ -55,8 +55,8 @@ async def _read(request: HttpRequest, user: AbstractBaseUser) -> None:
         async with bodies.take(_person(request, user)):
             request._body = b"".join([piece async for piece in body])
     except Full:
-        words = "Too many large requests are being sent at the same time."
-        raise Refused(errors.problem("too-many", words, "Send it again in a minute.")) from None
+        words = "Too many large requests are in progress."
+        raise Refused(errors.problem("too-many", words, "Try again in a minute.")) from None
 
 
 def asking(request: HttpRequest, *, acts: bool = False) -> Person:

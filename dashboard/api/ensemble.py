@@ -10,7 +10,7 @@ from pydantic import ConfigDict, Field
 
 from dashboard import errors
 from dashboard.accounts import permissions
-from dashboard.accounts.audit_log import AuditRow
+from dashboard.accounts.audit_log import AuditEntry
 from dashboard.api import actions
 from dashboard.api.actions import Command, Nothing, act, ask, carry_out
 from dashboard.api.schemas import Acted, answers
@@ -66,9 +66,9 @@ class Reconfiguration(Command):
         return await super().do(hub, who)
 
     async def beside(self, hub: Any, problem: Problem, row: int) -> dict[str, Any]:
-        return {"row": row} if problem.code == "unknown" else {}
+        return {"audit_id": row} if problem.code == "unknown" else {}
 
-    def lost(self, hub: Any, row: AuditRow) -> None:
+    def lost(self, hub: Any, row: AuditEntry) -> None:
         question = {"wanted": self.parameters, "at": self.began}
         actions.find_verdict(hub, row, question, method="ensemble.verdict")
 

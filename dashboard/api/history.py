@@ -179,7 +179,7 @@ Pairs = tuple[list[tuple[Item | None, Item | None]], Differences]
 
 
 async def _written(
-    first: Pairs, pages: AsyncIterator[Pairs], head: dict[str, Any], row: audit_log.AuditRow
+    first: Pairs, pages: AsyncIterator[Pairs], head: dict[str, Any], row: audit_log.AuditEntry
 ) -> AsyncIterator[bytes]:
     """The file, piece by piece. One that was broken off lacks its last line."""
     count = 0

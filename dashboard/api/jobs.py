@@ -472,7 +472,7 @@ async def read(request: HttpRequest, id: JobId) -> HttpResponse:
 @router.post("/{id}/cancel", response=Begun, summary="Stop a job after its current step")
 async def cancel(request: HttpRequest, id: JobId) -> HttpResponse:
     job = await _visible(request, id)
-    if job.who != request.auth.get_username() and not await permissions.allows(request.auth, job.kind, job.path):
+    if job.user != request.auth.get_username() and not await permissions.allows(request.auth, job.kind, job.path):
         raise Refused(
             errors.problem(
                 "not-permitted",
@@ -486,7 +486,7 @@ async def cancel(request: HttpRequest, id: JobId) -> HttpResponse:
 
 async def _visible(request: HttpRequest, id: str) -> models.Job:
     job = await _found(request, id)
-    mine = job is not None and job.who == request.auth.get_username()
+    mine = job is not None and job.user == request.auth.get_username()
     if job is None or job_rows.is_withheld(job, clusters.of(request)) or not (mine or await _sees_others(request)):
         raise Refused(errors.problem("no-such-job", "There is no job with this id that you may see.", "See /api/jobs."))
     return job
@@ -540,7 +540,7 @@ async def _begin(
 ) -> HttpResponse:
     job = models.Job(
         kind=kind,
-        who=request.auth.get_username(),
+        user=request.auth.get_username(),
         cluster=clusters.of(request).name,
         path=path,
         parameters=json.dumps(parameters),
@@ -548,10 +548,10 @@ async def _begin(
     )
     if there is not None:
         source = {**parameters, "from": _told(clusters.of(request))}
-        job.row_there = actions.audit_row(request, kind, there.path, source, there.cluster.name)
+        job.target_audit_entry = actions.audit_row(request, kind, there.path, source, there.cluster.name)
     if audited:
-        job.row = actions.audit_row(request, kind, path, parameters)
-        with actions.writing(job.row):
+        job.audit_entry = actions.audit_row(request, kind, path, parameters)
+        with actions.writing(job.audit_entry):
             await job_rows.opened(job)
     else:
         await job_rows.opened(job)
@@ -562,7 +562,7 @@ async def _begin(
         raise await _refused(job, runner.CROWDED) from None
     except (CallFailed, Refused) as failed:
         raise await _refused(job, failed.problem) from None
-    runner.begin(job, Asking(hub, job.who), make, turn)
+    runner.begin(job, Asking(hub, job.user), make, turn)
     return accepted(job)
 
 
@@ -575,14 +575,14 @@ def shown(job: models.Job) -> dict[str, Any]:
     found: dict[str, Any] = {
         "id": str(job.pk),
         "kind": job.kind,
-        "who": job.who,
+        "who": job.user,
         "path": job.path,
         "parameters": json.loads(job.parameters),
         "state": job.state,
         "done": job.done,
-        "words": job.words,
+        "words": job.message,
         "cancelling": job.cancelling,
-        "begun": job.begun.timestamp() * 1000,
+        "begun": job.started_at.timestamp() * 1000,
     }
     if job.total is not None:
         found["total"] = job.total
@@ -590,12 +590,12 @@ def shown(job: models.Job) -> dict[str, Any]:
         found["problem"] = {"hint": "", **json.loads(job.problem)}
     if job.report:
         found["report"] = json.loads(job.report)
-    if job.ended is not None:
-        found["ended"] = job.ended.timestamp() * 1000
+    if job.ended_at is not None:
+        found["ended"] = job.ended_at.timestamp() * 1000
     return found
 
 
-async def _first(row: audit_log.AuditRow) -> HttpResponse:
+async def _first(row: audit_log.AuditEntry) -> HttpResponse:
     job = await job_rows.of_row(row)
     if job is None:
         raise Refused(

@@ -29,15 +29,15 @@ class Me(Schema):
     """Paths that nobody can change."""
     read_only: bool
     """Whether this Zooscope was started without --allow-changes, so that nobody can change the tree."""
-    signs_in: bool
+    has_zookeeper_auth: bool
     """Whether Zooscope has an identity in the ensemble. Without one, the scheme 'auth' in an ACL means nobody."""
-    copies_to: list[str] = []
+    copy_targets: list[str] = []
     """Other clusters of this Zooscope to which I may copy subtrees."""
-    join: str = ""
+    invite_url: str = ""
     """The link for viewers, which operators can pass on."""
 
 
-@router.get("", response=Me, summary="Who I am and what I may do")
+@router.get("", response=Me, summary="Get the current user and their permissions")
 async def me(request: HttpRequest) -> Me:
     cluster = clusters.of(request)
     rights = await permissions.rights(request.auth)
@@ -50,13 +50,13 @@ async def me(request: HttpRequest) -> Me:
         grants=[Granted(permission=permission, prefix=prefix) for permission, prefix in rights.grants],
         protected=permissions.protected(cluster),
         read_only=not cluster.allow_changes,
-        signs_in=cluster.signs_in,
-        copies_to=[
+        has_zookeeper_auth=cluster.signs_in,
+        copy_targets=[
             other.name
             for other, _ in clusters.others(request)
             if "subtree.copy" in (await permissions.rights(permissions.on_other_cluster(request.auth, other))).names
         ],
-        join=f"{_base(request)}/join/{await sync_to_async(invitations.viewers_token)()}" if passes_on else "",
+        invite_url=f"{_base(request)}/invite/{await sync_to_async(invitations.viewers_token)()}" if passes_on else "",
     )
 
 

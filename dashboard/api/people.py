@@ -1,4 +1,4 @@
-"""/api/people: who may come in, and what they may do. The same as ``zooscope users``, for people with
+"""/api/users: who may come in, and what they may do. The same as ``zooscope users``, for people with
 ``users.manage``."""
 
 from datetime import datetime
@@ -15,70 +15,70 @@ from dashboard.accounts.managing import Manager, NobodyLeft
 from dashboard.accounts.people import CannotChange
 from dashboard.errors import Refused
 
-router = Router(tags=["people"])
+router = Router(tags=["users"])
 
 Text = Annotated[str, Field(max_length=4_096)]
 
 
-class PersonsGrant(Schema):
+class PermissionGrant(Schema):
     permission: str
-    below: str
+    prefix: str
     """The permission holds at this path and below; '/' means everywhere."""
     cluster: str
     """'' means all clusters."""
 
 
-class NamedPerson(Schema):
+class User(Schema):
     name: str
     role: str
     """'viewer', 'operator', 'admin' or ''"""
-    provided: bool
+    role_from_sso: bool
     """Whether single sign-on gives the role. Then it comes back if it is changed here."""
     active: bool
-    way: str
-    """How the person logs in: 'password', 'company' (single sign-on) or ''."""
-    since: datetime
-    seen: datetime | None
-    """When the person last had a page open, to the minute."""
-    grants: list[PersonsGrant]
+    auth_method: str
+    """How the person logs in: 'password', 'sso' or ''."""
+    created_at: datetime
+    last_seen_at: datetime | None
+    """When the user last had a page open, to the minute."""
+    grants: list[PermissionGrant]
 
 
-class NamedGroup(Schema):
+class Group(Schema):
     name: str
-    grants: list[PersonsGrant]
+    grants: list[PermissionGrant]
 
 
-class OpenLink(Schema):
+class AccessLink(Schema):
     id: int
     role: str
-    since: datetime
-    seen: datetime | None
+    created_at: datetime
+    last_used_at: datetime | None
     """When somebody last came by it."""
-    expires: datetime
-    logged_in: bool
+    expires_at: datetime
+    signed_in: bool
     """Whether the operator who came by it is still logged in."""
 
 
-class ValidToken(Schema):
+class ActiveToken(Schema):
     id: int
     name: str
-    who: str
-    beginning: str
+    user: str
+    prefix: str
     scopes: list[str]
-    since: datetime
-    seen: datetime | None
-    expires: datetime
+    created_at: datetime
+    last_used_at: datetime | None
+    expires_at: datetime
 
 
-class Everybody(Schema):
-    people: list[NamedPerson]
-    groups: list[NamedGroup]
-    links: list[OpenLink]
-    tokens: list[ValidToken]
+class UserDirectory(Schema):
+    users: list[User]
+    groups: list[Group]
+    links: list[AccessLink]
+    tokens: list[ActiveToken]
 
 
-class PeopleWanted(Schema):
-    """Each action takes some of these: ``name`` with ``password`` and ``role`` to add somebody, and so on."""
+class UserActionRequest(Schema):
+    """Each action accepts a subset of these fields. For example, ``add`` takes name, password and role."""
 
     model_config = ConfigDict(extra="forbid", strict=True)
 
@@ -86,7 +86,7 @@ class PeopleWanted(Schema):
     role: Text = ""
     password: Text = ""
     permission: Text = ""
-    below: Text = "/"
+    prefix: Text = "/"
     cluster: Text = ""
     group: bool = False
     """Whether ``name`` is a group."""
@@ -96,28 +96,30 @@ class PeopleWanted(Schema):
     """Do it even if nobody can manage people after it."""
 
 
-class PeopleChanged(Schema):
+class UserActionResult(Schema):
     result: Literal["ok"] = "ok"
 
 
-@router.get("", response=Everybody, summary="Who may come in")
-async def everybody(request: HttpRequest) -> dict[str, Any]:
+@router.get("", response=UserDirectory, summary="List users, groups, links and API tokens")
+async def list_users(request: HttpRequest) -> dict[str, Any]:
     return await sync_to_async(lambda: _manager(request).everything())()
 
 
-@router.post("/{action}", response=PeopleChanged, summary="Add somebody, change what they may do, or take it away")
-async def change(request: HttpRequest, action: str, body: PeopleWanted) -> PeopleChanged:
+@router.post("/{action}", response=UserActionResult, summary="Create a user, or change or revoke access")
+async def change(request: HttpRequest, action: str, body: UserActionRequest) -> UserActionResult:
     if action not in managing.ACTS:
-        text = f"Actions on people: {', '.join(managing.ACTS)}."
-        raise Refused(errors.problem("no-such-method", "There is no such action on people.", text))
+        text = f"Available actions: {', '.join(managing.ACTS)}."
+        raise Refused(errors.problem("no-such-method", "Unknown user management action.", text))
     given = body.model_dump(exclude_unset=True, exclude={"force"})
     try:
         await sync_to_async(lambda: _manager(request).carry_out(action, given, body.force))()
     except NobodyLeft as alone:
-        raise Refused(errors.problem("last-administrator", str(alone), "Send 'force' to do it anyway.")) from None
+        raise Refused(
+            errors.problem("last-administrator", str(alone), "Set 'force' to true to proceed anyway.")
+        ) from None
     except CannotChange as refused:
         raise Refused(errors.problem("bad-request", str(refused), "Nothing was changed.")) from None
-    return PeopleChanged()
+    return UserActionResult()
 
 
 def _manager(request: HttpRequest) -> Manager:

@@ -25,7 +25,7 @@ from dashboard.api.history import Time, told
 from dashboard.api.schemas import answers, file_of
 from dashboard.assets import NotBuilt
 from dashboard.errors import Refused
-from dashboard.models import AuditRow
+from dashboard.models import AuditEntry
 from zkbridge.protocol.past_tree import RecordedTree
 from zkbridge.protocol.recording import MOST_PARTS, Overview, Stretch
 
@@ -253,7 +253,7 @@ def _lasting(ms: float) -> str:
     return f"{ms / 1000:.0f} seconds"
 
 
-async def _audited(parts: AsyncIterator[str], row: AuditRow, tree: RecordedTree) -> AsyncIterator[str]:
+async def _audited(parts: AsyncIterator[str], row: AuditEntry, tree: RecordedTree) -> AsyncIterator[str]:
     size = 0
 
     def words() -> str:

@@ -114,11 +114,11 @@ class Problem(Schema):
 
 
 class Failure(Schema):
-    """``row``: if the result is unknown, the number for /api/actions. ``now``: what the znode has now, if the version
-    was wrong."""
+    """An error. If the outcome is unknown, ``audit_id`` identifies the action at /api/actions. After a version
+    conflict, ``now`` is the current state of the znode."""
 
     problem: Problem
-    row: int | None = None
+    audit_id: int | None = None
     now: dict[str, Any] | None = None
 
 
@@ -185,7 +185,7 @@ class Described(NinjaAPI):
         _, passed_on = msgspec.json.schema_components(PASSED_ON, ref_template="#/components/schemas/{name}")
         parts["schemas"] = passed_on | parts["schemas"] | _definitions(Failure)
         parts["securitySchemes"] = {
-            "token": {"type": "http", "scheme": "bearer", "description": "The token of a script, from /tokens."},
+            "token": {"type": "http", "scheme": "bearer", "description": "An API token, created at /tokens."},
             "session": {"type": "apiKey", "in": "cookie", "name": settings.SESSION_COOKIE_NAME},
         }
         for verbs in schema["paths"].values():
@@ -230,7 +230,7 @@ def _definitions(model: type[Schema]) -> dict[str, Any]:
 
 
 _REFUSED = {
-    "description": "Either nothing was done, or the result is not known. The problem says which.",
+    "description": "The request failed and nothing was changed, unless the error code is 'unknown'.",
     "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Failure"}}},
 }
 
@@ -267,7 +267,7 @@ def decoded(body: bytes) -> str:
 
 
 _UNREADABLE = errors.problem(
-    "bad-request", "The body is not JSON, has half a character in it, or is nested too deeply.", "Nothing was done."
+    "bad-request", "The body is not valid JSON, contains invalid Unicode, or is nested too deeply.", "Nothing was done."
 )
 
 
@@ -280,8 +280,8 @@ class BoundedParser(Parser):
             return super().parse_body(request)
         text = decoded(request.body)
         if len(text) - len(value_in(text).decode()) > settings.MAX_BODY:
-            words = "The body is too large, even without the value of data."
-            hint = f"Send at most {settings.MAX_BODY // 1024:,} KB beside that value."
+            words = "The body is too large, even excluding data.value."
+            hint = f"Send at most {settings.MAX_BODY // 1024:,} KiB in addition to data.value."
             raise Refused(errors.problem("too-large", words, hint))
         fields = _fields.decode(text)
         return json.loads(_encoder.encode({**fields, "data": {**_fields.decode(fields["data"]), "value": None}}))
@@ -305,7 +305,7 @@ class Data(Schema):
         try:
             value = msgspec.json.decode(sent, type=str)
         except msgspec.ValidationError:
-            raise self._bad("its value is not text") from None
+            raise self._bad("the value must be a string") from None
         try:
             if self.encoding == "text":
                 return value.encode()
@@ -313,11 +313,11 @@ class Data(Schema):
                 return bytes.fromhex(value)
             return base64.b64decode(value, validate=True)
         except (ValueError, binascii.Error):
-            raise self._bad(f"its value is not {self.encoding}") from None
+            raise self._bad("the value cannot be decoded") from None
 
     def _bad(self, why: str) -> Refused:
         return Refused(
-            errors.problem("bad-request", f"The data are not valid {self.encoding}: {why}.", "Nothing was done.")
+            errors.problem("bad-request", f"The data is not valid {self.encoding}: {why}.", "Nothing was done.")
         )
 
 

@@ -11,7 +11,7 @@ from pydantic import ConfigDict, Field
 
 from dashboard import errors
 from dashboard.accounts import permissions
-from dashboard.accounts.audit_log import AuditRow
+from dashboard.accounts.audit_log import AuditEntry
 from dashboard.api import actions
 from dashboard.api.actions import Command, ask, carry_out
 from dashboard.api.schemas import answers
@@ -48,9 +48,9 @@ class End(Command):
         return value
 
     async def beside(self, hub: Any, problem: Problem, row: int) -> dict[str, Any]:
-        return {"row": row} if problem.code == "unknown" else {}
+        return {"audit_id": row} if problem.code == "unknown" else {}
 
-    def lost(self, hub: Any, row: AuditRow) -> None:
+    def lost(self, hub: Any, row: AuditEntry) -> None:
         question = {"id": self.target, "at": time.time() * 1000, "owned": self.parameters.get("owned", 0)}
         actions.find_verdict(hub, row, question, "session.verdict")
 

@@ -126,7 +126,7 @@ def _name(cluster: str, path: str, at: datetime) -> str:
     return "-".join(filter(None, (cluster, said, f"{at:%Y%m%d-%H%M%S}"))) + ".ndjson"
 
 
-async def _written(pages: AsyncIterator[list[Item]], header: Header, row: audit_log.AuditRow) -> AsyncIterator[bytes]:
+async def _written(pages: AsyncIterator[list[Item]], header: Header, row: audit_log.AuditEntry) -> AsyncIterator[bytes]:
     """The file, piece by piece. One that was broken off lacks its last line, and so is known to be cut."""
     writer = Writer()
     async with actions.sending(row, lambda: _told(writer)):

@@ -21,18 +21,18 @@ router = Router(tags=["tokens"])
 class Token(Schema):
     id: int
     name: str
-    beginning: str
+    prefix: str
     """Its first characters."""
     scopes: list[str]
     state: str
-    """'works', 'revoked' or 'expired'"""
-    made: datetime
-    expires: datetime
-    used: datetime | None
+    """'active', 'revoked' or 'expired'"""
+    created_at: datetime
+    expires_at: datetime
+    last_used_at: datetime | None
     """When it was last used, to the minute."""
 
 
-class Made(Token):
+class CreatedToken(Token):
     token: str
     """The token itself. No other answer has it."""
 
@@ -41,7 +41,7 @@ _SCOPES: dict[str, Any] = {"items": {"type": "string", "enum": list(PERMISSIONS)
 """For who reads the description. What else is sent is refused by `dashboard.accounts.api_tokens`, in words."""
 
 
-class TokenWanted(Schema):
+class TokenRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
     name: Annotated[str, Field(max_length=api_tokens.LONGEST_NAME, json_schema_extra={"minLength": 1})]
@@ -51,40 +51,42 @@ class TokenWanted(Schema):
     """30 by default. Tokens of people who came by a link last one day."""
 
 
-class Revoked(Schema):
+class TokenRevoked(Schema):
     result: str = "ok"
 
 
-@router.get("", response=list[Token], summary="My tokens")
-async def listed(request: HttpRequest) -> list[Token]:
+@router.get("", response=list[Token], summary="List your API tokens")
+async def list_tokens(request: HttpRequest) -> list[Token]:
     return [_told(token) for token in await sync_to_async(api_tokens.listed)(_at_a_page(request))]
 
 
-@router.post("", response={201: Made}, summary="Make a token")
-async def make(request: HttpRequest, body: TokenWanted) -> Status[Made]:
+@router.post("", response={201: CreatedToken}, summary="Create an API token")
+async def create(request: HttpRequest, body: TokenRequest) -> Status[CreatedToken]:
     user, link = _at_a_page(request), await request.session.aget(LINK)
     try:
         token, text = await sync_to_async(api_tokens.make)(
             user, body.name, body.scopes, body.days, user.get_username(), link
         )
     except api_tokens.BadToken as refused:
-        raise Refused(errors.problem("bad-request", str(refused), "See /api/openapi.json.")) from None
-    return Status(201, Made(**_told(token).model_dump(), token=text))
+        raise Refused(errors.problem("bad-request", str(refused), "See /api/docs.")) from None
+    return Status(201, CreatedToken(**_told(token).model_dump(), token=text))
 
 
-@router.delete("/{int:id}", response=Revoked, summary="Revoke a token")
-async def revoke(request: HttpRequest, id: int) -> Revoked:
+@router.delete("/{int:id}", response=TokenRevoked, summary="Revoke an API token")
+async def revoke(request: HttpRequest, id: int) -> TokenRevoked:
     user = _at_a_page(request)
     if not await sync_to_async(api_tokens.revoke)(user, id, user.get_username()):
-        raise Refused(errors.problem("no-such-token", "You have no valid token with this number.", "See /tokens."))
-    return Revoked()
+        raise Refused(errors.problem("no-such-token", "You have no active API token with this ID.", "See /tokens."))
+    return TokenRevoked()
 
 
 def _at_a_page(request: HttpRequest):  # type: ignore[no-untyped-def]
     """Who asks, where they do so themselves: a token must not make others that outlive it."""
     if permissions.is_script(request.auth):
         raise Refused(
-            errors.problem("not-permitted", "You cannot manage tokens with a token.", "Log in and use /tokens.")
+            errors.problem(
+                "not-permitted", "API tokens cannot be used to manage API tokens.", "Sign in and open /tokens."
+            )
         )
     return request.auth
 
@@ -93,10 +95,10 @@ def _told(token: ApiToken) -> Token:
     return Token(
         id=token.pk,
         name=token.name,
-        beginning=token.beginning,
+        prefix=token.prefix,
         scopes=api_tokens.scopes(token),
         state=api_tokens.state(token),
-        made=token.made,
-        expires=token.expires,
-        used=token.used,
+        created_at=token.created_at,
+        expires_at=token.expires_at,
+        last_used_at=token.last_used_at,
     )

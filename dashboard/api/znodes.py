@@ -22,7 +22,7 @@ from dashboard.api.schemas import NONE, Data, ZnodePath, file_of
 from dashboard.errors import Refused
 from dashboard.jobs.subtree import parent_of
 from dashboard.live.bridge_connection import CallFailed
-from dashboard.models import AuditRow
+from dashboard.models import AuditEntry
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.editing import Ace, Named, Whole
 from zkbridge.protocol.topics import BadTopic, check_new, check_path
@@ -365,12 +365,12 @@ class Change(Command):
 
     async def beside(self, hub: Any, problem: Problem, row: int) -> dict[str, Any]:
         if problem.code == "unknown":
-            return {"row": row}
+            return {"audit_id": row}
         if problem.code == "wrong-version" and self.method == "znode.set":
             return {"now": await self._now(hub)}
         return {}
 
-    def lost(self, hub: Any, row: AuditRow) -> None:
+    def lost(self, hub: Any, row: AuditEntry) -> None:
         actions.find_verdict(hub, row, {"method": self.method, "params": self.parameters, "mark": self.mark})
 
     async def _now(self, hub: Any) -> dict[str, Any]:

@@ -17,7 +17,7 @@ from django.utils import timezone
 
 from dashboard.accounts import audit_log
 from dashboard.jobs.context import Outcome
-from dashboard.models import AuditRow, Job
+from dashboard.models import AuditEntry, Job
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.clusters import Cluster
@@ -47,7 +47,9 @@ def opened(job: Job) -> None:
 @sync_to_async
 def touched(pk: UUID, done: int, total: int | None, words: str) -> None:
     """Write the progress of a job, which also shows that its worker is alive."""
-    Job.objects.filter(pk=pk, state=Job.State.RUNNING).update(done=done, total=total, words=words, seen=timezone.now())
+    Job.objects.filter(pk=pk, state=Job.State.RUNNING).update(
+        done=done, total=total, message=words, last_seen_at=timezone.now()
+    )
 
 
 async def to_stop(pk: UUID) -> bool:
@@ -63,13 +65,13 @@ def ended(pk: UUID, outcome: Outcome, done: int, total: int | None) -> bool:
     return (
         running.update(
             state=outcome.state,
-            words=outcome.words,
+            message=outcome.words,
             problem=problem_text(outcome.problem),
             done=done,
             total=total,
             report=json.dumps(outcome.report) if outcome.report else "",
-            seen=now,
-            ended=now,
+            last_seen_at=now,
+            ended_at=now,
         )
         == 1
     )
@@ -78,7 +80,7 @@ def ended(pk: UUID, outcome: Outcome, done: int, total: int | None) -> bool:
 async def find_abandoned() -> None:
     """Mark jobs whose process has ended: their result is not known."""
     for job in await _abandon():
-        answer = {"job": str(job.pk), "words": job.words, "problem": msgspec.to_builtins(ABANDONED)}
+        answer = {"job": str(job.pk), "message": job.message, "problem": msgspec.to_builtins(ABANDONED)}
         for row in job.rows:
             with contextlib.suppress(audit_log.Immutable):  # its worker had come as far as that
                 await audit_log.close(row, audit_log.Result.UNKNOWN, answer, ABANDONED.code)
@@ -86,8 +88,8 @@ async def find_abandoned() -> None:
 
 @sync_to_async
 def _abandon() -> list[Job]:
-    late = Job.objects.filter(state=Job.State.RUNNING, seen__lt=timezone.now() - LOST_AFTER).select_related(
-        "row", "row_there"
+    late = Job.objects.filter(state=Job.State.RUNNING, last_seen_at__lt=timezone.now() - LOST_AFTER).select_related(
+        "audit_entry", "target_audit_entry"
     )
     return [job for job in late if _abandoned(job)]
 
@@ -95,8 +97,8 @@ def _abandon() -> list[Job]:
 def _abandoned(job: Job) -> bool:
     now = timezone.now()
     return (
-        Job.objects.filter(pk=job.pk, state=Job.State.RUNNING, seen=job.seen).update(
-            state=Job.State.UNKNOWN, problem=problem_text(ABANDONED), ended=now
+        Job.objects.filter(pk=job.pk, state=Job.State.RUNNING, last_seen_at=job.last_seen_at).update(
+            state=Job.State.UNKNOWN, problem=problem_text(ABANDONED), ended_at=now
         )
         == 1
     )
@@ -112,22 +114,22 @@ async def read(pk: UUID, cluster: str) -> Job | None:
     return await Job.objects.filter(pk=pk, cluster=cluster).afirst()
 
 
-async def of_row(row: AuditRow) -> Job | None:
+async def of_row(row: AuditEntry) -> Job | None:
     """The job of an audit row."""
-    return await Job.objects.filter(row=row).afirst()
+    return await Job.objects.filter(audit_entry=row).afirst()
 
 
 @sync_to_async
 def newest(cluster: str, who: str | None, limit: int) -> list[Job]:
     """The latest jobs on a cluster, of one person or of all."""
     jobs = Job.objects.filter(cluster=cluster)
-    return list((jobs if who is None else jobs.filter(who=who))[:limit])
+    return list((jobs if who is None else jobs.filter(user=who))[:limit])
 
 
 def is_withheld(job: Job, cluster: Cluster) -> bool:
     """Return whether a job may have reported on a path before that path was hidden or redacted."""
     restricted = (*cluster.hidden, *cluster.redacted)
-    if not restricted or job.begun >= CONFIGURED_AT:
+    if not restricted or job.started_at >= CONFIGURED_AT:
         return False
     values = (job.path, *json.loads(job.parameters or "{}").values())
     paths = [value for value in values if isinstance(value, str) and value.startswith("/")]

@@ -13,7 +13,7 @@ from dashboard.accounts.audit_log import Result
 from dashboard.jobs.context import Asking, Cancelled, JobContext, Lost, Outcome, Stopped
 from dashboard.jobs.job_rows import ended, to_stop, touched
 from dashboard.live.bridge_connection import CallFailed
-from dashboard.models import AuditRow, Job
+from dashboard.models import AuditEntry, Job
 from dashboard.sharing import Full, Turn, Turns
 from zkbridge.protocol.base import Problem
 
@@ -120,7 +120,7 @@ async def _pace(job: Job, context: JobContext, turn: Turn) -> None:
         await asyncio.sleep(PACE)
 
 
-async def _close(row: AuditRow, job: Job, outcome: Outcome) -> None:
+async def _close(row: AuditEntry, job: Job, outcome: Outcome) -> None:
     result = {"done": Result.OK, "unknown": Result.UNKNOWN}.get(outcome.state, Result.FAILED)
     code = outcome.problem.code if outcome.problem is not None else outcome.state if outcome.state != "done" else ""
-    await audit_log.close(row, result, {"job": str(job.pk), "words": outcome.words}, code)
+    await audit_log.close(row, result, {"job": str(job.pk), "message": outcome.words}, code)

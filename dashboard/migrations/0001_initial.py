@@ -1,35 +1,40 @@
+import uuid
+
+import django.db.models.deletion
 import django.utils.timezone
+from django.conf import settings
 from django.db import migrations, models
 
-METHODS = [
-    "node.add",
-    "node.stop",
-    "node.kill",
-    "node.pause",
-    "node.resume",
-    "node.dismiss",
-    "server.kill",
-    "server.start",
-]
+from zkbridge.protocol.calls import PERMISSIONS, VIEW
+
+# A permission that is added after a release also needs a data migration that gives it to the existing groups.
+ALL_PERMISSIONS = (*PERMISSIONS, VIEW)
+ADMIN_ONLY_PERMISSIONS = {"alerts.change", "users.manage", "ensemble.reconfig"}
+GROUP_PERMISSIONS = {
+    "viewers": {VIEW},
+    "operators": set(ALL_PERMISSIONS) - ADMIN_ONLY_PERMISSIONS,
+    "admins": set(ALL_PERMISSIONS),
+}
 
 
-def make_groups(apps, schema_editor):
-    """Operators may call every method, viewers none. Permissions are made here because Django makes them too late."""
+def create_groups(apps, schema_editor):
+    """Create the built-in roles, and their permissions, which Django would create only after all migrations."""
     content_type, _ = apps.get_model("contenttypes", "ContentType").objects.get_or_create(
         app_label="dashboard", model="action"
     )
-    permissions = [
-        apps.get_model("auth", "Permission").objects.get_or_create(
-            content_type=content_type, codename=method, defaults={"name": f"Can call {method}"}
+    permissions = {
+        name: apps.get_model("auth", "Permission").objects.get_or_create(
+            content_type=content_type, codename=name, defaults={"name": f"Can use {name}"}
         )[0]
-        for method in METHODS
-    ]
-    groups = apps.get_model("auth", "Group").objects
-    operators, _ = groups.get_or_create(name="operators")
-    operators.permissions.add(*permissions)
-    groups.get_or_create(name="viewers")
+        for name in ALL_PERMISSIONS
+    }
+    for group_name, names in GROUP_PERMISSIONS.items():
+        group, _ = apps.get_model("auth", "Group").objects.get_or_create(name=group_name)
+        group.permissions.add(*(permissions[name] for name in names))
 
 
+# The audit log and revision triggers are installed by dashboard.management.commands.migrate, because SQLite drops a
+# table's triggers whenever a migration alters it.
 class Migration(migrations.Migration):
     initial = True
 
@@ -37,6 +42,7 @@ class Migration(migrations.Migration):
         ("auth", "0012_alter_user_first_name_max_length"),
         ("contenttypes", "0002_remove_content_type_name"),
         ("sessions", "0001_initial"),
+        migrations.swappable_dependency(settings.AUTH_USER_MODEL),
     ]
 
     operations = [
@@ -46,51 +52,235 @@ class Migration(migrations.Migration):
                 ("id", models.BigAutoField(auto_created=True, primary_key=True, serialize=False, verbose_name="ID")),
             ],
             options={
-                "permissions": [(method, f"Can call {method}") for method in METHODS],
+                "permissions": [(name, f"Can use {name}") for name in ALL_PERMISSIONS],
                 "managed": False,
                 "default_permissions": (),
             },
         ),
         migrations.CreateModel(
-            name="Token",
+            name="AccessLink",
             fields=[
                 ("id", models.BigAutoField(auto_created=True, primary_key=True, serialize=False, verbose_name="ID")),
                 ("digest", models.CharField(max_length=64, unique=True)),
                 ("role", models.CharField(choices=[("operator", "Operator"), ("viewer", "Viewer")], max_length=8)),
                 ("seed", models.CharField(blank=True, max_length=32)),
-                ("made", models.DateTimeField(default=django.utils.timezone.now)),
-                ("expires", models.DateTimeField()),
-                ("used", models.DateTimeField(null=True)),
-                ("revoked", models.DateTimeField(null=True)),
+                ("created_at", models.DateTimeField(default=django.utils.timezone.now)),
+                ("expires_at", models.DateTimeField()),
+                ("last_used_at", models.DateTimeField(null=True)),
+                ("revoked_at", models.DateTimeField(null=True)),
             ],
         ),
         migrations.CreateModel(
-            name="AuditRow",
+            name="RateLimitBucket",
+            fields=[
+                ("id", models.BigAutoField(auto_created=True, primary_key=True, serialize=False, verbose_name="ID")),
+                ("subject", models.CharField(max_length=120, unique=True)),
+                ("level", models.FloatField(default=0.0)),
+                ("at", models.DateTimeField(db_index=True)),
+            ],
+        ),
+        migrations.CreateModel(
+            name="Revision",
+            fields=[
+                ("id", models.BigAutoField(auto_created=True, primary_key=True, serialize=False, verbose_name="ID")),
+                ("number", models.BigIntegerField(default=0)),
+            ],
+        ),
+        migrations.CreateModel(
+            name="SsoAccount",
+            fields=[
+                (
+                    "user",
+                    models.OneToOneField(
+                        on_delete=django.db.models.deletion.CASCADE,
+                        primary_key=True,
+                        serialize=False,
+                        to=settings.AUTH_USER_MODEL,
+                    ),
+                ),
+                (
+                    "owner",
+                    models.CharField(
+                        choices=[("unclaimed", "Unclaimed"), ("proxy", "Proxy"), ("oidc", "Oidc")], max_length=9
+                    ),
+                ),
+            ],
+        ),
+        migrations.CreateModel(
+            name="ApiToken",
+            fields=[
+                ("id", models.BigAutoField(auto_created=True, primary_key=True, serialize=False, verbose_name="ID")),
+                ("name", models.CharField(max_length=60)),
+                ("digest", models.CharField(max_length=64, unique=True)),
+                ("prefix", models.CharField(max_length=12)),
+                ("scopes", models.TextField()),
+                ("created_at", models.DateTimeField(default=django.utils.timezone.now)),
+                ("expires_at", models.DateTimeField()),
+                ("last_used_at", models.DateTimeField(null=True)),
+                ("revoked_at", models.DateTimeField(null=True)),
+                ("link", models.BigIntegerField(null=True)),
+                (
+                    "user",
+                    models.ForeignKey(
+                        on_delete=django.db.models.deletion.CASCADE,
+                        related_name="api_tokens",
+                        to=settings.AUTH_USER_MODEL,
+                    ),
+                ),
+            ],
+        ),
+        migrations.CreateModel(
+            name="AuditEntry",
             fields=[
                 ("id", models.BigAutoField(auto_created=True, primary_key=True, serialize=False, verbose_name="ID")),
                 ("at", models.DateTimeField(default=django.utils.timezone.now)),
-                ("who", models.CharField(max_length=150)),
-                ("address", models.CharField(max_length=45)),
-                ("method", models.CharField(max_length=40)),
-                ("target", models.CharField(blank=True, max_length=80)),
+                ("user", models.CharField(max_length=150)),
+                ("client_ip", models.CharField(max_length=45)),
+                ("api_token", models.CharField(blank=True, max_length=80)),
+                ("action", models.CharField(max_length=40)),
+                ("cluster", models.CharField(blank=True, max_length=60)),
+                ("target", models.TextField(blank=True)),
                 ("parameters", models.TextField()),
-                ("request", models.UUIDField(null=True)),
+                ("request_id", models.UUIDField(null=True)),
                 (
                     "result",
                     models.CharField(
-                        choices=[("", "Open"), ("ok", "Ok"), ("failed", "Failed"), ("unknown", "Unknown")],
-                        default="",
+                        choices=[("pending", "Pending"), ("ok", "Ok"), ("failed", "Failed"), ("unknown", "Unknown")],
+                        default="pending",
                         max_length=8,
                     ),
                 ),
                 ("code", models.CharField(blank=True, max_length=40)),
-                ("answer", models.TextField(blank=True)),
-                ("ended", models.DateTimeField(null=True)),
+                ("response", models.TextField(blank=True)),
+                ("ended_at", models.DateTimeField(null=True)),
+                (
+                    "verdict",
+                    models.CharField(
+                        choices=[
+                            ("", "None"),
+                            ("applied", "Applied"),
+                            ("not-applied", "Not Applied"),
+                            ("undetermined", "Undetermined"),
+                        ],
+                        default="",
+                        max_length=12,
+                    ),
+                ),
+                ("verdict_message", models.TextField(blank=True)),
             ],
             options={
                 "ordering": ["-id"],
-                "constraints": [models.UniqueConstraint(fields=("who", "request"), name="one_row_a_request")],
+                "base_manager_name": "objects",
+                "constraints": [models.UniqueConstraint(fields=("user", "request_id"), name="unique_audit_request_id")],
             },
         ),
-        migrations.RunPython(make_groups, migrations.RunPython.noop),
+        migrations.CreateModel(
+            name="Job",
+            fields=[
+                ("id", models.UUIDField(default=uuid.uuid4, primary_key=True, serialize=False)),
+                ("kind", models.CharField(max_length=40)),
+                ("user", models.CharField(max_length=150)),
+                ("cluster", models.CharField(blank=True, max_length=60)),
+                ("path", models.TextField()),
+                ("parameters", models.TextField()),
+                (
+                    "state",
+                    models.CharField(
+                        choices=[
+                            ("running", "Running"),
+                            ("done", "Done"),
+                            ("failed", "Failed"),
+                            ("cancelled", "Cancelled"),
+                            ("unknown", "Unknown"),
+                        ],
+                        default="running",
+                        max_length=9,
+                    ),
+                ),
+                ("done", models.BigIntegerField(default=0)),
+                ("total", models.BigIntegerField(null=True)),
+                ("message", models.TextField(blank=True)),
+                ("problem", models.TextField(blank=True)),
+                ("report", models.TextField(blank=True)),
+                ("cancelling", models.BooleanField(default=False)),
+                ("worker", models.CharField(blank=True, max_length=40)),
+                ("started_at", models.DateTimeField(default=django.utils.timezone.now)),
+                ("last_seen_at", models.DateTimeField(default=django.utils.timezone.now)),
+                ("ended_at", models.DateTimeField(null=True)),
+                (
+                    "audit_entry",
+                    models.ForeignKey(
+                        null=True, on_delete=django.db.models.deletion.PROTECT, to="dashboard.auditentry"
+                    ),
+                ),
+                (
+                    "target_audit_entry",
+                    models.ForeignKey(
+                        null=True,
+                        on_delete=django.db.models.deletion.PROTECT,
+                        related_name="+",
+                        to="dashboard.auditentry",
+                    ),
+                ),
+            ],
+            options={
+                "ordering": ["-started_at"],
+            },
+        ),
+        migrations.CreateModel(
+            name="Grant",
+            fields=[
+                ("id", models.BigAutoField(auto_created=True, primary_key=True, serialize=False, verbose_name="ID")),
+                ("permission", models.CharField(max_length=40)),
+                ("cluster", models.CharField(blank=True, max_length=60)),
+                ("prefix", models.TextField(default="/")),
+                (
+                    "group",
+                    models.ForeignKey(
+                        null=True, on_delete=django.db.models.deletion.CASCADE, related_name="grants", to="auth.group"
+                    ),
+                ),
+                (
+                    "user",
+                    models.ForeignKey(
+                        null=True,
+                        on_delete=django.db.models.deletion.CASCADE,
+                        related_name="grants",
+                        to=settings.AUTH_USER_MODEL,
+                    ),
+                ),
+            ],
+            options={
+                "constraints": [
+                    models.CheckConstraint(
+                        condition=models.Q(
+                            models.Q(("group__isnull", False), ("user", None)),
+                            models.Q(("group", None), ("user__isnull", False)),
+                            _connector="OR",
+                        ),
+                        name="grant_has_user_or_group",
+                    )
+                ],
+            },
+        ),
+        migrations.CreateModel(
+            name="SsoGroupMembership",
+            fields=[
+                ("id", models.BigAutoField(auto_created=True, primary_key=True, serialize=False, verbose_name="ID")),
+                ("assigned_manually", models.BooleanField()),
+                ("group", models.ForeignKey(on_delete=django.db.models.deletion.CASCADE, to="auth.group")),
+                (
+                    "user",
+                    models.ForeignKey(
+                        on_delete=django.db.models.deletion.CASCADE,
+                        related_name="sso_memberships",
+                        to=settings.AUTH_USER_MODEL,
+                    ),
+                ),
+            ],
+            options={
+                "constraints": [models.UniqueConstraint(fields=("user", "group"), name="unique_sso_membership")],
+            },
+        ),
+        migrations.RunPython(create_groups, migrations.RunPython.noop),
     ]

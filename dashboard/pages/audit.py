@@ -10,16 +10,16 @@ from django.views.decorators.http import require_safe
 from dashboard.accounts import audit_search
 from dashboard.accounts.audit_search import METHODS, RESULTS, BadFilter, Filters
 from dashboard.accounts.permissions import Rights, User
-from dashboard.models import AuditRow
+from dashboard.models import AuditEntry
 from dashboard.pages.views import for_people, show
 
 ROWS = 50
 """Rows on one page."""
 
 _VERDICTS = {
-    "applied": "it took effect",
-    "not-applied": "it did not take effect",
-    "cannot-tell": "the result is not known",
+    "applied": "applied",
+    "not-applied": "not applied",
+    "undetermined": "outcome undetermined",
 }
 
 
@@ -49,16 +49,16 @@ async def page(request: HttpRequest, user: User, rights: Rights) -> HttpResponse
     return await show(request, "audit.html", user, rights, shown, 400 if why else 200)
 
 
-def _told(row: AuditRow) -> dict[str, Any]:
-    answer: dict[str, Any] = json.loads(row.answer) if row.answer else {}
+def _told(row: AuditEntry) -> dict[str, Any]:
+    answer: dict[str, Any] = json.loads(row.response) if row.response else {}
     asked: dict[str, Any] = json.loads(row.parameters) if row.parameters else {}
     problem = answer.get("problem") or {}
     return {
         "row": row,
-        "result": row.result or "open",
-        "name": answer.get("name", "") if row.method.startswith("session.") else "",
+        "result": row.result,
+        "name": answer.get("name", "") if row.action.startswith("session.") else "",
         # Of a link the target names both ends.
-        "to": "" if row.method.startswith("link.") else asked.get("to", ""),
+        "to": "" if row.action.startswith("link.") else asked.get("to", ""),
         "parameters": json.dumps(asked, indent=1, ensure_ascii=False) if row.parameters else "",
         "problem": problem.get("message", ""),
         "answer": json.dumps(
@@ -67,5 +67,5 @@ def _told(row: AuditRow) -> dict[str, Any]:
         if answer
         else "",
         "verdict": _VERDICTS.get(row.verdict, ""),
-        "took": round((row.ended - row.at).total_seconds() * 1000) if row.ended else None,
+        "took": round((row.ended_at - row.at).total_seconds() * 1000) if row.ended_at else None,
     }

@@ -55,15 +55,15 @@ async def page(request: HttpRequest, user: User, rights: Rights) -> HttpResponse
 async def _change(request: HttpRequest, user: AbstractUser, *, keep_tokens: bool) -> None:
     """Raise `BadPassword`. Who came by a link has no password, and none that could be guessed either."""
     if not user.has_usable_password():
-        raise BadPassword("You came by a link, so you have no password.", 403)
+        raise BadPassword("Your account has no password, because you signed in with a link or SSO.", 403)
     new = request.POST.get("new", "")
-    if new != request.POST.get("again", ""):
-        raise BadPassword("The two new passwords are different.", where="again")
+    if new != request.POST.get("confirmation", ""):
+        raise BadPassword("The new passwords do not match.", where="confirmation")
     await _know(request, user)
-    if new == request.POST["present"]:
-        raise BadPassword("This is already your password.", where="new")
+    if new == request.POST["current"]:
+        raise BadPassword("The new password must differ from the current one.", where="new")
     if len(new) > login.LONGEST:
-        raise BadPassword("This password is too long.", where="new")
+        raise BadPassword("The new password is too long.", where="new")
     try:
         await asyncio.to_thread(people.check_password, user, new)
     except people.CannotChange as refused:
@@ -79,17 +79,17 @@ async def _know(request: HttpRequest, user: AbstractUser) -> None:
     guess = rate_limit.of_password(name, address, devices.of(request, name))
     wait = math.ceil(await rate_limit.take(guess))
     if wait:
-        logger.warning("Too many wrong passwords from %s", address)
+        logger.warning("Rate limiting password attempts from %s", address)
         raise BadPassword(
-            f"Too many wrong passwords. Wait {wait} second{'' if wait == 1 else 's'}.", 429, "present", wait
+            f"Too many failed attempts. Try again in {wait} second{'' if wait == 1 else 's'}.", 429, "current", wait
         )
     try:
-        known = await login.whose(name, request.POST.get("present", ""), address)
+        known = await login.whose(name, request.POST.get("current", ""), address)
     except Full:
-        raise BadPassword("Too many people are logging in now. Try again in a few seconds.", 503) from None
+        raise BadPassword("Too many sign-ins are in progress. Try again in a few seconds.", 503) from None
     if known != user:
-        logger.warning("A wrong present password of %s, from %s", name, address)
-        raise BadPassword("This is not your current password.", where="present")
+        logger.warning("Incorrect current password for %s from %s", name, address)
+        raise BadPassword("The current password is incorrect.", where="current")
     await rate_limit.forgive(guess)
 
 
@@ -102,5 +102,5 @@ def _kept(request: HttpRequest, user: AbstractUser, encoded: str, *, keep_tokens
     request.session.cycle_key()
     request.session[HASH_SESSION_KEY] = user.get_session_auth_hash()
     request.session.save()
-    logger.info("%s has a new password, by their own hand", user.get_username())
+    logger.info("%s changed their password", user.get_username())
     return [before, *ended]

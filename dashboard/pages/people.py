@@ -1,4 +1,4 @@
-"""/people: who may come in, and what they may do. ``?who=ann`` shows a person, ``?group=viewers`` a group."""
+"""/users: who may come in, and what they may do. ``?user=ann`` shows a person, ``?group=viewers`` a group."""
 
 from typing import Any
 from urllib.parse import urlencode
@@ -19,7 +19,7 @@ from dashboard.pages.tokens import GROUPS
 from dashboard.pages.views import for_people, show
 from zkbridge.protocol.calls import PERMISSIONS, VIEW
 
-TEXTS, NUMBERS = ("name", "role", "password", "permission", "below", "cluster"), ("link", "token")
+TEXTS, NUMBERS = ("name", "role", "password", "permission", "prefix", "cluster"), ("link", "token")
 """What forms can send. An empty field counts as left out."""
 
 
@@ -43,8 +43,8 @@ async def page(request: HttpRequest, user: User, rights: Rights) -> HttpResponse
     except CannotChange as refused:
         shown = {"why": str(refused), "act": act, "given": given}
         return await _page(request, manager, user, rights, shown, 400)
-    about = {key: request.GET[key] for key in ("who", "group") if key in request.GET}
-    return HttpResponseRedirect(f"{reverse('people')}?{urlencode({**about, 'done': act})}", status=303)
+    about = {key: request.GET[key] for key in ("user", "group") if key in request.GET}
+    return HttpResponseRedirect(f"{reverse('users')}?{urlencode({**about, 'done': act})}", status=303)
 
 
 def _given(request: HttpRequest) -> dict[str, Any]:
@@ -57,25 +57,25 @@ async def _page(
     request: HttpRequest, manager: Manager, user: User, rights: Rights, context: dict[str, Any], status: int = 200
 ) -> HttpResponse:
     everything = await sync_to_async(manager.everything)()
-    who, group = request.GET.get("who"), request.GET.get("group")
-    kind, name = ("people", who) if who is not None else ("groups", group)
+    who, group = request.GET.get("user"), request.GET.get("group")
+    kind, name = ("users", who) if who is not None else ("groups", group)
     one = next((one for one in everything[kind] if one["name"] == name), None)
     if name is not None and one is None:
         return errors.answer(request, "not-found")
-    if kind == "people" and one:
-        everything["tokens"] = [token for token in everything["tokens"] if token["who"] == name]
+    if kind == "users" and one:
+        everything["tokens"] = [token for token in everything["tokens"] if token["user"] == name]
     shown = {
         "one": one,
         "is_group": kind == "groups",
         "roles": list(ROLES),
         "permissions": _permissions(manager),
         "clusters": [one.name for one in settings.CLUSTERS if manager.shows(one.name)],
-        "sign_on": settings.OIDC_NAME or ("your company" if settings.REMOTE_USER else ""),
+        "sign_on": settings.OIDC_NAME or ("your identity provider" if settings.REMOTE_USER else ""),
         "provided": settings.ROLES.items(),
         **everything,
         **context,
     }
-    return await show(request, "person.html" if one else "people.html", user, rights, shown, status)
+    return await show(request, "user.html" if one else "users.html", user, rights, shown, status)
 
 
 def _permissions(manager: Manager) -> list[tuple[str, list[str]]]:

@@ -13,11 +13,11 @@ from dashboard.accounts.permissions import Rights, User
 from dashboard.pages.views import for_people, show
 
 GROUPS = (
-    ("Single znodes", ("znode.",)),
-    ("Whole subtrees", ("subtree.",)),
+    ("Znodes", ("znode.",)),
+    ("Subtrees", ("subtree.",)),
     ("Sessions and watches", ("session.", "watches.", "identity.")),
-    ("The ensemble", ("ensemble.",)),
-    ("A lab", ("node.", "server.", "link.", "lab.", "scenario.", "workload.")),
+    ("Ensemble", ("ensemble.",)),
+    ("Lab", ("node.", "server.", "link.", "lab.", "scenario.", "workload.")),
     ("Other", ("metrics.", "audit.", "alerts.", "users.", "cluster.")),
 )
 """Titles for groups of permissions, and how the names in each group begin."""
@@ -43,7 +43,7 @@ async def _make(request: HttpRequest, user: User, rights: Rights) -> HttpRespons
     days = request.POST.get("days", "")
     try:
         if not (days.isascii() and days.isdigit() and len(days) < 5):
-            raise api_tokens.BadToken("The number of days must be a whole number.")
+            raise api_tokens.BadToken("The token lifetime must be a whole number of days.")
         link = await request.session.aget(LINK)
         token, text = await sync_to_async(api_tokens.make)(user, name, scopes, int(days), user.get_username(), link)
     except api_tokens.BadToken as refused:
@@ -82,4 +82,4 @@ def _groups(rights: Rights) -> list[tuple[str, list[tuple[str, str]]]]:
 
 
 def _where(rights: Rights, name: str) -> str:
-    return "" if name in rights.everywhere else f"below {', '.join(rights.below[name])}"
+    return "" if name in rights.everywhere else f"under {', '.join(rights.below[name])}"

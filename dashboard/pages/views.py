@@ -15,7 +15,7 @@ from dashboard import clusters, csrf, errors
 from dashboard.accounts import invitations, login, permissions
 from dashboard.accounts.permissions import Rights, User
 from dashboard.assets import Assets, NotBuilt, load_assets
-from dashboard.models import Token
+from dashboard.models import AccessLink
 
 PATIENCE = 0.5
 """Seconds to wait for the bridge, which knows whether there is a lab."""
@@ -28,7 +28,7 @@ async def page(request: HttpRequest) -> HttpResponse:
     user, rights, visible = await permissions.of_session(request.session, cluster, known)
     if not user.is_authenticated:
         return errors.door(request, "join.html", status=401)
-    if told := csrf.before_tokens(request):
+    if told := csrf.deliver_missing_token(request):
         return told
     if cluster.name not in visible:
         other = next((one.name for one in known if one.name in visible), "")
@@ -56,7 +56,7 @@ async def phone(request: HttpRequest) -> HttpResponse:
 async def take_part(request: HttpRequest, token: str) -> HttpResponse:
     """The viewers' link, for phones. The answer is already the page, because hundreds open it at once."""
     return await invitations.by_link(
-        request, token, Token.Role.VIEWER, lambda joined: _phone(joined, csrf.begin(joined)), "phone"
+        request, token, AccessLink.Role.VIEWER, lambda joined: _phone(joined, csrf.begin(joined)), "phone"
     )
 
 
@@ -85,10 +85,10 @@ def for_people(needs: str = "") -> Callable[[View], View]:
             user, rights, _ = await permissions.of_session(request.session, clusters.of(request))
             if not user.is_authenticated:
                 return await login.form(request, login.onward(request.get_full_path()), status=401)
-            if told := csrf.before_tokens(request):
+            if told := csrf.deliver_missing_token(request):
                 return told
             if needs and needs not in rights.everywhere:
-                words = f"This page needs the permission {needs}, and you do not have it."
+                words = f"This page requires the {needs} permission."
                 return errors.answer(request, errors.problem("not-permitted", words, "Ask an administrator."))
             return await view(request, user, rights, **captured)
 

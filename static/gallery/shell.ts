@@ -57,7 +57,7 @@ if (scenario) {
 }
 // &page=class&phones=200&asked=open|closed|answered&own=maple&lecturer&follow
 if (query.has("phones")) {
-  const mine = { phone: query.get("own") ?? "", question: "", answer: "", address: "http://192.168.1.20:8000/join/3vT0cZxk2Qy8mB5nR7wJ4hLp6sDf1aGe" };
+  const mine = { phone: query.get("own") ?? "", question: "", answer: "", address: "http://192.168.1.20:8000/invite/3vT0cZxk2Qy8mB5nR7wJ4hLp6sDf1aGe" };
   view = { ...view, classroom: classroom(NOW, Number(query.get("phones")), query.get("asked")), mine, following: { leads: query.has("lecturer") && query.has("follow"), follows: false, shown: query.has("follow") ? "/class" : "" }, may: new Set(query.has("lecturer") ? ["scenario.run"] : []), status: { ...view.status!, lab: true } };
 }
 let tabs = tabsAfter(NO_TABS, view.selection);
@@ -83,7 +83,7 @@ function send(intent: Intent): void {
   else if (intent.want === "theme") dataset["theme"] = dataset["theme"] === "dark" ? "light" : "dark";
   else if (intent.want === "pause" || intent.want === "moment") view = { ...view, past: { playing: false, live: view.liveness }, now: intent.want === "moment" ? intent.at : view.now };
   else if (intent.want === "live") view = { ...view, past: null, now: view.clock };
-  else if (intent.want === "dialog") znodes.open(intent.which === "keys" ? new KeysDialog(znodes) : new ShareDialog(znodes, Promise.resolve({ url: "http://192.168.1.20:8000/join/3vT0cZxk2Qy8mB5nR7wJ4hLp6sDf1aGe", problem: null })));
+  else if (intent.want === "dialog") znodes.open(intent.which === "keys" ? new KeysDialog(znodes) : new ShareDialog(znodes, Promise.resolve({ url: "http://192.168.1.20:8000/invite/3vT0cZxk2Qy8mB5nR7wJ4hLp6sDf1aGe", problem: null })));
   else if (intent.want === "znode-action") znodes.act(intent.action, shownTarget(view), view);
   else if (intent.want === "act" && actionOf(intent.method)?.asks) znodes.open(new ConfirmDialog(znodes, intent.method, intent.id, () => unknown(intent.method, intent.id)));
   requestAnimationFrame(draw);

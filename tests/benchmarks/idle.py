@@ -52,7 +52,7 @@ def demos(*topics: str, **environment: str) -> Iterator[list[float]]:
             jar = CookieJar()
             build_opener(HTTPCookieProcessor(jar)).open(link).close()
             cookie = "; ".join(f"{cookie.name}={cookie.value}" for cookie in jar)
-            stack = SimpleNamespace(origin=link.partition("/join/")[0], cookie=cookie)
+            stack = SimpleNamespace(origin=link.partition("/invite/")[0], cookie=cookie)
             while True:
                 running = demo.running()
                 yield asyncio.run(watch(stack, [running[name] for name in ("bridge", "web", "relay")], topics))

@@ -155,7 +155,7 @@ def rounds() -> Rounds:
             demo = Command(Path(folder), "demo")
             try:
                 demo.wait_until_ready()
-                yield lesson(Class(demo.link("Viewers").replace("/join/", "/phone/")), demo.link("Viewers"))
+                yield lesson(Class(demo.link("Viewers").replace("/invite/", "/phone/")), demo.link("Viewers"))
             finally:
                 demo.destroy()
 
@@ -177,7 +177,7 @@ def lesson(room: Class, viewers: str) -> list[Figure]:
     with sync_playwright() as playwright:
         wall = playwright.chromium.launch(executable_path=CHROMIUM, args=ARGUMENTS).new_page(viewport=WIDE)
         wall.goto(viewers)
-        wall.goto(f"{viewers.partition('/join/')[0]}/class")
+        wall.goto(f"{viewers.partition('/invite/')[0]}/class")
         wall.wait_for_selector(".dot")
         wall.evaluate(RECORD)
         room.close(list(room.phones)[-ASLEEP:])

@@ -129,7 +129,7 @@ def test_the_door(open_page: Opener, demo: Demo) -> None:
     page = open_page(None)
     page.expected |= {"401", "403", "404"}
     found = {}
-    for path in ("/", "/login", "/join/nonsense", "/nonsense"):
+    for path in ("/", "/login", "/invite/nonsense", "/nonsense"):
         page.tab.goto(demo.base + path)
         found[path] = faults(page)
     assert found == {path: [] for path in found}

@@ -32,10 +32,10 @@ def test_what_a_row_says_stands_beside_its_labels(operator_state: StorageState, 
     token = page.find("#secret").inner_text()
     assert page.tab.evaluate(CREATE, [f"{demo.base}/api/znodes", token]) == 201
     # A token that has ended says so in words and with a time, and the log names the token under who showed it.
-    page.tab.evaluate("""() => document.querySelector('[data-label=Ends]').prepend('expired ')""")
+    page.tab.evaluate("""() => document.querySelector('[data-label=Expires]').prepend('expired ')""")
     assert page.tab.evaluate(AMONG_LABELS) == []
     page.tab.goto(demo.base + "/audit")
-    expect(page.find(".audit-table small").first).to_contain_text("by token")
+    expect(page.find(".audit-table small").first).to_contain_text("API token")
     assert page.tab.evaluate(AMONG_LABELS) == []
     assert page.tab.evaluate("document.documentElement.scrollWidth") <= PHONE["width"]
     menu = page.find(".top .nav a").all_text_contents()

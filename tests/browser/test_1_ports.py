@@ -79,7 +79,7 @@ def test_a_page_at_another_port_gets_nothing_that_suffices(operator: Page, other
         assert {ask(operator, other.cookies, path, body, kind, token)[0] for token in found} == {403}, path
     # Nor can it have the browser send one.
     send = "address => fetch(address, {method: 'POST', mode: 'no-cors', credentials: 'include'})"
-    tab.evaluate(send, f"{operator.base}/leave")
+    tab.evaluate(send, f"{operator.base}/logout")
     for path, (body, kind) in changes.items():
         assert ask(operator, other.cookies, path, body, kind, operator.csrf)[0] < 400, path
 
@@ -90,4 +90,4 @@ def test_a_browser_that_lost_the_secret_is_told_what_to_do(operator: Page) -> No
     operator.tab.evaluate("localStorage.clear()")
     operator.find("[name=name]").fill("lost")
     operator.find(".pages-form button[type=submit]").click()
-    expect(operator.find("main")).to_contain_text("log in again or open a new link")
+    expect(operator.find("main")).to_contain_text("sign in again or open a new link")

@@ -52,7 +52,7 @@ def links(demo: Demo, tmp_path: Path) -> Iterator[dict[str, str]]:
 
 
 def test_people_change_and_watch_a_tree_through_nginx(chromium: Browser, links: dict[str, str]) -> None:
-    here, there = links["operator"].partition("/enter/")[0], f"{links['other']}/zooscope"
+    here, there = links["operator"].partition("/login/link/")[0], f"{links['other']}/zooscope"
     operator, viewer = (
         Page(chromium.new_context(ignore_https_errors=True, viewport=WIDE), base) for base in (here, there)
     )

@@ -20,7 +20,7 @@ FITS = "() => { const one = document.querySelector('.figure'); return one.scroll
 def phone(open_page: Opener, demo: Demo) -> tuple[Page, str]:
     """A phone that has scanned the code, and its name."""
     page = open_page(None, {"width": 390, "height": 844})
-    page.tab.goto(demo.viewer.replace("/join/", "/phone/"))
+    page.tab.goto(demo.viewer.replace("/invite/", "/phone/"))
     title = page.find("h1", re.compile("^You (lead|are .*in line)"))
     expect(title).to_be_visible()
     return page, page.tab.evaluate("fetch('api/phones').then((answer) => answer.json()).then(({name}) => name)")

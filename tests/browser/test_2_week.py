@@ -56,7 +56,7 @@ class Hands:
 def log_in(page: Page, name: str) -> Page:
     page.expected |= {"401", "WebSocket"}  # when the login ends
     page.tab.goto(f"{page.base}/login")
-    page.tab.get_by_label("Name", exact=True).fill(name)
+    page.tab.get_by_label("Username", exact=True).fill(name)
     page.tab.get_by_label("Password", exact=True).fill(PASSWORD)
     page.tab.keyboard.press("Enter")
     page.is_live()
@@ -74,9 +74,9 @@ def admin(open_page: Opener, demo: Demo) -> Iterator[Page]:
 def test_somebody_comes_and_goes(admin: Page, open_page: Opener) -> None:
     hands = Hands(admin)
     hands.click(admin.find(".account-button"))
-    hands.click(admin.find("#account").get_by_role("link", name="People"))
-    hands.click(admin.find("summary", "Add somebody"))
-    hands.write("bob", admin.tab.get_by_label("Name", exact=True))
+    hands.click(admin.find("#account").get_by_role("link", name="Users"))
+    hands.click(admin.find("summary", "Add user"))
+    hands.write("bob", admin.tab.get_by_label("Username", exact=True))
     hands.press("Tab")
     hands.write(PASSWORD)
     hands.press("Enter")
@@ -99,8 +99,8 @@ def test_somebody_comes_and_goes(admin: Page, open_page: Opener) -> None:
 def test_a_link_is_taken_back(admin: Page, demo: Demo, open_page: Opener) -> None:
     """Only one that nobody has used: other tests have come by the others."""
     demo.manage("links")
-    admin.tab.goto(f"{admin.base}/people")
-    unused = admin.tab.get_by_role("row", name=re.compile("works once"))
+    admin.tab.goto(f"{admin.base}/users")
+    unused = admin.tab.get_by_role("row", name=re.compile("single use"))
     before = unused.count()
     hands = Hands(admin)
     hands.click(unused.first.get_by_role("button", name="Revoke"))
@@ -113,10 +113,10 @@ def test_a_link_is_taken_back(admin: Page, demo: Demo, open_page: Opener) -> Non
 
 def test_the_last_admin_is_told(admin: Page) -> None:
     admin.expected |= {"409"}
-    admin.tab.goto(f"{admin.base}/people?who=vera")
+    admin.tab.goto(f"{admin.base}/users?user=vera")
     hands = Hands(admin)
     hands.click(admin.button("viewer", exact=True))
-    expect(admin.find("[role=alert]")).to_contain_text("nobody could manage people")
+    expect(admin.find("[role=alert]")).to_contain_text("removes the last administrator")
     hands.click(admin.find("[role=alert]").get_by_role("link", name="Cancel"))
     expect(admin.button("admin", exact=True)).to_have_attribute("aria-pressed", "true")
     assert hands.steps == 2

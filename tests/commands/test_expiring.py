@@ -275,7 +275,7 @@ async def test_what_became_of_one_whose_end_was_lost(monkeypatch: pytest.MonkeyP
     [
         ("all", 0, "applied", "applied"),
         ("connected", 0, "", "applied"),
-        ("", 0, "", "cannot-tell"),
+        ("", 0, "", "undetermined"),
         ("", 2, "applied", "applied"),
     ],
 )

@@ -161,7 +161,7 @@ def test_where_nobody_else_does_anything_it_is_always_told(ours: Change, before:
     verdict = judge(ours, mark, ensemble.evidence(ours, mark))
     incomparable = isinstance(ours, SetAcl) and any(ace.scheme == "auth" for ace in ours.acl)
     if applied and (incomparable or isinstance(ours, Delete) and had is not None and had.owner):
-        assert verdict.verdict == "cannot-tell"
+        assert verdict.verdict == "undetermined"
     else:
         assert verdict.verdict == ("applied" if applied else "not-applied"), verdict
 
@@ -188,42 +188,42 @@ NUMBERED = Create("/p/s", b"a", "ephemeral", True)
         (SET, (MADE,), ("ours",), "applied"),
         (SET, (MADE,), (), "not-applied"),
         (SET, (MADE,), (SetData(X, b"c", 0),), "not-applied"),
-        (SET, (MADE,), ("ours", SetData(X, b"c", -1)), "cannot-tell"),
-        (SET, (MADE,), ("ours", Delete(X, -1)), "cannot-tell"),
-        (SET, (MADE,), (Delete(X, -1), MADE), "cannot-tell"),
+        (SET, (MADE,), ("ours", SetData(X, b"c", -1)), "undetermined"),
+        (SET, (MADE,), ("ours", Delete(X, -1)), "undetermined"),
+        (SET, (MADE,), (Delete(X, -1), MADE), "undetermined"),
         (SET, (MADE, SetData(X, b"b", 0)), (), "not-applied"),
         (SET, (), (), "not-applied"),
         (SetData(X, b"b", -1), (MADE,), ("ours",), "applied"),
-        (SetData(X, b"b", -1), (MADE,), (SetData(X, b"c", -1), "ours"), "cannot-tell"),
+        (SetData(X, b"b", -1), (MADE,), (SetData(X, b"c", -1), "ours"), "undetermined"),
         (Delete(X, 0), (MADE,), ("ours",), "applied"),
         (Delete(X, 0), (MADE,), (), "not-applied"),
         (Delete(X, 0), (MADE,), ("ours", MADE), "applied"),
         (Delete(X, 0), (MADE, SetData(X, b"c", 0)), (Delete(X, -1),), "not-applied"),
-        (Delete(X, 0), (Create(X, b"", "ephemeral"),), ("ours",), "cannot-tell"),
+        (Delete(X, 0), (Create(X, b"", "ephemeral"),), ("ours",), "undetermined"),
         (Delete(X, 0), (), (), "not-applied"),
-        (Delete(X, 0), (MADE, SetData(X, b"c", 0)), (Delete(X, -1), MADE, "ours"), "cannot-tell"),
+        (Delete(X, 0), (MADE, SetData(X, b"c", 0)), (Delete(X, -1), MADE, "ours"), "undetermined"),
         (SetData(X, b"b", 2), (MADE,), (SetData(X, b"c", 0), SetData(X, b"b", 1)), "not-applied"),
-        (MADE, (Delete("/p", -1),), (Create("/p"), "ours", Delete(X, 0), Delete("/p", -1)), "cannot-tell"),
+        (MADE, (Delete("/p", -1),), (Create("/p"), "ours", Delete(X, 0), Delete("/p", -1)), "undetermined"),
         (MADE, (), ("ours",), "applied"),
         (MADE, (), (), "not-applied"),
         (MADE, (MADE,), (), "not-applied"),
         (MADE, (), (Create(X, b"c"),), "not-applied"),
         (MADE, (), (Create(X, b"a", "ephemeral"),), "not-applied"),
-        (MADE, (), ("ours", SetData(X, b"c", 0)), "cannot-tell"),
-        (MADE, (), ("ours", Delete(X, 0)), "cannot-tell"),
-        (MADE, (), (Create("/p/y"),), "cannot-tell"),
+        (MADE, (), ("ours", SetData(X, b"c", 0)), "undetermined"),
+        (MADE, (), ("ours", Delete(X, 0)), "undetermined"),
+        (MADE, (), (Create("/p/y"),), "undetermined"),
         (Create(X, b"a", "ephemeral"), (), (Create(X, b"a", "ephemeral"),), "not-applied"),
         (Create(X, b"a", "ephemeral"), (), ("ours",), "applied"),
         (NUMBERED, (), ("ours",), "applied"),
         (NUMBERED, (), (), "not-applied"),
         (NUMBERED, (), (NUMBERED, "ours", NUMBERED), "applied"),
         (NUMBERED, (), (NUMBERED,), "not-applied"),
-        (NUMBERED, (), (Create("/p/y"),), "cannot-tell"),
+        (NUMBERED, (), (Create("/p/y"),), "undetermined"),
         (
             Create("/p/s", b"a", "persistent", True),
             (),
             ("ours", Create("/p/s", b"a", "persistent", True)),
-            "cannot-tell",
+            "undetermined",
         ),
         (Create("/p/s", b"a", "persistent", True), (), ("ours", Create("/p/s", b"b", "persistent", True)), "applied"),
         (NUMBERED, (Delete("/p", -1),), (), "not-applied"),
@@ -232,9 +232,9 @@ NUMBERED = Create("/p/s", b"a", "ephemeral", True)
         (SetAcl(X, READERS, 0), (MADE,), ("ours",), "applied"),
         (SetAcl(X, READERS, 0), (MADE,), (), "not-applied"),
         (SetAcl(X, READERS, 0), (MADE,), (SetAcl(X, [*OPEN], 0),), "not-applied"),
-        (SetAcl(X, READERS, 0), (MADE,), ("ours", SetAcl(X, [*OPEN], 1)), "cannot-tell"),
+        (SetAcl(X, READERS, 0), (MADE,), ("ours", SetAcl(X, [*OPEN], 1)), "undetermined"),
         (SetAcl(X, READERS, -1), (MADE, SetAcl(X, READERS, 0)), ("ours",), "applied"),
-        (SetAcl(X, [Ace("auth", "", "r")], 0), (MADE,), ("ours",), "cannot-tell"),
+        (SetAcl(X, [Ace("auth", "", "r")], 0), (MADE,), ("ours",), "undetermined"),
     ],
 )
 def test_each_case(ours: Change, before: tuple[Change, ...], steps: tuple[Any, ...], verdict: str) -> None:
@@ -249,12 +249,12 @@ def test_what_may_not_be_read_is_not_compared() -> None:
     now = ensemble.evidence(SET, mark)
     assert now.znode is not None
     locked = msgspec.structs.replace(now, znode=msgspec.structs.replace(now.znode, locked=True, data=b""))
-    assert judge(SET, mark, locked).verdict == "cannot-tell"
+    assert judge(SET, mark, locked).verdict == "undetermined"
     acl = SetAcl(X, READERS, 0)
     mark = ensemble.mark(acl)
     ensemble.do(acl)
     unseen = msgspec.structs.replace(ensemble.evidence(acl, mark), acl=None)
-    assert judge(acl, mark, unseen).verdict == "cannot-tell"
+    assert judge(acl, mark, unseen).verdict == "undetermined"
 
 
 def test_too_many_to_look_through() -> None:
@@ -263,4 +263,4 @@ def test_too_many_to_look_through() -> None:
     for _ in range(201):
         ensemble.do(NUMBERED)
     assert candidates(NUMBERED, mark, ensemble.stat("/p")) is None
-    assert judge(NUMBERED, mark, ensemble.evidence(NUMBERED, mark)).verdict == "cannot-tell"
+    assert judge(NUMBERED, mark, ensemble.evidence(NUMBERED, mark)).verdict == "undetermined"

@@ -138,7 +138,7 @@ class Command:
 
     def ask(self, path: str = "/") -> int:
         """The HTTP status of a page, or 0 if nobody answers."""
-        base = self.link("Operator").partition("/enter/")[0]
+        base = self.link("Operator").partition("/login/link/")[0]
         try:
             with urllib.request.urlopen(base + path, timeout=5) as answer:
                 return int(answer.status)

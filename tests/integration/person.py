@@ -68,7 +68,7 @@ class Person:
         """Sign out."""
         headers = {"X-CSRFToken": self.csrf, "Origin": self.origin}
         with contextlib.suppress(HTTPError):  # nobody is signed in on the page that comes next
-            self._opener.open(Request(f"{self.origin}/leave", b"", headers), timeout=15 * SCALE).close()
+            self._opener.open(Request(f"{self.origin}/logout", b"", headers), timeout=15 * SCALE).close()
 
     def raw(self, path: str) -> bytes:
         """The body of a GET."""

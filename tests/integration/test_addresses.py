@@ -33,7 +33,7 @@ async def test_pages_are_live_wherever_they_may_be_opened(tmp_path: Path) -> Non
     try:
         command.wait_until_ready()
         link, own = command.link("Viewers"), f"127.0.0.1:{port}"
-        assert link.startswith(f"{NAMED}/join/") and f"listening on http://{own}" in command.said
+        assert link.startswith(f"{NAMED}/invite/") and f"listening on http://{own}" in command.said
         cookie = Person(link.replace(NAMED, f"http://{own}")).cookie
         async with proxied(port) as tunnel:
             far = f"127.0.0.1:{tunnel.port}"

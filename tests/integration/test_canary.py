@@ -159,7 +159,7 @@ class Deployment:
         arguments: canary.Arguments = {
             "path": ["/", *roots],
             "id": [*sessions, *self.job_ids],
-            "row": self.audit_rows,
+            "audit_id": self.audit_rows,
             "q": ["e"],
             "from": self.timestamps_ms[:1],
             "to": self.timestamps_ms[-1:],
@@ -235,7 +235,7 @@ async def test_restricted_markers_appear_nowhere(deployment: Deployment) -> None
     edit = {"data": {"encoding": "text", "value": HIDDEN_LATER.marker("value")}, "version": 1}
     status, response = deployment.user.send("PUT", f"/api/znodes?path={HIDDEN_LATER.child}", edit)
     assert status == 200, response
-    deployment.audit_rows.append(json.loads(deployment.get("/api/audit"))["rows"][0]["id"])
+    deployment.audit_rows.append(json.loads(deployment.get("/api/audit"))["entries"][0]["id"])
     for area in (OPEN, HIDDEN_LATER):
         status, response = deployment.user.post("/api/jobs/compare", {"left": area.root, "right": "/public"})
         assert status == 202, response

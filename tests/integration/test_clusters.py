@@ -86,7 +86,7 @@ class Visitor:
 
     def __init__(self, serve: Command) -> None:
         link = serve.link("Viewers")
-        self.origin = link.partition("/join/")[0]
+        self.origin = link.partition("/invite/")[0]
         self.jar = CookieJar()
         self.seen = ""
         self.get(link.removeprefix(self.origin))

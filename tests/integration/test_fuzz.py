@@ -40,13 +40,13 @@ NO_LAB = (
     "/api/classroom",
 )
 UNLIKELY = {
-    "GET /api/actions/{row}",
+    "GET /api/actions/{audit_id}",
     "POST /api/jobs/move",
     "POST /api/jobs/bring-back",
     "GET /api/sessions/{id}",
     "POST /api/sessions/{id}/expire",
     "POST /api/ensemble/reconfig",
-    "POST /api/people/{action}",
+    "POST /api/users/{action}",
     "POST /api/alerts/test",
 }
 FOR_VIEWERS = {

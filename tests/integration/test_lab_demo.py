@@ -44,8 +44,8 @@ def test_a_demo_shows_each_step_and_survives_the_loss_of_bridge_web_and_relay(ru
     claims.hold("`make demo`, until its address is said", time.monotonic() - began, 20)
     steps = ("  servers ", "  quorum ", "  nodes ", "  bridge ", "  web ")
     assert all(step in demo.said for step in steps), demo.said
-    assert "/enter/" in demo.link("Operator") and "/join/" in demo.link("Viewers")
-    assert not any("/enter/" in log.read_text() for log in (demo.path / "logs").iterdir()), "links are secrets"
+    assert "/login/link/" in demo.link("Operator") and "/invite/" in demo.link("Viewers")
+    assert not any("/login/link/" in log.read_text() for log in (demo.path / "logs").iterdir()), "links are secrets"
     assert 0 < demo.ask() < 500
 
     before = demo.running()
@@ -154,4 +154,4 @@ def test_serve_refuses_what_it_cannot_use(run: Run) -> None:
 
 
 def origin(command: Command) -> str:
-    return command.link("Viewers").partition("/join/")[0]
+    return command.link("Viewers").partition("/invite/")[0]

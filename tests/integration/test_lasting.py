@@ -52,7 +52,9 @@ def begin(stack: Stack, caller: Caller, length: int, path: str) -> HTTPConnectio
 def last_job(stack: Stack) -> dict[str, Any]:
     """Its row: the person may not ask any more."""
     with closing(sqlite3.connect(stack.folder / "web" / "zooscope.sqlite3", timeout=10)) as database:
-        row = database.execute("SELECT state, done, words, problem FROM dashboard_job ORDER BY begun DESC").fetchone()
+        row = database.execute(
+            "SELECT state, done, message, problem FROM dashboard_job ORDER BY started_at DESC"
+        ).fetchone()
     return dict(zip(("state", "done", "words", "problem"), row, strict=True)) if row else {"state": "", "done": 0}
 
 

@@ -391,7 +391,7 @@ async def test_what_became_of_a_change_whose_answer_was_lost(bridge: Bridge, mon
     bridge.later = 0
     monkeypatch.setattr(bridge.asker, "change", whole)
     await bridge.reconfig(**back)
-    assert (await bridge.verdict(wanted, began)).verdict == "cannot-tell"
+    assert (await bridge.verdict(wanted, began)).verdict == "undetermined"
     await bridge.ready("1", "2", "3")
 
 

@@ -49,12 +49,12 @@ def test_logs_are_json_if_one_wants_and_have_no_tokens() -> None:
     stack.environment["ZOOSCOPE_LOG_FORMAT"] = "json"
     with stack:
         with contextlib.suppress(HTTPError):
-            urlopen(f"{stack.origin}/join/secret", timeout=10 * SCALE)
+            urlopen(f"{stack.origin}/invite/secret", timeout=10 * SCALE)
         for name, logger in (("web", "django.request"), ("bridge", "zkbridge.bridge")):
             wait_for(f"{name} has logged something", lambda: logger in stack.log(name))  # noqa: B023
             lines = [json.loads(line) for line in stack.log(name).splitlines()]
             assert logger in {line["logger"] for line in lines} and all(line["message"] for line in lines)
-        assert "/join/" in stack.log("web")
+        assert "/invite/" in stack.log("web")
         assert "secret" not in stack.log("web")
 
 

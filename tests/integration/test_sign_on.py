@@ -130,38 +130,38 @@ async def test_people_log_in_with_their_groups(site: Site) -> None:
         assert found
         assert 'data-onward="/tree"' in await text(browser, found[1])
         assert await role(browser) == "ann admin"
-        async with browser.get("/login/company", allow_redirects=False) as response:
+        async with browser.get("/login/oidc", allow_redirects=False) as response:
             (age,) = (int(one["max-age"]) for one in response.cookies.values())
             assert age < 12 * 3600, "to begin another login does not make the session last longer"
         provider.claims["groups"] = ["staff"]
         assert await role(browser) == "ann admin", "until the next login"
-        await text(browser, "/login/company")
+        await text(browser, "/login/oidc")
         assert await role(browser) == "ann viewer"
         provider.claims["groups"] = []
-        await text(browser, "/login/company")
+        await text(browser, "/login/oidc")
         assert "none of your groups" in await text(browser, "/")
     provider.claims = {"sub": "2", "preferred_username": "ann", "groups": ["zk-admins"]}
     async with site.browser() as browser:
-        assert "already has a user with your name" in await text(browser, "/login/company")
+        assert "already has a user with your name" in await text(browser, "/login/oidc")
         assert await role(browser) == "not-authenticated"
     told = site.stack.log("web")
     assert "'ann' could not log in with OpenID Connect: Zooscope already has a user with your name" in told
-    assert re.search(r"ann logged in from \S+ with OpenID Connect. Groups from the provider: 'zk-admins'", told)
+    assert re.search(r"ann signed in from \S+ with OIDC. Groups from the identity provider: 'zk-admins'", told)
 
 
 async def test_what_the_provider_did_not_confirm_is_refused_in_words(site: Site) -> None:
     provider = site.provider
     provider.claims = {"sub": "1", "preferred_username": "ann", "groups": ["staff"]}
     async with site.browser() as browser:
-        assert "not started in this browser" in await text(browser, "/login/company/done?code=code-0&state=wrong")
-        async with browser.get("/login/company", allow_redirects=False) as response:
+        assert "not started in this browser" in await text(browser, "/login/oidc/callback?code=code-0&state=wrong")
+        async with browser.get("/login/oidc", allow_redirects=False) as response:
             state = re.search("state=([^&]+)", response.headers["Location"])
         assert state
-        done = f"/login/company/done?state={state[1]}"
-        assert "did not confirm this login" in await text(browser, f"{done}&code=expired")
+        done = f"/login/oidc/callback?state={state[1]}"
+        assert "did not confirm the sign-in" in await text(browser, f"{done}&code=expired")
         assert "not started in this browser" in await text(browser, f"{done}&code=expired"), "a state works once"
         provider.issuer = "https://evil.example"
-        assert "another identity provider" in await text(browser, "/login/company")
+        assert "unexpected issuer" in await text(browser, "/login/oidc")
         provider.issuer = provider.address
         assert await role(browser) == "not-authenticated"
 
@@ -171,14 +171,14 @@ async def test_first_requests_that_come_at_once_make_one_user(site: Site) -> Non
     async with site.browser() as browser:
         browser.headers.update(named("bob", "zk-admins"))
         assert await asyncio.gather(*(role(browser) for _ in range(8))) == ["bob admin"] * 8
-        async with browser.get("/api/audit?who=single sign-on") as response:
-            rows = (await response.json())["rows"]
-        assert sorted(row["method"] for row in rows if row["target"] == "bob") == ["people.add", "people.role"]
+        async with browser.get("/api/audit?user=single sign-on") as response:
+            rows = (await response.json())["entries"]
+        assert sorted(row["action"] for row in rows if row["target"] == "bob") == ["user.create", "user.role"]
     site.provider.claims = {"sub": "3", "preferred_username": "bob", "groups": ["staff"]}
     async with site.browser() as browser:
-        assert "already has a user with your name" in await text(browser, "/login/company")
+        assert "already has a user with your name" in await text(browser, "/login/oidc")
         await asyncio.to_thread(site.stack.manage, "users", "password", "bob", "--remove")
-        await text(browser, "/login/company")
+        await text(browser, "/login/oidc")
         assert await role(browser) == "bob viewer"
 
 

@@ -37,7 +37,7 @@ HOSTILE = [
     "é",
     "e\u0301",
     "smile 😀",
-    "'; DROP TABLE dashboard_auditrow; --",
+    "'; DROP TABLE dashboard_auditentry; --",
     "..\\..\\x",
     "a" * 500,
     "-0000000000",
@@ -183,10 +183,10 @@ async def verdict(person: Person, answer: tuple[int, dict[str, Any]]) -> str:
     status, problem = answer
     assert (status, problem["problem"]["code"]) == (504, "unknown"), answer
     for _ in range(int(600 * SCALE)):
-        status, found = await asyncio.to_thread(person.send, "GET", f"/api/actions/{problem['row']}")
+        status, found = await asyncio.to_thread(person.send, "GET", f"/api/actions/{problem['audit_id']}")
         assert status == 200 and found["result"] == "unknown"
         if found["verdict"]:
-            assert found["found"]
+            assert found["verdict_message"]
             return str(found["verdict"])
         await asyncio.sleep(0.05)
     raise AssertionError("no verdict came")

@@ -323,7 +323,7 @@ async def test_signing_out_ends_the_sessions_sockets_at_once_and_no_others(hub: 
         await page.frame("hello")
     jar = f"{settings.SESSION_COOKIE_NAME}={cookie}"
     headers = [(b"host", b"testserver"), (b"cookie", jar.encode()), (b"x-csrftoken", csrf.token_of(SEED).encode())]
-    answer = await HttpCommunicator(app, "POST", "/leave", headers=headers).get_response(5 * SCALE)
+    answer = await HttpCommunicator(app, "POST", "/logout", headers=headers).get_response(5 * SCALE)
     assert answer["status"] == 303
     for page in pages[:2]:
         assert (await page.frame("trouble"))["problem"]["code"] == "not-authenticated"

@@ -10,7 +10,7 @@ from uuid import uuid4
 import pytest
 
 from dashboard.accounts import audit_log
-from dashboard.models import AuditRow, Immutable
+from dashboard.models import AuditEntry, Immutable
 from tests.web.support import SCALE, Browser, FakeHub, Person, problem
 from zkbridge.protocol.calls import LINK_ACTIONS, METHODS, NODE_ACTIONS, PROBLEM_STATUS, SERVER_ACTIONS
 
@@ -21,8 +21,8 @@ ADDRESSES |= {f"link.{action}": f"/api/links/{action}" for action in LINK_ACTION
 BODIES = {f"link.{action}": {"from": "node-3", "to": "ensemble"} for action in LINK_ACTIONS}
 
 
-async def rows() -> list[AuditRow]:
-    return [row async for row in AuditRow.objects.order_by("id")]
+async def rows() -> list[AuditEntry]:
+    return [row async for row in AuditEntry.objects.order_by("id")]
 
 
 def test_each_method_has_an_address() -> None:
@@ -39,10 +39,10 @@ async def test_an_operator_acts(operator: Person, hub: FakeHub, method: str) -> 
     [(called, parameters, by)] = hub.calls
     assert (called, by) == (method, "operator")
     [row] = await rows()
-    assert (row.method, row.who, row.address, row.result, row.code) == (method, "operator", "127.0.0.1", "ok", "")
+    assert (row.action, row.user, row.client_ip, row.result, row.code) == (method, "operator", "127.0.0.1", "ok", "")
     about = "node-3 and ensemble" if method.startswith("link.") else ""
     assert json.loads(row.parameters) == parameters and row.target == parameters.get("id", about)
-    assert row.ended and row.ended >= row.at
+    assert row.ended_at and row.ended_at >= row.at
 
 
 @pytest.mark.parametrize("method", METHODS)
@@ -105,7 +105,7 @@ async def test_no_row_no_call(operator: Person, hub: FakeHub, monkeypatch: pytes
     def full(*arguments: object, **options: object) -> None:
         raise OSError("disk full")
 
-    monkeypatch.setattr(AuditRow, "save", full)
+    monkeypatch.setattr(AuditEntry, "save", full)
     response = await operator.post("/api/nodes/node-3/kill")
     assert (response.status_code, problem(response)) == (500, "failed")
     assert hub.calls == []
@@ -116,7 +116,7 @@ async def test_the_row_is_there_before_the_call(operator: Person, hub: FakeHub) 
     asked = asyncio.create_task(operator.post("/api/nodes/node-3/kill"))
     await hub.asked()
     [row] = await rows()
-    assert (row.result, row.ended) == ("", None)
+    assert (row.result, row.ended_at) == ("pending", None)
     hub.gate.set()
     assert (await asked).status_code == 200
     assert [row.result for row in await rows()] == ["ok"]
@@ -288,11 +288,11 @@ async def test_rows_are_not_changed(operator: Person) -> None:
     await operator.post("/api/nodes")
     [row] = await rows()
     row.result = "failed"
-    for attempt in (row.asave, row.adelete, AuditRow.objects.all().adelete):
+    for attempt in (row.asave, row.adelete, AuditEntry.objects.all().adelete):
         with pytest.raises(Immutable):
             await attempt()
     with pytest.raises(Immutable):
-        await AuditRow.objects.aupdate(result="failed")
+        await AuditEntry.objects.aupdate(result="failed")
     with pytest.raises(Immutable):
         await audit_log.close(row, audit_log.Result.FAILED, {})
     assert [row.result for row in await rows()] == ["ok"]

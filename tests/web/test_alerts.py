@@ -7,7 +7,7 @@ import json
 from asgiref.sync import sync_to_async
 from django.contrib.auth.models import Group, User
 
-from dashboard.models import AuditRow
+from dashboard.models import AuditEntry
 from tests.web.support import FakeHub, Person, problem
 
 RULE = {"kind": "no-spare", "to": ["oncall"]}
@@ -26,6 +26,6 @@ async def test_only_admins_change_and_test_the_rules(operator: Person, hub: Fake
     assert (await operator.post("/api/alerts/test", body | {"send": True})).status_code == 200
     assert hub.asked_for("alerts.change") == [{"rules": {"spare": RULE}}]
     assert hub.asked_for("alerts.test") == [body | {"send": False}, body | {"send": True}]
-    rows = [row async for row in AuditRow.objects.order_by("id")]
-    assert [(row.method, row.target) for row in rows] == [("alerts.change", "spare"), ("alerts.test", "spare")]
+    rows = [row async for row in AuditEntry.objects.order_by("id")]
+    assert [(row.action, row.target) for row in rows] == [("alerts.change", "spare"), ("alerts.test", "spare")]
     assert json.loads(rows[0].parameters) == {"rules": {"spare": RULE}}

@@ -43,7 +43,7 @@ def test_a_name_stands_for_one_shape() -> None:
 
 async def test_every_route_says_how_it_refuses_and_who_is_let_in(stranger: Browser) -> None:
     schema = await described(stranger)
-    assert schema["components"]["schemas"]["Failure"]["properties"].keys() == {"problem", "row", "now"}
+    assert schema["components"]["schemas"]["Failure"]["properties"].keys() == {"problem", "audit_id", "now"}
     for path, verbs in schema["paths"].items():
         for verb, operation in verbs.items():
             answers = operation["responses"]

@@ -14,7 +14,7 @@ from django.contrib.auth.models import Group, User
 from django.core.management import CommandError, call_command
 
 from dashboard.api import actions
-from dashboard.models import AuditRow
+from dashboard.models import AuditEntry
 from tests.live.support import FakeBridge
 from tests.web.support import FakeHub, Person, on_cluster, problem
 from zkbridge.launcher.site import watched, write
@@ -38,8 +38,8 @@ def _promote() -> None:
     User.objects.get(username="operator").groups.add(Group.objects.get(name="admins"))
 
 
-async def rows() -> list[AuditRow]:
-    return [row async for row in AuditRow.objects.order_by("id")]
+async def rows() -> list[AuditEntry]:
+    return [row async for row in AuditEntry.objects.order_by("id")]
 
 
 @pytest.mark.parametrize("address", [PREVIEW, RECONFIG])
@@ -76,7 +76,7 @@ async def test_a_change_is_written_down_and_called_once(admin: Person, hub: Fake
         assert response.json() == {"result": "ok", **hub.outcome}
     assert hub.asked_for("ensemble.reconfig") == [WHOLE]
     [row] = await rows()
-    assert (row.method, row.target, row.result, json.loads(row.parameters)) == ("ensemble.reconfig", "3", "ok", WHOLE)
+    assert (row.action, row.target, row.result, json.loads(row.parameters)) == ("ensemble.reconfig", "3", "ok", WHOLE)
 
 
 @pytest.mark.parametrize(
@@ -107,7 +107,7 @@ async def test_what_is_unknown_is_found_out(admin: Person, hub: FakeHub, monkeyp
     [asked] = hub.asked_for("ensemble.verdict")
     assert asked["wanted"] == WHOLE and asked["at"] > 1e12
     [row] = await rows()
-    assert (row.pk, row.result, row.verdict) == (response.json()["row"], "unknown", "applied")
+    assert (row.pk, row.result, row.verdict) == (response.json()["audit_id"], "unknown", "applied")
     assert len(hub.asked_for("ensemble.reconfig")) == 1
 
 
@@ -118,7 +118,7 @@ async def test_operators_accept_an_ensemble_as_it_is_though_nothing_may_be_chang
     assert (await operator.post("/api/ensemble/accept")).json() == {"result": "ok"}
     assert hub.asked_for(ACCEPT) == [{}]
     assert problem(await viewer.post("/api/ensemble/accept")) == "not-permitted"
-    assert [(row.method, row.who, row.result) for row in await rows()] == [(ACCEPT, "operator", "ok")]
+    assert [(row.action, row.user, row.result) for row in await rows()] == [(ACCEPT, "operator", "ok")]
 
 
 async def test_the_command_accepts_too_and_says_why_not(
@@ -141,7 +141,7 @@ async def test_the_command_accepts_too_and_says_why_not(
             await asyncio.to_thread(call_command, "accept", "other")
     finally:
         await bridge.stop()
-    assert [(row.method, row.result, row.code) for row in await rows()] == [
+    assert [(row.action, row.result, row.code) for row in await rows()] == [
         (ACCEPT, "ok", ""),
         (ACCEPT, "failed", "invalid-state"),
     ]

@@ -11,9 +11,9 @@ from asgiref.sync import sync_to_async
 from django.contrib.auth import get_user_model
 from django.contrib.auth.models import Group
 
-from dashboard.accounts import people, permissions
+from dashboard.accounts import permissions
 from dashboard.errors import Refused
-from dashboard.models import ApiToken, AuditRow, Job
+from dashboard.models import AuditEntry, Job
 from tests.web.support import HERE, FakeHub, Person, on_cluster, problem
 from zkbridge.protocol.calls import CHANGES, LONG
 
@@ -50,35 +50,8 @@ async def test_what_is_redacted_is_not_moved(operator: Person) -> None:
 
 
 async def test_jobs_of_others_may_name_it(operator: Person) -> None:
-    await Job.objects.acreate(kind="subtree.delete", who="ann", path="/a", parameters="{}", cluster=HERE)
+    await Job.objects.acreate(kind="subtree.delete", user="ann", path="/a", parameters="{}", cluster=HERE)
     assert (await operator.browser.get("/api/jobs")).json()["jobs"] == []
-
-
-async def test_an_old_token_that_was_to_see_it_is_refused_in_words(operator: Person, hub: FakeHub) -> None:
-    """A backup that was made with it must not become smaller unnoticed."""
-    made = await operator.post("/api/tokens", {"name": "a", "scopes": ["subtree.export"]})
-    headers = {"Authorization": f"Bearer {made.json()['token']}"}
-    scopes = json.dumps(["subtree.export", "see.hidden"])
-    await ApiToken.objects.aupdate(scopes=scopes)
-    refused = await operator.browser.get("/api/export", {"path": "/b"}, headers=headers)
-    assert (refused.status_code, problem(refused)) == (403, "not-permitted") and hub.calls == []
-    assert "see.hidden" in refused.json()["problem"]["message"]
-
-
-async def test_old_tokens_work_where_nothing_is_hidden(operator: Person, monkeypatch: pytest.MonkeyPatch) -> None:
-    made = await operator.post("/api/tokens", {"name": "a", "scopes": []})
-    await ApiToken.objects.aupdate(scopes='["see.hidden"]')
-    on_cluster(monkeypatch, hidden=(), redacted=())
-    headers = {"Authorization": f"Bearer {made.json()['token']}"}
-    assert (await operator.browser.get("/api/me", headers=headers)).status_code == 200
-
-
-async def test_whoever_names_the_old_permission_is_told_what_to_do(operator: Person) -> None:
-    refused = await operator.post("/api/tokens", {"name": "a", "scopes": ["see.hidden"]})
-    assert refused.status_code == 400 and "docs/operations/clusters.md" in refused.json()["problem"]["message"]
-    user = await get_user_model().objects.aget(username="operator")
-    with pytest.raises(people.CannotChange, match="docs/operations/clusters.md"):
-        await sync_to_async(people.grant)(user, "see.hidden", "/", "", "ann")
 
 
 async def partial(person: Person, hub: FakeHub) -> Any:
@@ -129,7 +102,13 @@ async def test_redacted_data_are_refused_in_words(operator: Person, hub: FakeHub
 
 async def test_the_audit_log_does_not_name_it_either(operator: Person) -> None:
     def make() -> None:
-        given: dict[str, Any] = {"who": "ann", "address": "", "method": "znode.set", "result": "ok", "answer": "{}"}
+        given: dict[str, Any] = {
+            "user": "ann",
+            "client_ip": "",
+            "action": "znode.set",
+            "result": "ok",
+            "response": "{}",
+        }
         for target, parameters in (
             ("/a/hush", "{}"),
             ("/a/hush/b", "{}"),
@@ -138,17 +117,19 @@ async def test_the_audit_log_does_not_name_it_either(operator: Person) -> None:
             ("/a/hushed", '{"path": "/a/hushed"}'),
             ("/a", "{}"),
         ):
-            AuditRow.objects.create(**given, target=target, parameters=parameters)
+            AuditEntry.objects.create(**given, target=target, parameters=parameters)
         # What came of a deed may name what its target does not: jobs on all below /a, done by somebody who sees it.
         for words in ("ACL of /a/hush/k denies", "There is no /a/hush.", "/a/hush: gone", "before /a/hush"):
             answer = json.dumps({"problem": {"code": "failed", "message": words, "hint": ""}})
-            AuditRow.objects.create(**{**given, "target": "/a", "parameters": "{}", "answer": answer})
-        AuditRow.objects.create(**given, target="/a", parameters="{}", found="/a/hush still exists.")
+            AuditEntry.objects.create(**{**given, "target": "/a", "parameters": "{}", "response": answer})
+        AuditEntry.objects.create(**given, target="/a", parameters="{}", verdict_message="/a/hush still exists.")
         for words in ("/a/hushed is gone", "x/a/hush", "/b/a/hush"):
-            AuditRow.objects.create(**{**given, "target": "/c", "parameters": "{}", "answer": json.dumps({"w": words})})
+            AuditEntry.objects.create(
+                **{**given, "target": "/c", "parameters": "{}", "response": json.dumps({"w": words})}
+            )
 
     await sync_to_async(make)()
-    rows = (await operator.browser.get("/api/audit")).json()["rows"]
+    rows = (await operator.browser.get("/api/audit")).json()["entries"]
     assert [row["target"] for row in rows] == ["/c", "/c", "/c", "/a", "/a/hushed"]
     for address in ("/audit", "/api/audit.csv", "/api/audit.json"):
         response = await operator.browser.get(address)

@@ -10,7 +10,7 @@ from django.contrib.auth.models import Group, Permission
 from django.http import HttpResponse
 
 from dashboard.accounts import rate_limit
-from dashboard.models import AuditRow
+from dashboard.models import AuditEntry
 from tests.web.support import FakeHub, Person, problem
 
 pytestmark = pytest.mark.usefixtures("quick")
@@ -49,8 +49,8 @@ async def test_each_look_is_in_the_audit_log_without_the_password(operator: Pers
     ticket = (await look(operator)).json()["ticket"]
     hub.fails("not-live", "identity.use")
     assert problem(await look(operator, path="/b", ticket=ticket)) == "not-live"
-    rows = [row async for row in AuditRow.objects.order_by("id")]
-    assert [(row.method, row.target, row.result) for row in rows] == [
+    rows = [row async for row in AuditEntry.objects.order_by("id")]
+    assert [(row.action, row.target, row.result) for row in rows] == [
         ("identity.use", "/app", "ok"),
         ("identity.use", "/b", "failed"),
     ]

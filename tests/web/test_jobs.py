@@ -18,7 +18,7 @@ from django.utils import timezone
 from dashboard import sharing
 from dashboard.accounts.viewers import VIEWERS
 from dashboard.jobs import delete, job_rows, runner
-from dashboard.models import AuditRow, Grant, Job
+from dashboard.models import AuditEntry, Grant, Job
 from dashboard.sharing import Turns
 from tests.jobs.forest import Forest
 from tests.web.support import HERE, SCALE, Browser, Person, problem
@@ -65,8 +65,8 @@ async def finished(person: Person, address: str, body: Any, **options: Any) -> d
     return await ended(person, response.json()["job"]["id"])
 
 
-async def audit_rows() -> list[AuditRow]:
-    return [row async for row in AuditRow.objects.order_by("id")]
+async def audit_rows() -> list[AuditEntry]:
+    return [row async for row in AuditEntry.objects.order_by("id")]
 
 
 async def exported(person: Person, path: str) -> bytes:
@@ -87,8 +87,8 @@ async def test_an_operator_deletes_a_subtree(operator: Person, hub: Forest) -> N
     assert (job["done"], job["total"], job["kind"], job["who"]) == (8, 8, "subtree.delete", "operator")
     assert job["ended"] >= job["begun"] and hub.below("/a") == []
     [row] = await audit_rows()
-    assert (row.method, row.target, row.result, row.code) == ("subtree.delete", "/a", "ok", "")
-    assert json.loads(row.answer) == {"job": job["id"], "words": job["words"]}
+    assert (row.action, row.target, row.result, row.code) == ("subtree.delete", "/a", "ok", "")
+    assert json.loads(row.response) == {"job": job["id"], "words": job["words"]}
     assert json.loads(row.parameters) == {"path": "/a", "znodes": 8, "cap": 8}
 
 
@@ -97,7 +97,7 @@ async def test_each_job_is_done_and_written_down(operator: Person, hub: Forest, 
     job = await finished(operator, *JOBS[kind])
     assert job["state"] == "done" and job["kind"] == kind, job
     [row] = await audit_rows()
-    assert (row.method, row.result) == (kind, "ok")
+    assert (row.action, row.result) == (kind, "ok")
 
 
 @pytest.mark.parametrize("kind", JOBS)
@@ -211,21 +211,21 @@ async def test_what_nobody_foresaw_is_unknown(operator: Person, hub: Forest) -> 
 
 
 async def test_the_job_of_a_process_that_ended_is_found_out(operator: Person, hub: Forest) -> None:
-    row = await AuditRow.objects.acreate(who="operator", address="", method="subtree.delete", parameters="{}")
+    row = await AuditEntry.objects.acreate(user="operator", client_ip="", action="subtree.delete", parameters="{}")
     job = await Job.objects.acreate(
         kind="subtree.delete",
-        who="operator",
+        user="operator",
         path="/a",
         parameters="{}",
-        row=row,
+        audit_entry=row,
         done=3,
         worker="gone",
         cluster=HERE,
-        words="Removed 3 of 8 znodes",
-        seen=timezone.now() - job_rows.LOST_AFTER - timedelta(seconds=1),
+        message="Removed 3 of 8 znodes",
+        last_seen_at=timezone.now() - job_rows.LOST_AFTER - timedelta(seconds=1),
     )
     alive = await Job.objects.acreate(
-        kind="subtree.copy", who="ann", path="/a", parameters="{}", worker="other", cluster=HERE
+        kind="subtree.copy", user="ann", path="/a", parameters="{}", worker="other", cluster=HERE
     )
     found = {each["id"]: each for each in (await operator.browser.get("/api/jobs")).json()["jobs"]}
     assert found[str(job.pk)]["state"] == "unknown" and found[str(job.pk)]["words"] == "Removed 3 of 8 znodes"
@@ -237,13 +237,21 @@ async def test_the_job_of_a_process_that_ended_is_found_out(operator: Person, hu
 
 async def test_a_job_is_written_with_its_audit_rows_or_not_at_all(database: None) -> None:
     def fresh(**about: Any) -> Job:
-        row, there = (AuditRow(who="ann", method="subtree.copy", cluster=name, parameters="{}") for name in "ab")
-        return Job(kind="subtree.copy", who="ann", path="/a", parameters="{}", row=row, row_there=there, **about)
+        row, there = (AuditEntry(user="ann", action="subtree.copy", cluster=name, parameters="{}") for name in "ab")
+        return Job(
+            kind="subtree.copy",
+            user="ann",
+            path="/a",
+            parameters="{}",
+            audit_entry=row,
+            target_audit_entry=there,
+            **about,
+        )
 
     await job_rows.opened(fresh())
     with pytest.raises(IntegrityError):
         await job_rows.opened(fresh(done=None))
-    assert (await Job.objects.acount(), await AuditRow.objects.acount()) == (1, 2)
+    assert (await Job.objects.acount(), await AuditEntry.objects.acount()) == (1, 2)
 
 
 async def test_as_many_as_may_wait(operator: Person, hub: Forest, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -288,7 +296,7 @@ async def test_only_ones_own_jobs_are_seen(operator: Person, viewer: Person, hub
     assert problem(await viewer.post(f"/api/jobs/{job['id']}/cancel")) == "no-such-job"
     compared = await finished(viewer, "/api/jobs/compare", {"left": "/a", "right": "/copy"})
     assert compared["words"] == "Both are the same: 8 znodes."
-    assert [row.method for row in await audit_rows()] == ["subtree.copy"]
+    assert [row.action for row in await audit_rows()] == ["subtree.copy"]
     assert len((await operator.browser.get("/api/jobs")).json()["jobs"]) == 2, "who reads the audit log sees all"
     for unknown in (uuid4(), "x", "1", "%00", "a" * 36):
         response = await operator.browser.get(f"/api/jobs/{unknown}")
@@ -299,7 +307,7 @@ async def test_only_ones_own_jobs_are_seen(operator: Person, viewer: Person, hub
 async def test_jobs_are_of_the_cluster_that_is_asked_about(operator: Person, hub: Forest) -> None:
     here = await finished(operator, "/api/jobs/copy", COPY)
     there = await Job.objects.acreate(
-        kind="subtree.copy", who="operator", path="/a", parameters="{}", cluster="elsewhere"
+        kind="subtree.copy", user="operator", path="/a", parameters="{}", cluster="elsewhere"
     )
     for cluster, mine, other in ((None, here["id"], there.pk), (Cluster("elsewhere"), there.pk, here["id"])):
         operator.browser.cluster = cluster
@@ -325,7 +333,7 @@ async def test_an_export_is_imported_again(operator: Person, hub: Forest) -> Non
         operator, (await upload(operator, "/api/jobs/compare-file?path=/a", text)).json()["job"]["id"]
     )
     assert compared["words"] == "Both are the same: 8 znodes."
-    methods = [(row.method, row.result) for row in await audit_rows()]
+    methods = [(row.action, row.result) for row in await audit_rows()]
     assert methods == [("subtree.export", "ok"), ("subtree.delete", "ok"), *[("subtree.import", "ok")] * 2]
     imported = json.loads((await audit_rows())[-1].parameters)
     assert imported["length"] == len(text) and len(imported["sha256"]) == 64
@@ -422,11 +430,11 @@ async def test_an_export_that_is_broken_off_says_so_in_its_row(operator: Person,
     async with asyncio.timeout(10 * SCALE):
         while True:
             [row] = await audit_rows()
-            if row.result:
+            if row.result != "pending":
                 break
             await asyncio.sleep(0.01)
-    assert (row.result, row.code) == ("failed", "broken-off")
-    assert json.loads(row.answer) == {"words": "Exported 2 znodes."}
+    assert (row.result, row.code) == ("failed", "interrupted")
+    assert json.loads(row.response) == {"message": "Exported 2 znodes."}
 
 
 @pytest.mark.parametrize("kind", ["application/json", "text/plain", "application/x-www-form-urlencoded"])

@@ -10,7 +10,6 @@ import pytest
 from asgiref.sync import sync_to_async
 from django.conf import settings
 from django.contrib.auth import get_user_model
-from django.contrib.auth.hashers import make_password
 from django.contrib.auth.models import Group
 from django.contrib.sessions.models import Session
 from django.core import signing
@@ -19,7 +18,7 @@ from django.utils import timezone
 from dashboard.accounts import invitations, permissions
 from dashboard.accounts.invitations import Role
 from dashboard.accounts.viewers import VIEWERS
-from dashboard.models import Grant, Token
+from dashboard.models import AccessLink, Grant
 from tests.web.support import Browser, FakeHub, Person, problem, signed_in
 
 issue = sync_to_async(invitations.issue)
@@ -40,20 +39,20 @@ async def test_a_stranger_is_told_how_to_join(stranger: Browser) -> None:
 
 async def test_an_operators_link_works_once(stranger: Browser, hub: FakeHub) -> None:
     token = await issue(Role.OPERATOR)
-    response = await stranger.get(f"/enter/{token}")
+    response = await stranger.get(f"/login/link/{token}")
     assert signed_in(response)[1] == "/" and token not in response.content.decode()
     assert (response["Referrer-Policy"], response["Cache-Control"]) == ("no-referrer", "no-store")
     assert (await stranger.get("/api/me")).json()["role"] == "operator"
     for browser in (Browser(hub), stranger):
-        again = await browser.get(f"/enter/{token}")
-        assert again.status_code == 410 and b"has been used" in again.content
+        again = await browser.get(f"/login/link/{token}")
+        assert again.status_code == 410 and b"has already been used" in again.content
         assert token.encode() not in again.content
     assert (await Browser(hub).get("/")).status_code == 401
 
 
 async def test_of_two_who_open_it_at_once_one_gets_in(database: None, hub: FakeHub) -> None:
     token = await issue(Role.OPERATOR)
-    answers = await asyncio.gather(*(Browser(hub).get(f"/enter/{token}") for _ in range(5)))
+    answers = await asyncio.gather(*(Browser(hub).get(f"/login/link/{token}") for _ in range(5)))
     assert sorted(answer.status_code for answer in answers) == [200, 410, 410, 410, 410]
 
 
@@ -62,10 +61,10 @@ async def test_of_two_who_open_it_at_once_one_gets_in(database: None, hub: FakeH
 )
 async def test_looking_ahead_uses_nothing_up(stranger: Browser, headers: dict[str, str]) -> None:
     token = await issue(Role.OPERATOR)
-    assert (await stranger.head(f"/enter/{token}")).status_code == 200
-    assert (await stranger.get(f"/enter/{token}", headers=headers)).status_code == 503
+    assert (await stranger.head(f"/login/link/{token}")).status_code == 200
+    assert (await stranger.get(f"/login/link/{token}", headers=headers)).status_code == 503
     assert not stranger.cookies
-    assert (await stranger.get(f"/enter/{token}")).status_code == 200
+    assert (await stranger.get(f"/login/link/{token}")).status_code == 200
 
 
 async def test_a_viewers_link_works_for_all_and_each_is_their_own(database: None, hub: FakeHub) -> None:
@@ -73,9 +72,9 @@ async def test_a_viewers_link_works_for_all_and_each_is_their_own(database: None
     names = set()
     for _ in range(3):
         browser = Browser(hub)
-        assert (await browser.get(f"/join/{token}")).status_code == 200
+        assert (await browser.get(f"/invite/{token}")).status_code == 200
         me = (await browser.get("/api/me")).json()
-        assert (me["role"], me["permissions"], me["join"]) == ("viewer", [], "")
+        assert (me["role"], me["permissions"], me["invite_url"]) == ("viewer", [], "")
         names.add(me["user"])
     assert len(names) == 3
 
@@ -87,7 +86,7 @@ async def test_a_phone_that_scans_the_link_gets_its_page_at_once(stranger: Brows
     assert response.status_code == 200 and token not in page
     assert (response["Referrer-Policy"], response["Cache-Control"]) == ("no-referrer", "no-store")
     csrf_token = page.partition('data-csrf-token="')[2].partition('"')[0]
-    left = await stranger.post("/leave", headers={"X-CSRFToken": csrf_token})
+    left = await stranger.post("/logout", headers={"X-CSRFToken": csrf_token})
     assert left.status_code == 303, "the token belongs to the new session"
 
     here = await operator.browser.get(f"/phone/{token}")
@@ -100,14 +99,14 @@ async def test_opening_it_again_changes_nothing(viewer: Person, operator: Person
     token = await issue(Role.VIEWER)
     for person in (viewer, operator):
         before = (await person.browser.get("/api/me")).json()
-        assert (await person.browser.get(f"/join/{token}")).status_code == 303
+        assert (await person.browser.get(f"/invite/{token}")).status_code == 303
         assert (await person.browser.get("/api/me")).json() == before
 
 
 async def test_a_viewer_becomes_an_operator(viewer: Person) -> None:
     key = viewer.browser.cookies
     before = {name: morsel.value for name, morsel in key.items()}
-    assert (await viewer.browser.get(f"/enter/{await issue(Role.OPERATOR)}")).status_code == 200
+    assert (await viewer.browser.get(f"/login/link/{await issue(Role.OPERATOR)}")).status_code == 200
     assert (await viewer.browser.get("/api/me")).json()["role"] == "operator"
     assert all(viewer.browser.cookies[name].value != value for name, value in before.items())
 
@@ -117,9 +116,9 @@ async def test_a_viewer_becomes_an_operator(viewer: Person) -> None:
 )
 async def test_links_expire(stranger: Browser, role: Role, lifetime: timedelta) -> None:
     token = await issue(role)
-    row = await Token.objects.aget()
-    assert abs(row.expires - row.made - lifetime) < timedelta(minutes=1)
-    await Token.objects.aupdate(expires=timezone.now())
+    row = await AccessLink.objects.aget()
+    assert abs(row.expires_at - row.created_at - lifetime) < timedelta(minutes=1)
+    await AccessLink.objects.aupdate(expires_at=timezone.now())
     response = await stranger.get(f"/{invitations.VERB[role]}/{token}")
     assert response.status_code == 410 and b"has expired" in response.content
 
@@ -133,33 +132,33 @@ async def test_links_that_are_none(stranger: Browser, token: str) -> None:
 
 
 async def test_a_link_of_one_kind_is_none_of_the_other(stranger: Browser) -> None:
-    assert (await stranger.get(f"/enter/{await issue(Role.VIEWER)}")).status_code == 404
+    assert (await stranger.get(f"/login/link/{await issue(Role.VIEWER)}")).status_code == 404
     operators = await issue(Role.OPERATOR)
-    assert (await stranger.get(f"/join/{operators}")).status_code == 404
-    assert (await stranger.get(f"/enter/{operators}")).status_code == 200
+    assert (await stranger.get(f"/invite/{operators}")).status_code == 404
+    assert (await stranger.get(f"/login/link/{operators}")).status_code == 200
 
 
 async def test_pasting(stranger: Browser, hub: FakeHub) -> None:
     async def paste(browser: Browser, text: str) -> int:
         await browser.get("/")
         [csrf] = [morsel.value for name, morsel in browser.cookies.items() if "csrf" in name]
-        return (await browser.post("/join", {"link": text, "csrfmiddlewaretoken": csrf})).status_code
+        return (await browser.post("/invite", {"link": text, "csrfmiddlewaretoken": csrf})).status_code
 
     token = await issue(Role.VIEWER)
-    for text in (token, f" http://127.0.0.1:8000/join/{token}\n", f"/join/{token}"):
+    for text in (token, f" http://127.0.0.1:8000/invite/{token}\n", f"/invite/{token}"):
         assert await paste(Browser(hub), text) == 200
     for text in ("", "hello", "http://evil.example/", "x" * 300, f"{token}x", "\0"):
         assert await paste(Browser(hub), text) == 400
-    assert await paste(stranger, f"http://x/enter/{await issue(Role.OPERATOR)}") == 200
+    assert await paste(stranger, f"http://x/login/link/{await issue(Role.OPERATOR)}") == 200
     assert (await stranger.get("/api/me")).json()["role"] == "operator"
-    assert (await Browser(hub).post("/join", {"link": token})).status_code == 403
+    assert (await Browser(hub).post("/invite", {"link": token})).status_code == 403
 
 
 async def test_leaving_ends_the_session(operator: Person, viewer: Person) -> None:
     for person in (operator, viewer):
         key = session(person.browser)
         assert (await permissions.user_of(key)).is_authenticated
-        assert (await person.post("/leave")).status_code == 303
+        assert (await person.post("/logout")).status_code == 303
         assert (await person.browser.get("/")).status_code == 401 and not session(person.browser)
         if person is operator:
             assert not (await permissions.user_of(key)).is_authenticated
@@ -167,7 +166,7 @@ async def test_leaving_ends_the_session(operator: Person, viewer: Person) -> Non
 
 async def test_who_has_lost_the_csrf_token_leaves_this_browser_at_least(operator: Person, viewer: Person) -> None:
     for person in (operator, viewer):
-        assert (await person.browser.post("/leave")).status_code == 403
+        assert (await person.browser.post("/logout")).status_code == 403
         assert (await person.browser.get("/")).status_code == 401
 
 
@@ -180,21 +179,21 @@ async def test_a_user_who_is_deactivated_is_nobody(operator: Person) -> None:
 
 async def test_revoking_ends_links_and_sessions(viewer: Person, operator: Person, stranger: Browser) -> None:
     keys = [session(person.browser) for person in (viewer, operator)]
-    links = [f"/enter/{await issue(Role.OPERATOR)}", f"/join/{await issue(Role.VIEWER)}"]
+    links = [f"/login/link/{await issue(Role.OPERATOR)}", f"/invite/{await issue(Role.VIEWER)}"]
     await sync_to_async(invitations.revoke)()
     for key in keys:
         assert not (await permissions.user_of(key)).is_authenticated
     for link in links:
         response = await stranger.get(link)
-        assert response.status_code == 410 and b"withdrawn" in response.content
+        assert response.status_code == 410 and b"has been revoked" in response.content
     for person in (viewer, operator):
         assert (await person.browser.get("/")).status_code == 401
-    assert (await stranger.get(f"/enter/{await issue(Role.OPERATOR)}")).status_code == 200
+    assert (await stranger.get(f"/login/link/{await issue(Role.OPERATOR)}")).status_code == 200
 
 
 async def test_a_link_that_is_opened_again_and_again_fills_nothing(viewer: Person, hub: FakeHub) -> None:
     """Whoever does so shuts nobody out, and nobody is logged out for them."""
-    link = f"/join/{await issue(Role.VIEWER)}"
+    link = f"/invite/{await issue(Role.VIEWER)}"
     for _ in range(50):
         browser = Browser(hub)
         assert [(await browser.get(address)).status_code for address in (link, "/")] == [200, 200]
@@ -228,20 +227,9 @@ async def test_a_viewers_session_outlasts_a_link_that_expires_by_a_week(viewer: 
     cookie = viewer.browser.cookies[settings.SESSION_COOKIE_NAME]
     assert int(cookie["max-age"]) > timedelta(days=36).total_seconds()
     for days, status in ((6, 200), (8, 401)):
-        await Token.objects.aupdate(expires=timezone.now() - timedelta(days=days))
+        await AccessLink.objects.aupdate(expires_at=timezone.now() - timedelta(days=days))
         await sync_to_async(invitations.tidy)()
         assert (await viewer.browser.get("/")).status_code == status
-
-
-async def test_who_joined_before_viewers_had_no_rows_is_not_signed_out(stranger: Browser) -> None:
-    user = await get_user_model().objects.acreate(username="viewer-0123456789", password=make_password(None))
-    await user.groups.aadd(await Group.objects.aget(name=VIEWERS))
-    await stranger.aforce_login(user, "django.contrib.auth.backends.ModelBackend")
-    await sync_to_async(invitations.tidy)()
-    assert (await stranger.get("/api/me")).json()["user"] == "viewer-0123456789"
-    await get_user_model().objects.aupdate(date_joined=timezone.now() - timedelta(hours=13))
-    await sync_to_async(invitations.tidy)()
-    assert (await stranger.get("/")).status_code == 401 and not await get_user_model().objects.aexists()
 
 
 async def test_viewers_may_what_their_group_may_and_no_more(viewer: Person) -> None:
@@ -253,9 +241,9 @@ async def test_viewers_may_what_their_group_may_and_no_more(viewer: Person) -> N
 
 
 async def test_operators_are_told_the_viewers_link(operator: Person, hub: FakeHub) -> None:
-    link = (await operator.browser.get("/api/me")).json()["join"]
-    assert (await operator.browser.get("/api/me")).json()["join"] == link
-    assert link.startswith("http://testserver/join/")
+    link = (await operator.browser.get("/api/me")).json()["invite_url"]
+    assert (await operator.browser.get("/api/me")).json()["invite_url"] == link
+    assert link.startswith("http://testserver/invite/")
     assert (await Browser(hub).get(link.removeprefix("http://testserver"))).status_code == 200
 
 
@@ -264,9 +252,9 @@ async def test_tokens_stay_out_of_database_and_log(
 ) -> None:
     caplog.set_level(logging.DEBUG, "django")
     found = [await issue(Role.OPERATOR), await sync_to_async(invitations.viewers_token)()]
-    kept = str([row async for row in Token.objects.values()])
+    kept = str([row async for row in AccessLink.objects.values()])
     for token in found:
         assert token not in kept
-        await stranger.get(f"/enter/{token}")
-        await stranger.get(f"/enter/{token}")
+        await stranger.get(f"/login/link/{token}")
+        await stranger.get(f"/login/link/{token}")
     assert not any(token in capfd.readouterr().err for token in found)

@@ -16,7 +16,7 @@ from django.db import connection
 from dashboard.accounts import api_tokens, invitations, permissions, revision
 from dashboard.accounts.viewers import VIEWERS
 from dashboard.jobs import runner
-from dashboard.models import ApiToken, AuditRow, Grant, Token
+from dashboard.models import AccessLink, ApiToken, AuditEntry, Grant
 from dashboard.sharing import Person as Somebody
 from dashboard.sharing import Turns
 from tests.jobs.forest import Forest
@@ -82,7 +82,7 @@ async def last_job() -> dict[str, Any]:
         while True:
             job = await runner.Job.objects.afirst()
             if job is not None and job.state != "running":
-                return {"state": job.state, "words": job.words, "problem": job.problem}
+                return {"state": job.state, "words": job.message, "problem": job.problem}
             await asyncio.sleep(0.01)
 
 
@@ -95,7 +95,7 @@ async def test_a_job_goes_no_further_than_its_persons_rights(
     job = await last_job()
     assert job["state"] == "failed" and job["words"] == "Removed 4 of 8 znodes.", job
     assert f'"{ENDS[end]}"' in job["problem"] and len(hub.steps) == 2
-    row = await AuditRow.objects.filter(method="subtree.delete").aget()
+    row = await AuditEntry.objects.filter(action="subtree.delete").aget()
     assert (row.result, row.code) == ("failed", ENDS[end])
 
 
@@ -184,10 +184,10 @@ async def test_nothing_but_a_number_is_read_while_no_rights_change(operator: Per
         lambda user: Grant.objects.bulk_create([Grant(user=user, permission="znode.set", prefix="/a")]),
         lambda user: get_user_model().objects.filter(pk=user.pk).update(is_active=False),
         lambda user: get_user_model().objects.filter(pk=user.pk).update(password=""),
-        lambda user: ApiToken.objects.update(revoked="2026-01-01T00:00Z"),
+        lambda user: ApiToken.objects.update(revoked_at="2026-01-01T00:00Z"),
         lambda user: Session.objects.all().delete(),
         lambda user: user.groups.add(Group.objects.get(name="admins")),
-        lambda user: Token.objects.update(revoked="2026-01-01T00:00Z"),
+        lambda user: AccessLink.objects.update(revoked_at="2026-01-01T00:00Z"),
         lambda user: user.delete(),
     ],
 )
@@ -196,7 +196,7 @@ async def test_every_change_of_rights_raises_the_revision(operator: Person, chan
     await sync_to_async(api_tokens.make)(user, "one", [], None, "ann")
     before = await revision.latest()
     await get_user_model().objects.aupdate(last_login=None)
-    await ApiToken.objects.aupdate(used=None)
+    await ApiToken.objects.aupdate(last_used_at=None)
     assert await revision.latest() == before, "to be there changes nobody's rights"
     await sync_to_async(change)(user)
     assert await revision.latest() > before

@@ -14,7 +14,7 @@ from django.http import HttpResponse
 from django.utils import timezone
 
 from dashboard.accounts import login, people, rate_limit
-from dashboard.models import Suspicion
+from dashboard.models import RateLimitBucket
 from dashboard.sharing import Full, Turns
 from tests.web.support import Browser, FakeHub, Person, signed_in
 
@@ -67,7 +67,7 @@ async def test_all_others_are_answered_alike(ann: Any, hub: FakeHub, name: str, 
         return response.status_code, response.content.decode().partition("csrfmiddlewaretoken")[2].partition(">")[2]
 
     expected = await answer("ann", "quite wrong")
-    assert expected[0] == 401 and "The name or the password is wrong" in expected[1]
+    assert expected[0] == 401 and "Incorrect username or password" in expected[1]
     assert await answer(name, password) == expected
 
 
@@ -109,7 +109,7 @@ async def test_guessing_is_slowed_for_each_account_from_one_address(ann: Any, hu
         assert (await log_in(Browser(hub), password=WRONG)).status_code == 401
     slowed = await log_in(Browser(hub))
     assert slowed.status_code == 429 and 1 <= int(slowed["Retry-After"]) <= rate_limit.PAIR.every
-    assert b"Wait" in slowed.content
+    assert b"Try again in" in slowed.content
     unknown = Browser(hub)
     for _ in range(rate_limit.PAIR.most):
         assert (await log_in(unknown, "nobody", "wrong")).status_code == 401
@@ -230,7 +230,7 @@ async def test_suspicions_are_forgotten(database: None) -> None:
     now = timezone.now()
     await rate_limit.take(rate_limit.of_password("ann", "10.0.0.1"), now)
     await rate_limit.take(rate_limit.of_token("10.0.0.3"), now + rate_limit.FORGOTTEN * 2)
-    assert [row.subject.split()[0] async for row in Suspicion.objects.all()] == ["tokens"]
+    assert [row.subject.split()[0] async for row in RateLimitBucket.objects.all()] == ["tokens"]
 
 
 @pytest.mark.parametrize(
@@ -264,7 +264,7 @@ async def test_it_needs_the_csrf_token(ann: Any, stranger: Browser) -> None:
 
 async def test_the_session_is_a_new_one(ann: Any, viewer: Person) -> None:
     before = {morsel.value for key, morsel in viewer.browser.cookies.items() if "csrf" not in key}
-    assert b"You are logged in as" in (await viewer.browser.get("/login")).content
+    assert b"You are signed in as" in (await viewer.browser.get("/login")).content
     assert (await log_in(viewer.browser)).status_code == 200
     after = {morsel.value for key, morsel in viewer.browser.cookies.items() if "csrf" not in key}
     assert not before & after and (await viewer.browser.get("/api/me")).json()["user"] == "ann"
@@ -275,4 +275,4 @@ async def test_passwords_stay_out_of_the_log(ann: Any, stranger: Browser, caplog
     caplog.set_level(logging.DEBUG, "dashboard")
     await log_in(stranger, password=WRONG)
     await log_in(stranger)
-    assert WRONG not in caplog.text and PASSWORD not in caplog.text and "ann logged in" in caplog.text
+    assert WRONG not in caplog.text and PASSWORD not in caplog.text and "ann signed in" in caplog.text

@@ -1,4 +1,4 @@
-"""/people and /api/people: who may manage people there, what they can give away, and that nobody is left alone."""
+"""/users and /api/users: who may manage people there, what they can give away, and that nobody is left alone."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from dashboard.accounts import api_tokens, invitations, people, permissions, sign_on
 from dashboard.accounts.invitations import Role
 from dashboard.accounts.people import role_of
-from dashboard.models import ApiToken, AuditRow, Grant, SsoAccount, Token
+from dashboard.models import AccessLink, ApiToken, AuditEntry, Grant, SsoAccount
 from tests.web.support import Browser, FakeHub, Person, problem, signed_in
 
 pytestmark = pytest.mark.usefixtures("quick")
@@ -42,10 +42,10 @@ async def ann(database: None, hub: FakeHub) -> Person:
 
 
 async def do(person: Person, act: str, **given: Any) -> HttpResponse:
-    return await person.post(f"/api/people/{act}", given)
+    return await person.post(f"/api/users/{act}", given)
 
 
-async def submit(person: Person, address: str = "/people", **given: Any) -> HttpResponse:
+async def submit(person: Person, address: str = "/users", **given: Any) -> HttpResponse:
     return await person.browser.post(address, {"csrfmiddlewaretoken": person.csrf, **given})
 
 
@@ -55,56 +55,59 @@ async def role(name: str) -> str:
 
 
 async def test_only_who_may_manage_people_sees_them(operator: Person, ann: Person) -> None:
-    assert (await operator.browser.get("/people")).status_code == 403
-    assert problem(await operator.browser.get("/api/people")) == "not-permitted"
+    assert (await operator.browser.get("/users")).status_code == 403
+    assert problem(await operator.browser.get("/api/users")) == "not-permitted"
     assert problem(await do(operator, "role", name="ann", role="viewer")) == "not-permitted"
-    assert b'href="/people"' not in (await operator.browser.get("/tokens")).content
-    assert b'href="/people"' in (await ann.browser.get("/tokens")).content
+    assert b'href="/users"' not in (await operator.browser.get("/tokens")).content
+    assert b'href="/users"' in (await ann.browser.get("/tokens")).content
+
+
+AUDIT_ACTIONS = {"add": "user.create", "grant": "permission.grant", "revoke": "permission.revoke"}
 
 
 async def test_all_of_the_command_can_be_done_with_the_same_words(ann: Person, hub: FakeHub) -> None:
     for act, given in (
         ("add", {"name": "bob", "password": PASSWORD, "role": "viewer"}),
         ("role", {"name": "bob", "role": "operator"}),
-        ("grant", {"name": "bob", "permission": "znode.set", "below": "/app"}),
-        ("grant", {"name": "viewers", "group": True, "permission": "znode.create", "below": "/scratch"}),
-        ("withdraw", {"name": "bob", "permission": "znode.set", "below": "/app"}),
+        ("grant", {"name": "bob", "permission": "znode.set", "prefix": "/app"}),
+        ("grant", {"name": "viewers", "group": True, "permission": "znode.create", "prefix": "/scratch"}),
+        ("revoke", {"name": "bob", "permission": "znode.set", "prefix": "/app"}),
         ("password", {"name": "bob", "password": f"{PASSWORD} two"}),
         ("deactivate", {"name": "bob"}),
         ("activate", {"name": "bob"}),
     ):
         assert (await do(ann, act, **given)).json() == {"result": "ok"}, act
-        row = await AuditRow.objects.afirst()
+        row = await AuditEntry.objects.afirst()
         assert row is not None
-        assert (row.who, row.address, row.method) == ("ann", "127.0.0.1", f"people.{act}")
+        assert (row.user, row.client_ip, row.action) == ("ann", "127.0.0.1", AUDIT_ACTIONS.get(act, f"user.{act}"))
         assert PASSWORD not in row.parameters
-    found = (await ann.browser.get("/api/people")).json()
-    [_, bob] = found["people"]
-    assert (bob["name"], bob["role"], bob["grants"], bob["seen"]) == ("bob", "operator", [], None)
+    found = (await ann.browser.get("/api/users")).json()
+    [_, bob] = found["users"]
+    assert (bob["name"], bob["role"], bob["grants"], bob["last_seen_at"]) == ("bob", "operator", [], None)
     [group] = [one for one in found["groups"] if one["name"] == "viewers"]
-    assert group["grants"] == [{"permission": "znode.create", "below": "/scratch", "cluster": ""}]
+    assert group["grants"] == [{"permission": "znode.create", "prefix": "/scratch", "cluster": ""}]
     await with_password(hub, "bob", f"{PASSWORD} two")
 
 
 @pytest.mark.parametrize(
     ("act", "given", "words"),
     [
-        ("role", {"name": "bob"}, "It takes: name, role"),
-        ("role", {"name": "ann", "role": "king"}, "no role 'king'"),
-        ("grant", {"name": "ann", "permission": "znode.explode"}, "do not have: znode.explode"),
-        ("grant", {"name": "ann", "permission": "znode.set", "cluster": "other"}, "no cluster 'other'"),
+        ("role", {"name": "bob"}, "It accepts: name, role"),
+        ("role", {"name": "ann", "role": "king"}, "Unknown role 'king'"),
+        ("grant", {"name": "ann", "permission": "znode.explode"}, "are missing: znode.explode"),
+        ("grant", {"name": "ann", "permission": "znode.set", "cluster": "other"}, "inaccessible cluster 'other'"),
         ("add", {"name": "bob", "password": "short", "role": "viewer"}, "too short"),
-        ("deactivate", {"name": "bob"}, "no person"),
+        ("deactivate", {"name": "bob"}, "Unknown user"),
         ("deactivate", {"name": "a\0"}, "U+0000"),
     ],
 )
 async def test_what_cannot_be_is_explained(ann: Person, act: str, given: dict[str, Any], words: str) -> None:
-    before = await AuditRow.objects.acount()
+    before = await AuditEntry.objects.acount()
     response = await do(ann, act, **given)
     assert problem(response) == "bad-request" and words in response.json()["problem"]["message"]
     page = await submit(ann, do=act, **given)
     assert page.status_code == 400 and words.replace("'", "&#x27;") in page.content.decode()
-    assert await AuditRow.objects.acount() == before
+    assert await AuditEntry.objects.acount() == before
 
 
 async def test_nobody_gives_away_more_than_they_have(hub: FakeHub, ann: Person) -> None:
@@ -114,12 +117,12 @@ async def test_nobody_gives_away_more_than_they_have(hub: FakeHub, ann: Person) 
     await grant(user, "users.manage", "/", "", "a test")
     await grant(user, "znode.set", "/app", "", "a test")
     assert (await do(clerk, "add", name="bob", password=PASSWORD, role="viewer")).status_code == 200
-    assert (await do(clerk, "grant", name="bob", permission="znode.set", below="/app/a")).status_code == 200
+    assert (await do(clerk, "grant", name="bob", permission="znode.set", prefix="/app/a")).status_code == 200
     for act, given in (
         ("role", {"name": "clerk", "role": "operator"}),
         ("add", {"name": "eve", "password": PASSWORD, "role": "admin"}),
-        ("grant", {"name": "bob", "permission": "znode.set", "below": "/"}),
-        ("grant", {"name": "viewers", "group": True, "permission": "znode.set", "below": "/apple"}),
+        ("grant", {"name": "bob", "permission": "znode.set", "prefix": "/"}),
+        ("grant", {"name": "viewers", "group": True, "permission": "znode.set", "prefix": "/apple"}),
         ("password", {"name": "ann", "password": f"{PASSWORD} two"}),
     ):
         assert problem(await do(clerk, act, **given)) == "bad-request", (act, given)
@@ -135,13 +138,13 @@ async def test_nobody_gets_in_as_somebody_whose_role_comes_back(hub: FakeHub, an
     user = await get_user_model().objects.aget(username="clerk")
     await grant(user, "users.manage", "/", "", "a test")
     await grant(await get_user_model().objects.aget(username="ann"), "znode.set", "/app", "", "a test")
-    taken = {"name": "ann", "permission": "znode.set", "below": "/app"}
-    for act, given in (("role", {"name": "ann", "role": "viewer"}), ("withdraw", taken)):
-        assert "take away only what you have" in (await do(clerk, act, **given)).text
+    taken = {"name": "ann", "permission": "znode.set", "prefix": "/app"}
+    for act, given in (("role", {"name": "ann", "role": "viewer"}), ("revoke", taken)):
+        assert "revoke only permissions that you have" in (await do(clerk, act, **given)).text
     settings.REMOTE_USER, settings.ROLES = "X-User", {"zk-team": "admin"}
     await sync_to_async(sign_on.claim_account)("bob", SsoAccount.Owner.PROXY)  # has no role yet
     for act, given in (("password", {"name": "bob"}), ("add", {"name": "eve", "role": "viewer"})):
-        assert "can with single sign-on" in (await do(clerk, act, password=PASSWORD, **given)).text
+        assert "could get them through SSO" in (await do(clerk, act, password=PASSWORD, **given)).text
         assert (await do(ann, act, password=PASSWORD, **given)).status_code == 200
 
 
@@ -150,11 +153,14 @@ async def test_a_private_cluster_stays_private(hub: FakeHub, ann: Person, monkey
     monkeypatch.setattr(settings, "CLUSTERS", (*settings.CLUSTERS, private))
     bob = await add("bob", PASSWORD, "viewer", "a test")
     await grant(bob, "cluster.view", "/", "takeover", "a test")
-    for address in ("/people", "/people?who=bob", "/api/people", "/audit", "/api/audit"):
+    for address in ("/users", "/users?user=bob", "/api/users", "/audit", "/api/audit"):
         response = await ann.browser.get(address)
         assert response.status_code == 200 and b"takeover" not in response.content, address
-    assert "no cluster" in (await do(ann, "grant", name="ann", permission="cluster.view", cluster="takeover")).text
-    assert "may do more than you" in (await do(ann, "password", name="bob", password=f"{PASSWORD} two")).text
+    assert (
+        "inaccessible cluster"
+        in (await do(ann, "grant", name="ann", permission="cluster.view", cluster="takeover")).text
+    )
+    assert "has permissions that you lack" in (await do(ann, "password", name="bob", password=f"{PASSWORD} two")).text
 
 
 async def test_a_token_manages_people_no_further_than_it_reaches(ann: Person, hub: FakeHub) -> None:
@@ -165,10 +171,10 @@ async def test_a_token_manages_people_no_further_than_it_reaches(ann: Person, hu
         for number, (role, code) in enumerate(zip(("viewer", "operator"), codes, strict=True)):
             body = {"name": f"bob{number}", "password": PASSWORD, "role": role}
             headers = {"Authorization": f"Bearer {text}"}
-            response = await Browser(hub).post("/api/people/add", body, "application/json", headers=headers)
+            response = await Browser(hub).post("/api/users/add", body, "application/json", headers=headers)
             assert response.status_code == code, (scopes, role, response.content)
-    row = await AuditRow.objects.aget(method="people.add", target="bob0")
-    assert row.via.endswith("script")
+    row = await AuditEntry.objects.aget(action="user.create", target="bob0")
+    assert row.api_token.endswith("script")
 
 
 @pytest.mark.parametrize(
@@ -178,22 +184,22 @@ async def test_the_last_admin_is_told_before_everybody_is_shut_out(
     ann: Person, act: str, given: dict[str, str]
 ) -> None:
     assert problem(await do(ann, act, name="ann", **given)) == "last-administrator"
-    page = await submit(ann, "/people?who=ann", do=act, name="ann", **given)
-    assert page.status_code == 409 and b"Do it anyway" in page.content
+    page = await submit(ann, "/users?user=ann", do=act, name="ann", **given)
+    assert page.status_code == 409 and b"Proceed anyway" in page.content
     assert await role("ann") == "admin"
     await add("bob", PASSWORD, "admin", "a test")
     assert (await do(ann, act, name="bob", **given)).status_code == 200
-    assert (await submit(ann, "/people?who=ann", do=act, name="ann", force="", **given)).status_code == 303
-    assert (await ann.browser.get("/people")).status_code in (401, 403)
+    assert (await submit(ann, "/users?user=ann", do=act, name="ann", force="", **given)).status_code == 303
+    assert (await ann.browser.get("/users")).status_code in (401, 403)
 
 
 @pytest.mark.parametrize("kind", [Role.OPERATOR, Role.VIEWER])
 async def test_a_revoked_link_logs_out_who_came_by_it(ann: Person, hub: FakeHub, kind: Role) -> None:
     guest, other = await Person.joined(hub, kind), await Person.joined(hub, kind)
-    [link, _] = [one["id"] for one in (await ann.browser.get("/api/people")).json()["links"]]
-    assert (await submit(ann, do="revoke", link=link)).status_code == 303
+    [link, _] = [one["id"] for one in (await ann.browser.get("/api/users")).json()["links"]]
+    assert (await submit(ann, do="revoke-link", link=link)).status_code == 303
     assert [(await one.browser.get("/api/me")).status_code for one in (guest, other)] == [200, 401]
-    assert (await AuditRow.objects.aget(method="people.revoke")).target == f"{kind} link {link}"
+    assert (await AuditEntry.objects.aget(action="access_link.revoke")).target == f"{kind} link {link}"
 
 
 async def test_a_revoked_link_ends_the_tokens_that_were_made_with_it(ann: Person, hub: FakeHub) -> None:
@@ -201,50 +207,50 @@ async def test_a_revoked_link_ends_the_tokens_that_were_made_with_it(ann: Person
     tokens = [(await guest.post("/api/tokens", {"name": "mine"})).json()["token"] for guest in guests]
     form = {"name": "from the page", "days": "1", "csrfmiddlewaretoken": guests[0].csrf}
     assert (await guests[0].browser.post("/tokens", form)).status_code == 200
-    first = min(one["id"] for one in (await ann.browser.get("/api/people")).json()["links"])
-    assert (await do(ann, "revoke", link=first)).status_code == 200
+    first = min(one["id"] for one in (await ann.browser.get("/api/users")).json()["links"])
+    assert (await do(ann, "revoke-link", link=first)).status_code == 200
     me = [await Browser(hub).get("/api/me", headers={"Authorization": f"Bearer {token}"}) for token in tokens]
     assert [one.status_code for one in me] == [401, 200]
-    assert await ApiToken.objects.filter(revoked=None).acount() == 1
+    assert await ApiToken.objects.filter(revoked_at=None).acount() == 1
 
 
 async def test_links_that_let_nobody_in_are_not_listed(ann: Person, hub: FakeHub) -> None:
     guest = await Person.joined(hub, Role.OPERATOR)
-    [link] = (await ann.browser.get("/api/people")).json()["links"]
-    assert link["logged_in"] and link["seen"]
-    await guest.post("/leave")
-    assert (await ann.browser.get("/api/people")).json()["links"] == []
+    [link] = (await ann.browser.get("/api/users")).json()["links"]
+    assert link["signed_in"] and link["last_used_at"]
+    await guest.post("/logout")
+    assert (await ann.browser.get("/api/users")).json()["links"] == []
 
 
 async def test_a_viewers_link_in_use_is_not_tidied_away(database: None, hub: FakeHub) -> None:
     await Person.joined(hub, Role.VIEWER)
-    await Token.objects.aupdate(used="2020-01-01T00:00Z")
+    await AccessLink.objects.aupdate(last_used_at="2020-01-01T00:00Z")
     await sync_to_async(invitations.tidy)()
-    assert await Token.objects.aexists()
+    assert await AccessLink.objects.aexists()
 
 
 async def test_a_token_of_somebody_else_is_revoked(ann: Person) -> None:
     bob = await add("bob", PASSWORD, "operator", "a test")
     token, text = await sync_to_async(api_tokens.make)(bob, "backup", [], None, "bob")
-    page = (await ann.browser.get("/people?who=bob")).content.decode()
+    page = (await ann.browser.get("/users?user=bob")).content.decode()
     assert "backup" in page and text not in page
-    assert (await submit(ann, "/people?who=bob", do="revoke", token=token.pk)).status_code == 303
-    assert (await ApiToken.objects.aget()).revoked is not None
+    assert (await submit(ann, "/users?user=bob", do="revoke-token", token=token.pk)).status_code == 303
+    assert (await ApiToken.objects.aget()).revoked_at is not None
 
 
 async def test_grants_of_a_group_stay_with_it(ann: Person) -> None:
-    given = {"name": "viewers", "permission": "znode.set", "below": "/a", "group": "1"}
-    assert (await submit(ann, "/people?group=viewers", do="grant", **given)).status_code == 303
-    assert "/a" in (await ann.browser.get("/people?group=viewers")).text
-    assert (await submit(ann, "/people?group=viewers", do="withdraw", **given)).status_code == 303
-    assert not await Grant.objects.aexists() and permissions.ADMINS in (await ann.browser.get("/people")).text
+    given = {"name": "viewers", "permission": "znode.set", "prefix": "/a", "group": "1"}
+    assert (await submit(ann, "/users?group=viewers", do="grant", **given)).status_code == 303
+    assert "/a" in (await ann.browser.get("/users?group=viewers")).text
+    assert (await submit(ann, "/users?group=viewers", do="revoke", **given)).status_code == 303
+    assert not await Grant.objects.aexists() and permissions.ADMINS in (await ann.browser.get("/users")).text
 
 
 async def test_what_single_sign_on_decides_is_marked(ann: Person, settings: Any) -> None:
     settings.REMOTE_USER, settings.ROLES = "X-User", {"zk-team": "operator"}
     bob = await sync_to_async(sign_on.claim_account)("bob", SsoAccount.Owner.PROXY)
     await sync_to_async(sign_on.give_roles)(bob, ["zk-team"])
-    [_, found] = (await ann.browser.get("/api/people")).json()["people"]
-    assert (found["role"], found["provided"], found["way"]) == ("operator", True, "company")
-    assert "<code>zk-team</code> is operator" in (await ann.browser.get("/people")).text
-    assert "If you change it here, it comes back." in (await ann.browser.get("/people?who=bob")).text
+    [_, found] = (await ann.browser.get("/api/users")).json()["users"]
+    assert (found["role"], found["role_from_sso"], found["auth_method"]) == ("operator", True, "sso")
+    assert "<code>zk-team</code> → operator" in (await ann.browser.get("/users")).text
+    assert "This role comes from SSO groups" in (await ann.browser.get("/users?user=bob")).text

@@ -158,7 +158,7 @@ async def test_of_itself(operator: Person, hub: FakeHub) -> None:
     assert at(samples, "zooscope_calls_total", method="node.kill", outcome="ok") == 3
     assert at(samples, "zooscope_calls_total", method="node.kill", outcome="other") == 1
     assert at(samples, "zooscope_calls_total", method="other", outcome="ok") == 2
-    assert samples["zooscope_audit_rows_total", (("method", "token.make"),)] >= 1
+    assert samples["zooscope_audit_rows_total", (("method", "token.create"),)] >= 1
 
 
 DEPLOY = Path(__file__).parents[2] / "docs/deploy"
@@ -256,7 +256,7 @@ async def test_who_may_read_it(stranger: Browser, viewer: Person, operator: Pers
     script = Browser(hub)
     assert at(read(await script.get("/metrics", headers=bearer(made))), "zooscope_bridge_up") == 1
     status, words = await refused(script, headers=bearer(bare))
-    assert status == 403 and "does not have the permission metrics.read" in words
+    assert status == 403 and "does not have the metrics.read scope" in words
     assert (await refused(script, headers={"Authorization": "Bearer zs_" + "x" * 43}))[0] == 401
 
 

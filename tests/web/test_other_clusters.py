@@ -11,7 +11,7 @@ from django.contrib.auth.models import Group, User
 
 from dashboard.accounts.viewers import VIEWERS
 from dashboard.jobs import job_rows, runner
-from dashboard.models import AuditRow, Grant, Job
+from dashboard.models import AuditEntry, Grant, Job
 from tests.jobs.forest import Forest
 from tests.web.support import HERE, Person, problem
 from tests.web.test_jobs import ended, finished
@@ -53,13 +53,13 @@ def _several(monkeypatch: pytest.MonkeyPatch, hub: Forest, other: Forest) -> Non
 
 
 async def test_a_subtree_is_copied_and_written_down_on_both_sides(operator: Person, hub: Forest, other: Forest) -> None:
-    assert (await operator.browser.get("/api/me")).json()["copies_to"] == ["there"]
+    assert (await operator.browser.get("/api/me")).json()["copy_targets"] == ["there"]
     job = await finished(operator, "/api/jobs/copy", {**COPY, "dry_run": True})
     assert job["words"].startswith("4 znodes would be created on there, ") and other.below("/a") == []
     job = await finished(operator, "/api/jobs/copy", COPY)
     assert job["words"] == "Copied 4 of 4 znodes to /a on there."
     assert other.contents("/a") == hub.contents("/a") and hub.steps == []
-    rows = [row async for row in AuditRow.objects.order_by("id")][2:]
+    rows = [row async for row in AuditEntry.objects.order_by("id")][2:]
     assert [(row.cluster, row.target, row.result) for row in rows] == [(HERE, "/a", "ok"), ("there", "/a", "ok")]
     assert json.loads(rows[1].parameters)["from"] == HERE
 
@@ -68,7 +68,7 @@ async def test_each_side_has_its_own_permissions(viewer: Person, hub: Forest, ot
     assert problem(await viewer.post("/api/jobs/copy", COPY)) == "not-permitted"
     viewers = await Group.objects.aget(name=VIEWERS)
     await Grant.objects.acreate(group=viewers, permission="subtree.copy", prefix="/a", cluster="there")
-    assert (await viewer.browser.get("/api/me")).json()["copies_to"] == ["there"]
+    assert (await viewer.browser.get("/api/me")).json()["copy_targets"] == ["there"]
     hub.nodes["/a/d"].acl = [Ace("digest", "bob:digest", "r")]
     job = await finished(viewer, "/api/jobs/copy", COPY)
     assert (job["state"], job["problem"]["code"]) == ("failed", "not-permitted")  # the digest may not go along
@@ -86,7 +86,7 @@ async def test_what_cannot_be_changed_or_seen_is_refused(operator: Person, clust
     assert problem(response) == code
     words = response.json()["problem"]["message"]
     assert code != "bad-request" or words == "There is no other cluster with this name that you may see."
-    assert not await AuditRow.objects.aexists()
+    assert not await AuditEntry.objects.aexists()
 
 
 async def test_records_of_one_cluster_do_not_name_a_private_one(operator: Person) -> None:
@@ -94,9 +94,9 @@ async def test_records_of_one_cluster_do_not_name_a_private_one(operator: Person
     await Grant.objects.acreate(user=user, permission="cluster.view", prefix="/", cluster="secret")
     job = await finished(operator, "/api/jobs/copy", {**COPY, "cluster": "secret"})
     assert job["words"] == "Copied 4 of 4 znodes to /a on a private cluster."
-    row = await AuditRow.objects.aget(cluster=HERE)
-    assert "secret" not in row.parameters + row.answer + json.dumps(job)
-    assert await AuditRow.objects.filter(cluster="secret", result="ok").acount() == 1
+    row = await AuditEntry.objects.aget(cluster=HERE)
+    assert "secret" not in row.parameters + row.response + json.dumps(job)
+    assert await AuditEntry.objects.filter(cluster="secret", result="ok").acount() == 1
 
 
 async def test_a_copy_into_itself_through_another_entry_ends(
@@ -116,7 +116,7 @@ async def test_both_rows_are_closed_if_the_process_ends(operator: Person, monkey
     monkeypatch.setattr(runner, "begin", lambda *about: None)
     response = await operator.post("/api/jobs/copy", COPY)
     ident = response.json()["job"]["id"]
-    await Job.objects.aupdate(seen="2020-01-01T00:00:00Z")
+    await Job.objects.aupdate(last_seen_at="2020-01-01T00:00:00Z")
     await job_rows.find_abandoned()
     assert (await ended(operator, ident))["state"] == "unknown"
-    assert [row.result async for row in AuditRow.objects.all()] == ["unknown", "unknown"]
+    assert [row.result async for row in AuditEntry.objects.all()] == ["unknown", "unknown"]

@@ -23,13 +23,20 @@ from django.urls import URLPattern, URLResolver, get_resolver
 from dashboard import csrf
 from dashboard.accounts import permissions
 from dashboard.api import api, description
-from dashboard.models import ApiToken, AuditRow
+from dashboard.models import ApiToken, AuditEntry
 from dashboard.pages import views
 from dashboard.static_files import StaticFiles
 from tests.web.support import HERE, Browser, FakeHub, Person, on_cluster, problem, signed_in
 from zkbridge.protocol.calls import CHANGES, METHODS
 
-FOR_EVERYONE = {"login", "enter/<str:token>", "join/<str:token>", "phone/<str:token>", "join", "api/openapi.json"}
+FOR_EVERYONE = {
+    "login",
+    "login/link/<str:token>",
+    "invite/<str:token>",
+    "phone/<str:token>",
+    "invite",
+    "api/openapi.json",
+}
 """Addresses that answer, in their own way, people who have not joined."""
 
 CHANGING = ("post", "put", "delete", "patch")
@@ -38,7 +45,7 @@ VALUES = {
     "token": "a" * 32,
     "id": "node-1",
     "action": "kill",
-    "row": "1",
+    "audit_id": "1",
     "name": "chain",
     "int": "1",
     "uuidstr": "00000000-0000-4000-8000-000000000000",
@@ -110,7 +117,7 @@ async def test_every_changing_route_refuses_the_cookies_alone(operator: Person, 
         headers = {"Origin": "http://testserver", "X-CSRFToken": forged}
         send = getattr(operator.browser, method)
         response = await send(addresses()[route], data=b"", content_type="", headers=headers)
-        refusals = (400, 401, 405) if route in ("join", "login") else (403, 405)  # there nobody needs to be signed in
+        refusals = (400, 401, 405) if route in ("invite", "login") else (403, 405)  # there nobody needs to be signed in
         assert response.status_code in refusals, f"{method} {route}"
         assert hub.calls == [] and (await permissions.user_of(session)).is_authenticated, f"{method} {route}"
 
@@ -141,7 +148,7 @@ async def test_the_cookies_alone_make_no_token_and_change_no_password(operator: 
     forged = {"csrfmiddlewaretoken": operator.browser.cookies[settings.CSRF_COOKIE_NAME].value}
     for address in ("/tokens", "/password"):
         response = await operator.browser.post(address, {"name": "a", "days": "1", **forged})
-        assert response.status_code == 403 and b"log in again or open a new link" in response.content
+        assert response.status_code == 403 and b"sign in again or open a new link" in response.content
     assert problem(await operator.browser.post("/api/tokens", {"name": "a"}, "application/json")) == "not-permitted"
     assert not await ApiToken.objects.aexists()
 
@@ -196,11 +203,11 @@ async def test_a_token_without_scopes_changes_nothing_anywhere(operator: Person,
     token = (await operator.post("/api/tokens", {"name": "looks"})).json()["token"]
     headers = {"Authorization": f"Bearer {token}"}
     for route, address in addresses().items():
-        for method in CHANGING if route not in (*FOR_EVERYONE, "leave") else ():
+        for method in CHANGING if route not in (*FOR_EVERYONE, "logout") else ():
             response = await getattr(Browser(hub), method)(address, data=b"", content_type="", headers=headers)
             assert 400 <= response.status_code < 500, f"{method} {route}: {response.status_code}"
     assert not {method for method, *_ in hub.calls} & {*METHODS, *CHANGES, "subtree.apply"}
-    assert not [row.method async for row in AuditRow.objects.exclude(method="token.make")]
+    assert not [row.action async for row in AuditEntry.objects.exclude(action="token.create")]
 
 
 ALL = [
@@ -212,15 +219,15 @@ ALL = [
     "/nothing",
     "/api/me",
     "/api/nothing",
-    "/enter/x",
-    "/join/x",
+    "/login/link/x",
+    "/invite/x",
     "/static/nothing",
     "/login",
     "/tokens",
     "/audit",
     "/api/docs",
     "/api/openapi.json",
-    "/join",
+    "/invite",
     "/%ff",
     "/" + "a" * 9_000,
     "/static/../manage.py",
@@ -253,9 +260,9 @@ async def test_headers_of_errors(stranger: Browser, operator: Person, monkeypatc
     failed = await operator.browser.get("/")
     in_api = await operator.browser.get("/api/me")
     host = await stranger.get("/", headers={"Host": "evil.example"})
-    forged = await stranger.post("/join", {"link": "x"})
+    forged = await stranger.post("/invite", {"link": "x"})
     verb = await stranger.options("/tree")
-    large = await stranger.post("/join", {"link": "x" * 70_000})
+    large = await stranger.post("/invite", {"link": "x" * 70_000})
     expected = [(failed, 500), (in_api, 500), (host, 400), (forged, 403), (verb, 405), (large, 413)]
     for response, status in expected:
         assert response.status_code == status
@@ -282,8 +289,10 @@ class Outside(HTMLParser):
 
 
 async def test_pages_hold_nothing_inline_and_name_no_other_host(stranger: Browser, operator: Person) -> None:
-    pages = [await operator.browser.get(address) for address in ("/", "/enter/x", "/tokens", "/audit", "/login")]
-    pages += [await stranger.get(address) for address in ("/", "/nothing", "/enter/x", "/join/x", "/login", "/tokens")]
+    pages = [await operator.browser.get(address) for address in ("/", "/login/link/x", "/tokens", "/audit", "/login")]
+    pages += [
+        await stranger.get(address) for address in ("/", "/nothing", "/login/link/x", "/invite/x", "/login", "/tokens")
+    ]
     for page in pages:
         outside = Outside()
         outside.feed(page.content.decode())
@@ -380,16 +389,16 @@ async def test_the_api_describes_itself(stranger: Browser) -> None:
         "/api/ensemble/preview",
         "/api/ensemble/reconfig",
         "/api/identity",
-        "/api/people",
+        "/api/users",
         "/api/alerts",
         "/api/alerts/test",
-        "/api/people/{action}",
+        "/api/users/{action}",
         "/api/ensemble/restart",
         "/api/znodes",
         "/api/acl",
         "/api/data",
         "/api/children",
-        "/api/actions/{row}",
+        "/api/actions/{audit_id}",
         "/api/systems",
         "/api/history",
         "/api/history/stream",

@@ -13,7 +13,7 @@ from django.http import HttpResponse
 
 from dashboard.accounts import api_tokens, login, people, rate_limit
 from dashboard.accounts.open_sockets import Sockets
-from dashboard.models import AuditRow
+from dashboard.models import AuditEntry
 from tests.web.support import Browser, FakeHub, Person, signed_in
 
 pytestmark = pytest.mark.usefixtures("quick")
@@ -47,13 +47,13 @@ def key(browser: Browser) -> str:
 async def change(
     browser: Browser, present: str = OLD, new: str = NEW, again: str | None = None, **more: str
 ) -> HttpResponse:
-    sent = {"present": present, "new": new, "again": new if again is None else again, **more}
+    sent = {"current": present, "new": new, "confirmation": new if again is None else again, **more}
     return await browser.post("/password", {**sent, "csrfmiddlewaretoken": browser.csrf})
 
 
 async def noted() -> list[tuple[str, str, str]]:
-    rows = AuditRow.objects.filter(method="people.password")
-    return [(row.who, row.target, row.address) async for row in rows]
+    rows = AuditEntry.objects.filter(action="user.password")
+    return [(row.user, row.target, row.client_ip) async for row in rows]
 
 
 async def test_a_new_one_ends_all_other_sessions_and_is_written_down(ann: Any, hub: FakeHub) -> None:
@@ -62,7 +62,7 @@ async def test_a_new_one_ends_all_other_sessions_and_is_written_down(ann: Any, h
     before = key(here)
     response = await change(here)
     assert (response.status_code, response["Location"]) == (303, "/password?changed")
-    assert b"You have a new password" in (await here.get("/password?changed")).content
+    assert b"Your password has been changed" in (await here.get("/password?changed")).content
     assert key(here) != before, "the cookie that was known goes, too"
     assert (await here.get("/api/me")).json()["user"] == "ann"
     assert (await there.get("/api/me")).status_code == 401
@@ -70,7 +70,7 @@ async def test_a_new_one_ends_all_other_sessions_and_is_written_down(ann: Any, h
     assert await noted() == [("ann", "ann", "127.0.0.1")]
 
 
-@pytest.mark.parametrize("asked", [{}, {"tokens": "end"}, {"tokens": "keep"}])
+@pytest.mark.parametrize("asked", [{}, {"tokens": "revoke"}, {"tokens": "keep"}])
 async def test_a_new_one_ends_tokens_unless_their_owner_keeps_them(
     ann: Any, hub: FakeHub, asked: dict[str, str]
 ) -> None:
@@ -78,16 +78,16 @@ async def test_a_new_one_ends_tokens_unless_their_owner_keeps_them(
     assert b"<fieldset" not in (await here.get("/password")).content
     _, text = await sync_to_async(api_tokens.make)(ann, "<backup>", [], 30, "ann")
     page = (await here.get("/password")).content.decode()
-    assert f"&lt;backup&gt; (<code>{text[:8]}…" in page and 'value="end" checked' in page
+    assert f"&lt;backup&gt; (<code>{text[:8]}…" in page and 'value="revoke" checked' in page
     again = (await change(here, WRONG, **asked)).content.decode()
-    chosen = asked.get("tokens", "end")
+    chosen = asked.get("tokens", "revoke")
     assert f'value="{chosen}" checked' in again and again.count(" checked") == 1, "what was chosen stays so"
     assert await sync_to_async(api_tokens.shown)(text), "the password is the old one, and so are the tokens"
     assert (await change(here, **asked)).status_code == 303
     works = await sync_to_async(api_tokens.shown)(text) is not None
     said = (await here.get("/password?changed")).content.decode()
-    assert works == (chosen == "keep") == ("1 token for scripts still works" in said)
-    assert await AuditRow.objects.filter(method="token.revoke").acount() == (not works)
+    assert works == (chosen == "keep") == ("1 API token is still active" in said)
+    assert await AuditEntry.objects.filter(action="token.revoke").acount() == (not works)
 
 
 async def test_sockets_of_sessions_that_ended_end_at_once(
@@ -106,10 +106,10 @@ async def test_sockets_of_sessions_that_ended_end_at_once(
 @pytest.mark.parametrize(
     ("present", "new", "again", "why"),
     [
-        (WRONG, NEW, None, "not your current"),
-        ("", NEW, None, "not your current"),
-        (OLD, NEW, "x", "passwords are different"),
-        (OLD, OLD, None, "is already your password"),
+        (WRONG, NEW, None, "current password is incorrect"),
+        ("", NEW, None, "current password is incorrect"),
+        (OLD, NEW, "x", "passwords do not match"),
+        (OLD, OLD, None, "must differ from the current"),
         (OLD, "short", None, "too short"),
         (OLD, "8371649275", None, "numeric"),
         (OLD, "password123", None, "too common"),
@@ -141,7 +141,7 @@ async def test_guessing_the_present_one_is_slowed_as_at_the_log_in(ann: Any, hub
         assert (await change(here, WRONG)).status_code == 400
     slowed = await change(here)
     assert slowed.status_code == 429 and 1 <= int(slowed["Retry-After"]) <= rate_limit.PAIR.every
-    assert b"Wait" in slowed.content and await login.whose("ann", OLD) == ann
+    assert b"Try again in" in slowed.content and await login.whose("ann", OLD) == ann
     await here.get("/login")
     sent = {"name": "ann", "password": OLD, "csrfmiddlewaretoken": csrf(here)}
     assert (await here.post("/login", sent)).status_code == 429, "the guesses are counted together"
@@ -150,8 +150,8 @@ async def test_guessing_the_present_one_is_slowed_as_at_the_log_in(ann: Any, hub
 async def test_who_came_by_a_link_has_none(operator: Person, viewer: Person) -> None:
     for person in (operator, viewer):
         page = (await person.browser.get("/password")).content.decode()
-        assert "You came by a link" in page and 'type="password"' not in page and "Change password" not in page
-        sent = {"present": "", "new": NEW, "again": NEW, "csrfmiddlewaretoken": person.csrf}
+        assert "so you have no password" in page and 'type="password"' not in page and "Change password" not in page
+        sent = {"current": "", "new": NEW, "confirmation": NEW, "csrfmiddlewaretoken": person.csrf}
         assert (await person.browser.post("/password", sent)).status_code == 403
     assert not [user async for user in get_user_model().objects.all() if user.has_usable_password()]
 
@@ -163,7 +163,7 @@ async def test_a_stranger_is_asked_to_log_in(ann: Any, stranger: Browser) -> Non
 
 async def test_it_needs_the_csrf_token(ann: Any, hub: FakeHub) -> None:
     here = await logged_in(hub)
-    response = await here.post("/password", {"present": OLD, "new": NEW, "again": NEW})
+    response = await here.post("/password", {"current": OLD, "new": NEW, "confirmation": NEW})
     assert response.status_code == 403 and await login.whose("ann", OLD) == ann
 
 
@@ -177,4 +177,4 @@ async def test_no_password_reaches_the_log_or_the_page(
     await change(here)
     for secret in (OLD, NEW, WRONG, 'short"'):
         assert secret not in caplog.text and secret not in said
-    assert "ann has a new password" in caplog.text
+    assert "ann changed their password" in caplog.text

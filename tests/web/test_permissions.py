@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from importlib import import_module
 from typing import Any
 
 import pytest
 from asgiref.sync import sync_to_async
-from django.apps import apps
 from django.conf import settings
 from django.contrib.auth import get_user_model
 from django.contrib.auth.models import Group, Permission
@@ -183,18 +181,6 @@ async def test_a_private_cluster_is_for_those_who_were_granted_it_by_name() -> N
     assert await permissions.visible(ann, known) == {"open", "other", "closed"}
 
 
-async def test_everybody_looks_on_after_the_upgrade(viewer: Person) -> None:
-    """People in a ready-made group, in another one, in none; and who came by a link."""
-    for name, groups in {"ann": ("operators",), "bob": ("others",), "eve": ()}.items():
-        await Group.objects.aget_or_create(name="others")
-        await someone(name, *groups, looks=False)
-    await sync_to_async(import_module("dashboard.migrations.0009_view").add)(apps, None)
-    for name in ("ann", "bob", "eve"):
-        user = await get_user_model().objects.aget(username=name)
-        assert await permissions.visible(user, settings.CLUSTERS) == {settings.CLUSTERS[0].name}
-    assert (await viewer.browser.get("/api/me")).status_code == 200
-
-
 async def test_a_grant_of_something_unknown_is_none() -> None:
     user = await someone()
     await grant(user, "znode.explode")
@@ -285,7 +271,7 @@ async def test_me_says_what_and_where(operator: Person, monkeypatch: pytest.Monk
     on_cluster(monkeypatch, allow_changes=False)
     me = (await operator.browser.get("/api/me")).json()
     assert me["read_only"] is True and me["permissions"] == [] and me["role"] == "viewer"
-    assert me["signs_in"] is False
+    assert me["has_zookeeper_auth"] is False
     signed: tuple[dict[str, Any], ...] = (
         {"digest_env": "D"},
         {"digest_file": "/d"},
@@ -294,7 +280,7 @@ async def test_me_says_what_and_where(operator: Person, monkeypatch: pytest.Monk
     )
     for identity in signed:
         on_cluster(monkeypatch, **identity)
-        assert (await operator.browser.get("/api/me")).json()["signs_in"] is True, identity
+        assert (await operator.browser.get("/api/me")).json()["has_zookeeper_auth"] is True, identity
     assert problem(await operator.post("/api/nodes")) == "not-permitted"
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from dashboard.models import AuditRow
+from dashboard.models import AuditEntry
 from tests.web.support import Browser, FakeHub, Person, problem
 
 LESSON = {
@@ -26,7 +26,7 @@ async def test_a_viewer_acts_for_the_phone_of_its_login(viewer: Person, hub: Fak
     assert (response.status_code, response.json()) == (200, {"name": "maple", "question": "", "answer": ""})
     [(method, parameters, by)] = hub.calls
     assert method == f"phone.{path[1:] or 'join'}" and parameters == {} and by.startswith("viewer-")
-    assert not await AuditRow.objects.aexists()
+    assert not await AuditEntry.objects.aexists()
 
 
 @pytest.mark.parametrize("method", LESSON)
@@ -38,4 +38,4 @@ async def test_only_people_who_may_run_scenarios_decide_who_takes_part(
     assert (response.status_code, problem(response)) == (403, "not-permitted") and not hub.calls
     assert (await operator.post(path, LESSON[method])).json() == {"result": "ok"}
     assert [called for called, _, _ in hub.calls] == [method]
-    assert (await AuditRow.objects.aget()).method == method
+    assert (await AuditEntry.objects.aget()).action == method

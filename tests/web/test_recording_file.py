@@ -12,7 +12,7 @@ import msgspec
 import pytest
 
 from dashboard import recording_file
-from dashboard.models import AuditRow
+from dashboard.models import AuditEntry
 from dashboard.recording_export import FIELDS, TopicExporter
 from tests.web.support import FakeHub, Person, problem
 from zkbridge.protocol.base import Sources
@@ -81,8 +81,8 @@ async def test_file_contains_only_allowed_topics_fields_and_records(recorded: Fa
     assert stretch.startswith("13,20,") and (snapshot["at"], snapshot["topic"]) == (13, "stage")
     assert snapshot["data"].keys() == {"nodes", "leader"} and snapshot["data"]["nodes"].keys() == {"0x1"}
     assert patch == {"at": 14, "topic": "stage", "patch": {"nodes": {"0x1": {"state": "dead"}}}}
-    row = await AuditRow.objects.alatest("pk")
-    assert (row.method, row.target, row.result) == ("subtree.export", "/", "ok")
+    row = await AuditEntry.objects.alatest("pk")
+    assert (row.action, row.target, row.result) == ("subtree.export", "/", "ok")
 
 
 async def test_who_may_not_export_gets_none_and_a_long_time_is_refused(

@@ -6,12 +6,12 @@ import pytest
 from asgiref.sync import sync_to_async
 
 from dashboard.accounts.audit_search import METHODS
-from dashboard.models import AuditRow, Job
+from dashboard.models import AuditEntry, Job
 from tests.web.support import HERE, FakeHub, Person, problem
 
 
-async def rows() -> list[AuditRow]:
-    return [row async for row in AuditRow.objects.order_by("id")]
+async def rows() -> list[AuditEntry]:
+    return [row async for row in AuditEntry.objects.order_by("id")]
 
 
 async def test_an_operator_runs_and_cancels(operator: Person, hub: FakeHub) -> None:
@@ -22,7 +22,7 @@ async def test_an_operator_runs_and_cancels(operator: Person, hub: FakeHub) -> N
     called = [(method, params) for method, params, _ in hub.calls]
     methods = ("scenario.run", "scenario.reset", "scenario.cancel")
     assert called == [(method, {"name": "kill-leader"}) for method in methods]
-    assert [(row.method, row.target, row.result) for row in await rows()] == [
+    assert [(row.action, row.target, row.result) for row in await rows()] == [
         (method, "kill-leader", "ok") for method in methods
     ]
     assert set(methods) <= {*METHODS}, "the audit log can be asked for each"
@@ -61,7 +61,7 @@ async def test_what_the_bridge_refuses_is_passed_on(operator: Person, hub: FakeH
 
 async def test_not_while_a_work_is_running(operator: Person, hub: FakeHub) -> None:
     make = sync_to_async(Job.objects.create)
-    job = await make(kind="subtree.delete", who="ann", cluster=HERE, path="/a", parameters="{}", worker="w")
+    job = await make(kind="subtree.delete", user="ann", cluster=HERE, path="/a", parameters="{}", worker="w")
     answer = await operator.post("/api/scenarios/kinds/run")
     assert (answer.status_code, problem(answer)) == (409, "invalid-state")
     assert "A subtree job is running" in answer.json()["problem"]["message"] and hub.calls == []

@@ -9,15 +9,15 @@ from typing import Any
 import pytest
 
 from dashboard.api import actions
-from dashboard.models import AuditRow
+from dashboard.models import AuditEntry
 from tests.web.support import SCALE, Browser, FakeHub, Person, on_cluster, problem
 
 ID = "0x100001757c70000"
 EXPIRE = f"/api/sessions/{ID}/expire"
 
 
-async def rows() -> list[AuditRow]:
-    return [row async for row in AuditRow.objects.order_by("id")]
+async def rows() -> list[AuditEntry]:
+    return [row async for row in AuditEntry.objects.order_by("id")]
 
 
 async def test_an_operator_ends_a_session(operator: Person, hub: FakeHub, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -27,7 +27,7 @@ async def test_an_operator_ends_a_session(operator: Person, hub: FakeHub, monkey
     assert response.status_code == 200 and response.json() == {"result": "ok", **hub.outcome}
     assert hub.calls == [("session.expire", {"id": ID, "owned": 2, "spared": ["/zookeeper", "/kept"]}, "operator")]
     [row] = await rows()
-    assert (row.method, row.target, row.result) == ("session.expire", ID, "ok")
+    assert (row.action, row.target, row.result) == ("session.expire", ID, "ok")
     assert json.loads(row.parameters) == {"id": ID, "owned": 2}
 
 
@@ -83,7 +83,7 @@ async def test_what_is_unknown_is_looked_for(operator: Person, hub: FakeHub) -> 
     hub.outcomes["session.verdict"] = {"verdict": "applied", "words": "The session is gone."}
     response = await operator.post(EXPIRE, {"owned": 2})
     assert response.status_code == 504 and response.json()["problem"]["code"] == "unknown"
-    address = f"/api/actions/{response.json()['row']}"
+    address = f"/api/actions/{response.json()['audit_id']}"
     async with asyncio.timeout(10 * SCALE):
         await asyncio.gather(*actions._verdicts_under_way)
     assert (await operator.browser.get(address)).json()["verdict"] == "applied"

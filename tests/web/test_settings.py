@@ -172,14 +172,14 @@ def test_commands_make_what_is_needed(tmp_path: Path) -> None:
         "users list",
     )
     links = [json.loads(a) | json.loads(b) for a, b in (ended.stdout.split("\n")[:2] for ended in (first, second))]
-    assert all(found["operator"].startswith(f"{base}/enter/") for found in links)
+    assert all(found["operator"].startswith(f"{base}/login/link/") for found in links)
     assert links[0]["operator"] != links[1]["operator"] and links[0]["viewer"] == links[1]["viewer"]
     assert json.loads(revoked.stdout.split("\n")[1])["viewer"] != links[0]["viewer"]
     assert (run / "secret-key").read_text() == key and key.strip() not in load(ZOOSCOPE_STATE_DIR=str(tmp_path)).stdout
     *wrong, rows, all_of_them, once, twice, people = rest
     assert all(ended.returncode and ended.stderr for ended in wrong) and len(wrong) == len(bad)
     assert (rows.returncode, rows.stdout) == (0, "")
-    assert all_of_them.returncode and "There is no permission 'all'" in all_of_them.stderr
+    assert all_of_them.returncode and "Unknown permission 'all'" in all_of_them.stderr
     assert once.returncode == twice.returncode == 0
     assert people.stdout.count("ensemble.reconfig") >= 1
     (run / "secret-key").write_text("short")

@@ -25,7 +25,7 @@ from dashboard.decoding.decoders import Decoders
 from dashboard.errors import Refused
 from dashboard.live import consumer
 from dashboard.live.hub import Hub
-from dashboard.models import AuditRow, SsoAccount
+from dashboard.models import AuditEntry, SsoAccount
 from tests.web.support import SCALE
 from zkbridge.protocol.clusters import Cluster
 
@@ -191,10 +191,12 @@ async def test_groups_that_give_no_role_are_told(company: Company, caplog: pytes
         assert await company.role() == "not-permitted"
         company.cookies.clear()
     assert (
-        caplog.text.count("dave logged in through a proxy from 10.0.0.5. Groups from the provider: 'ops, zk-admin'")
+        caplog.text.count(
+            "dave signed in through a proxy from 10.0.0.5. Groups from the identity provider: 'ops, zk-admin'"
+        )
         == 2
     )
-    rows = [row async for row in AuditRow.objects.filter(target="dave", method="people.role")]
+    rows = [row async for row in AuditEntry.objects.filter(target="dave", action="user.role")]
     assert [msgspec.json.decode(row.parameters) for row in rows] == [{"role": "", "groups": "ops, zk-admin"}]
 
 
@@ -226,7 +228,7 @@ async def test_two_names_that_are_not_in_utf8_are_not_one_person(company: Compan
 
 async def test_links_work_as_without_a_proxy(company: Company) -> None:
     link = await sync_to_async(invitations.issue)(invitations.Role.VIEWER)
-    assert (await company.get(f"/join/{link}"))[0] == 200
+    assert (await company.get(f"/invite/{link}"))[0] == 200
     assert (await company.role()).startswith("viewer-")
     company.named("ann", ADMINS)
     assert (await company.role()).startswith("viewer-"), "until the viewer logs out"
@@ -238,7 +240,7 @@ async def test_logging_out_says_that_the_company_still_knows_the_person(company:
     _, page = await company.get("/")
     found = re.search('data-csrf-token="([^"]+)"', page)
     assert found, "the first page gives the session its token"
-    status, text = await company.get("/leave", "POST", (b"x-csrftoken", found[1].encode()))
+    status, text = await company.get("/logout", "POST", (b"x-csrftoken", found[1].encode()))
     assert status == 200 and 'href="/oauth2/sign_out"' in text
 
 

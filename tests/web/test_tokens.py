@@ -16,7 +16,7 @@ from django.utils import timezone
 
 from dashboard.accounts import api_tokens, invitations, people, rate_limit
 from dashboard.accounts.permissions import Rights
-from dashboard.models import ApiToken, AuditRow, Grant
+from dashboard.models import ApiToken, AuditEntry, Grant
 from dashboard.pages.tokens import _groups
 from dashboard.settings import MaskTokens
 from tests.web.support import Browser, FakeHub, Person, problem
@@ -62,11 +62,11 @@ class Script(Browser):
 async def test_a_script_acts_without_cookies_and_csrf(ann: Any, hub: FakeHub) -> None:
     script = Script(hub, await make(ann, "node.kill"))
     me = (await script.ask("get", "/api/me")).json()
-    assert (me["user"], me["permissions"], me["join"]) == ("ann", ["node.kill"], "")
+    assert (me["user"], me["permissions"], me["invite_url"]) == ("ann", ["node.kill"], "")
     assert (await script.ask("post", "/api/nodes/node-3/kill")).status_code == 200
     assert hub.calls == [("node.kill", {"id": "node-3"}, "ann")]
-    row = await AuditRow.objects.aget(method="node.kill")
-    assert (row.who, row.via) == ("ann", f"{script.token[:8]}… backup") and not script.cookies
+    row = await AuditEntry.objects.aget(action="node.kill")
+    assert (row.user, row.api_token) == ("ann", f"{script.token[:8]}… backup") and not script.cookies
     refused = await script.ask("post", "/api/nodes/node-3/stop")
     assert (refused.status_code, problem(refused)) == (403, "not-permitted")
 
@@ -90,8 +90,8 @@ async def test_what_a_token_lacks_is_said_of_the_token(ann: Any, hub: FakeHub) -
     ):
         told = answer.json()["problem"]
         assert (
-            told["message"] == f"This token does not have the permission {name}."
-            and f"token with {name}" in told["hint"]
+            told["message"] == f"This API token does not have the {name} scope."
+            and "token with this scope" in told["hint"]
         ), told
 
 
@@ -100,7 +100,7 @@ async def test_what_has_ended_is_refused_in_words(ann: Any, hub: FakeHub, end: s
     script = Script(hub, await make(ann, "node.kill"))
     assert (await script.ask("get", "/api/me")).status_code == 200
     if end == "expired":
-        await ApiToken.objects.aupdate(expires=timezone.now())
+        await ApiToken.objects.aupdate(expires_at=timezone.now())
     elif end == "revoked":
         await sync_to_async(api_tokens.revoke)(ann, (await ApiToken.objects.aget()).pk, "ann")
     elif end == "deactivated":
@@ -151,14 +151,14 @@ async def test_wrong_tokens_are_slowed_and_right_ones_are_not(ann: Any, hub: Fak
 
 async def test_its_use_is_noted_to_the_minute(ann: Any, hub: FakeHub) -> None:
     script = Script(hub, await make(ann))
-    assert (await ApiToken.objects.aget()).used is None
+    assert (await ApiToken.objects.aget()).last_used_at is None
     await script.ask("get", "/api/me")
-    first = (await ApiToken.objects.aget()).used
+    first = (await ApiToken.objects.aget()).last_used_at
     await script.ask("get", "/api/me")
-    assert first is not None and (await ApiToken.objects.aget()).used == first
-    await ApiToken.objects.aupdate(used=first - timedelta(minutes=2))
+    assert first is not None and (await ApiToken.objects.aget()).last_used_at == first
+    await ApiToken.objects.aupdate(last_used_at=first - timedelta(minutes=2))
     await script.ask("get", "/api/me")
-    assert (await ApiToken.objects.aget()).used >= first  # type: ignore[operator]
+    assert (await ApiToken.objects.aget()).last_used_at >= first  # type: ignore[operator]
 
 
 async def test_making_listing_and_revoking_over_http(operator: Person, hub: FakeHub) -> None:
@@ -166,18 +166,20 @@ async def test_making_listing_and_revoking_over_http(operator: Person, hub: Fake
     made = await operator.post("/api/tokens", body)
     assert made.status_code == 201
     told = made.json()
-    assert api_tokens._TOKEN.fullmatch(told["token"]) and told["token"].startswith(told["beginning"])
+    assert api_tokens._TOKEN.fullmatch(told["token"]) and told["token"].startswith(told["prefix"])
     [listed] = (await operator.browser.get("/api/tokens")).json()
-    assert listed == {key: value for key, value in told.items() if key != "token"} and listed["state"] == "works"
-    kept = str([row async for row in ApiToken.objects.values()]) + str([row async for row in AuditRow.objects.values()])
+    assert listed == {key: value for key, value in told.items() if key != "token"} and listed["state"] == "active"
+    kept = str([row async for row in ApiToken.objects.values()]) + str(
+        [row async for row in AuditEntry.objects.values()]
+    )
     assert told["token"] not in kept and told["token"][8:20] not in kept
     response = await operator.browser.delete(f"/api/tokens/{told['id']}", headers={"X-CSRFToken": operator.csrf})
     assert response.json() == {"result": "ok"}
     assert (await Script(hub, told["token"]).ask("get", "/api/me")).status_code == 401
     again = await operator.browser.delete(f"/api/tokens/{told['id']}", headers={"X-CSRFToken": operator.csrf})
     assert (again.status_code, problem(again)) == (404, "no-such-token")
-    methods = [row.method async for row in AuditRow.objects.order_by("id")]
-    assert methods == ["token.make", "token.revoke"]
+    methods = [row.action async for row in AuditEntry.objects.order_by("id")]
+    assert methods == ["token.create", "token.revoke"]
 
 
 @pytest.mark.parametrize(
@@ -226,26 +228,26 @@ async def test_somebody_has_only_so_many(ann: Any, monkeypatch: pytest.MonkeyPat
     monkeypatch.setattr(api_tokens, "MOST", 2)
     await make(ann)
     await make(ann)
-    with pytest.raises(api_tokens.BadToken, match="2 valid tokens"):
+    with pytest.raises(api_tokens.BadToken, match="2 active tokens"):
         await make(ann)
-    await ApiToken.objects.aupdate(expires=timezone.now())
+    await ApiToken.objects.aupdate(expires_at=timezone.now())
     await make(ann)
 
 
 async def test_who_came_by_a_link_has_tokens_for_a_day(operator: Person) -> None:
     refused = await operator.post("/api/tokens", {"name": "a", "days": 2})
-    assert problem(refused) == "bad-request" and "came by a link" in refused.json()["problem"]["message"]
+    assert problem(refused) == "bad-request" and "signing in with a link" in refused.json()["problem"]["message"]
     assert (await post(operator, "/tokens", name="a", days="365")).status_code == 400
     for days in ({}, {"days": 1}):
         assert (await operator.post("/api/tokens", {"name": "a", **days})).status_code == 201
     assert b'max="1" value="1"' in (await operator.browser.get("/tokens")).content
     tomorrow = timezone.now() + timedelta(days=1)
-    assert [token.expires <= tomorrow async for token in ApiToken.objects.all()] == [True, True]
+    assert [token.expires_at <= tomorrow async for token in ApiToken.objects.all()] == [True, True]
 
 
 async def test_who_came_by_the_viewers_link_has_none(viewer: Person) -> None:
     assert (await viewer.post("/api/tokens", {"name": "a"})).status_code == 400
-    assert b"viewers\xe2\x80\x99 link" in (await viewer.browser.get("/tokens")).content
+    assert b"require an account with a password" in (await viewer.browser.get("/tokens")).content
 
 
 async def test_revoking_links_ends_the_tokens_of_their_operator(operator: Person, ann: Any, hub: FakeHub) -> None:
@@ -295,7 +297,7 @@ async def test_the_page_offers_what_its_person_may_and_where(ann: Any, stranger:
     await stranger.aforce_login(ann)
     await stranger.get("/tokens")  # the first answer tells the CSRF token
     page = (await stranger.get("/tokens")).content.decode()
-    assert page.count('name="scope"') == 1 and "below /&lt;a&gt;" in page and "/audit" not in page
+    assert page.count('name="scope"') == 1 and "under /&lt;a&gt;" in page and "/audit" not in page
 
 
 async def test_a_stranger_is_asked_to_log_in(stranger: Browser) -> None:

@@ -15,7 +15,7 @@ from django.test import Client
 
 from dashboard.accounts import api_tokens, invitations
 from dashboard.management.find_run import RunCommand
-from dashboard.models import AuditRow, Grant
+from dashboard.models import AuditEntry, Grant
 
 pytestmark = pytest.mark.usefixtures("database")
 
@@ -41,10 +41,10 @@ def say(*words: str, typed: str = "") -> str:
 
 
 def refused(*words: str, typed: str = "") -> str:
-    rows = AuditRow.objects.count()
+    rows = AuditEntry.objects.count()
     with pytest.raises(CommandError) as error:
         say(*words, typed=typed)
-    assert AuditRow.objects.count() == rows
+    assert AuditEntry.objects.count() == rows
     return str(error.value)
 
 
@@ -63,14 +63,14 @@ def test_somebody_is_added_and_logs_in(tmp_path: Path) -> None:
     for name, password in (("ann", PASSWORD), ("bob", f"{PASSWORD} two"), ("carol", PASSWORD)):
         assert get_user_model().objects.get(username=name).check_password(password)
     assert say("list") == "ann  operators\nbob  viewers\ncarol  viewers\n"
-    row = AuditRow.objects.order_by("id")[0]
-    assert (row.method, row.target, row.result, json.loads(row.parameters)) == (
-        "people.add",
+    row = AuditEntry.objects.order_by("id")[0]
+    assert (row.action, row.target, row.result, json.loads(row.parameters)) == (
+        "user.create",
         "ann",
         "ok",
         {"role": "operator"},
     )
-    assert row.who.endswith(" (CLI)") and PASSWORD not in str(list(AuditRow.objects.values()))
+    assert row.user.endswith(" (CLI)") and PASSWORD not in str(list(AuditEntry.objects.values()))
 
 
 @pytest.mark.parametrize(
@@ -80,10 +80,10 @@ def test_somebody_is_added_and_logs_in(tmp_path: Path) -> None:
         ("ann", "password1234", "too common"),
         ("ann", "1234567890123", "numeric"),
         ("annabella", "annabella1", "too similar"),
-        ("a b", PASSWORD, "'a b' is not allowed"),
-        ("", PASSWORD, "is not allowed"),
-        ("operator", PASSWORD, "come by a link"),
-        ("viewer-0123456789", PASSWORD, "come by a link"),
+        ("a b", PASSWORD, "Invalid username 'a b'"),
+        ("", PASSWORD, "Invalid username"),
+        ("operator", PASSWORD, "reserved for login and invite links"),
+        ("viewer-0123456789ab", PASSWORD, "reserved for login and invite links"),
         ("ann", "", "too short"),
     ],
 )
@@ -110,7 +110,7 @@ def test_roles() -> None:
     for role in ("admin", "operator", "viewer"):
         assert f"role of ann to {role}" in say("role", "ann", role)
         assert [group.name for group in get_user_model().objects.get().groups.all()] == [f"{role}s"]
-    assert "no person with the name 'bob'" in refused("role", "bob", "admin")
+    assert "Unknown user 'bob'" in refused("role", "bob", "admin")
     with pytest.raises(CommandError):
         say("role", "ann", "king")
 
@@ -128,17 +128,17 @@ def test_grants() -> None:
     say("revoke", "ann", "znode.set", "--path", "/app")
     say("grant", "ann", "audit.read")
     assert "audit.read everywhere" in say("list")
-    assert [row.method for row in AuditRow.objects.order_by("-id")[:2]] == ["people.grant", "people.withdraw"]
+    assert [row.action for row in AuditEntry.objects.order_by("-id")[:2]] == ["permission.grant", "permission.revoke"]
 
 
 @pytest.mark.parametrize(
     ("words", "why"),
     [
-        (("ann", "znode.explode"), "no permission 'znode.explode'"),
+        (("ann", "znode.explode"), "Unknown permission 'znode.explode'"),
         (("ann", "znode.set", "--path", "/a/"), "segment"),
-        (("ann", "audit.read", "--path", "/a"), "does not depend on a path"),
-        (("bob", "znode.set"), "no person"),
-        (("kings", "znode.set", "--group"), "There are: admins, operators, viewers"),
+        (("ann", "audit.read", "--path", "/a"), "cannot be limited to a path"),
+        (("bob", "znode.set"), "Unknown user"),
+        (("kings", "znode.set", "--group"), "Available groups: admins, operators, viewers"),
     ],
 )
 def test_grants_that_cannot_be(words: tuple[str, ...], why: str) -> None:
@@ -151,7 +151,7 @@ def test_tokens_are_made_at_the_shell() -> None:
     text = say("token", "ann", "--name", "backup", "--scope", "subtree.export", "--scope", "audit.read", "--days", "7")
     token = api_tokens.shown(text.strip())
     assert token is not None and (token.name, api_tokens.scopes(token)) == ("backup", ["subtree.export", "audit.read"])
-    assert "no permission 'root'" in refused("token", "ann", "--scope", "root")
+    assert "Unknown permission 'root'" in refused("token", "ann", "--scope", "root")
     assert "1 to 365 days" in refused("token", "ann", "--days", "0")
     [_, listed] = say("list").splitlines()
     assert listed.startswith(f"    token {text[:8]}… backup, expires ") and listed.endswith(
@@ -175,7 +175,7 @@ def test_what_shuts_somebody_out_ends_their_tokens_for_good(end: tuple[str, ...]
     say("activate", "ann")
     assert api_tokens.shown(anns) is None and api_tokens.shown(bobs) is not None
     assert say("list").count("token zs_") == 1
-    assert AuditRow.objects.get(method="token.revoke").target == f"{anns[:8]}… created with the CLI"
+    assert AuditEntry.objects.get(action="token.revoke").target == f"{anns[:8]}… created with the CLI"
 
 
 def test_a_token_that_only_looks_is_not_made_silently() -> None:

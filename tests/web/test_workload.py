@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from dashboard.models import AuditRow
+from dashboard.models import AuditEntry
 from tests.web.support import Browser, FakeHub, Person, problem
 from zkbridge.protocol.calls import WORKLOAD
 
@@ -38,8 +38,8 @@ async def test_an_operator_orders(operator: Person, hub: FakeHub, method: str) -
     [(called, parameters, by)] = hub.calls
     assert (called, by) == (method, "operator")
     assert parameters == ({"tasks": 1_000, "rate": 0, "seconds": 60, "work": 5} if body_of(method) else {})
-    row = await AuditRow.objects.aget()
-    assert (row.method, row.result, json.loads(row.parameters)) == (method, "ok", parameters)
+    row = await AuditEntry.objects.aget()
+    assert (row.action, row.result, json.loads(row.parameters)) == (method, "ok", parameters)
 
 
 @pytest.mark.parametrize("method", WORKLOAD)
@@ -49,7 +49,7 @@ async def test_others_may_not(viewer: Person, stranger: Browser, hub: FakeHub, m
     assert "workload.run" in response.json()["problem"]["message"]
     response = await stranger.post(ADDRESSES[method], data=b"", content_type="")
     assert (response.status_code, problem(response)) == (401, "not-authenticated")
-    assert hub.calls == [] and not await AuditRow.objects.aexists()
+    assert hub.calls == [] and not await AuditEntry.objects.aexists()
 
 
 @pytest.mark.parametrize("wrong", ['{"tasks": "many"}', '{"tasks": 1, "speed": 2}', '{"tasks": 1.5}', "[]", ""])

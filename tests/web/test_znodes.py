@@ -18,7 +18,7 @@ from dashboard.accounts import permissions
 from dashboard.api import actions
 from dashboard.errors import Refused
 from dashboard.errors import problem as problem_of
-from dashboard.models import AuditRow
+from dashboard.models import AuditEntry
 from tests.web.support import SCALE, FakeHub, Person, problem
 
 A = "/api/znodes?path=%2Fa"
@@ -54,8 +54,8 @@ REQUESTS: dict[str, tuple[str, str, dict[str, Any] | None]] = {
 }
 
 
-async def rows() -> list[AuditRow]:
-    return [row async for row in AuditRow.objects.order_by("id")]
+async def rows() -> list[AuditEntry]:
+    return [row async for row in AuditEntry.objects.order_by("id")]
 
 
 @pytest.fixture(autouse=True)
@@ -63,7 +63,7 @@ def at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(actions, "PAUSES", (0.01,))
 
 
-async def judged() -> AuditRow:
+async def judged() -> AuditEntry:
     """The only row, once it has its verdict."""
     async with asyncio.timeout(5 * SCALE):
         while not (found := await rows()) or not found[0].verdict:  # noqa: ASYNC110 - nothing tells of a row
@@ -80,7 +80,7 @@ async def test_a_change_is_marked_called_once_and_written_down(operator: Person,
     assert response.json() == {"result": "ok", "path": "/a", "zxid": "0x6"}
     assert [called for called, _, _ in hub.calls] == ["znode.mark", method]
     [row] = await rows()
-    assert (row.method, row.target, row.who, row.result, row.cluster) == (method, "/a", "operator", "ok", "zookeeper")
+    assert (row.action, row.target, row.user, row.result, row.cluster) == (method, "/a", "operator", "ok", "zookeeper")
     if method in ("znode.create", "znode.set"):
         assert hub.calls[1][1]["data"] == "aGk="
         told = json.loads(row.parameters)["data"]
@@ -275,7 +275,7 @@ async def test_a_conflict_tells_what_is_there_now_and_the_row_does_not(operator:
         assert answer.status_code == 409 and problem_code(answer) == "wrong-version"
         assert answer.json()["now"] == {"version": 3, "mzxid": "0x2", "length": 2, "data": "aGk="}
     [row] = await rows()
-    assert "aGk=" not in row.answer and (row.result, row.code) == ("failed", "wrong-version")
+    assert "aGk=" not in row.response and (row.result, row.code) == ("failed", "wrong-version")
     assert len(hub.asked_for("znode.set")) == 1
 
 
@@ -325,14 +325,14 @@ async def test_what_is_unknown_is_found_out(operator: Person, hub: FakeHub) -> N
     hub.outcomes["znode.mark"] = {"zxid": "0x5"}
     response = await operator.send(*REQUESTS["znode.set"])
     assert response.status_code == 504 and problem_code(response) == "unknown"
-    address = f"/api/actions/{response.json()['row']}"
-    assert (await operator.browser.get(address)).json() == {"result": "unknown", "verdict": "", "found": ""}
+    address = f"/api/actions/{response.json()['audit_id']}"
+    assert (await operator.browser.get(address)).json() == {"result": "unknown", "verdict": "", "verdict_message": ""}
     hub.outcomes["znode.verdict"] = {"verdict": "applied", "words": "It has version 4."}
     await judged()
     asked = hub.asked_for("znode.verdict")[-1]
     assert asked == {"method": "znode.set", "params": hub.asked_for("znode.set")[0], "mark": {"zxid": "0x5"}}
     answer = (await operator.browser.get(address)).json()
-    assert answer == {"result": "unknown", "verdict": "applied", "found": "It has version 4."}
+    assert answer == {"result": "unknown", "verdict": "applied", "verdict_message": "It has version 4."}
     assert len(hub.asked_for("znode.set")) == 1
 
 
@@ -341,7 +341,7 @@ async def test_who_asks_is_given_up_in_the_end(operator: Person, hub: FakeHub, m
     hub.fails("unknown", "znode.delete")
     hub.fails("not-live", "znode.verdict")
     await operator.send(*REQUESTS["znode.delete"])
-    assert (await judged()).verdict == "cannot-tell"
+    assert (await judged()).verdict == "undetermined"
 
 
 async def test_an_action_is_told_to_who_made_it(operator: Person, viewer: Person) -> None:
@@ -418,7 +418,7 @@ async def test_passwords_become_digests_and_are_kept_nowhere(
     assert hub.asked_for("znode.create")[0]["acl"] == [{"scheme": "digest", "id": BOB, "perms": "cr"}]
     for row in await rows():
         for secret in ("hunter2", BOB):
-            assert secret not in row.parameters and secret not in row.answer and secret not in caplog.text
+            assert secret not in row.parameters and secret not in row.response and secret not in caplog.text
             assert secret.encode() not in response.content
         assert json.loads(row.parameters)["acl"][0]["id"] == "bob:•••"
 

@@ -234,7 +234,7 @@ def _not(words: str) -> Verdict:
 
 
 def _open(words: str) -> Verdict:
-    return Verdict("cannot-tell", words)
+    return Verdict("undetermined", words)
 
 
 KINDS: dict[str, type[Change]] = {

@@ -436,7 +436,7 @@ class ReconfigCommands:
             return Verdict("applied", f"The configuration is the requested one, at version {now.hex}.")
         if now.hex != asked.wanted.version:
             return Verdict(
-                "cannot-tell",
+                "undetermined",
                 f"The configuration has changed since then: it is at version {now.hex}, and is not the requested one.",
             )
         left = asked.at + IN_FLIGHT + 2 * self._asker.session.timeout - self._asker.clock()

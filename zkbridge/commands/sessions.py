@@ -108,7 +108,7 @@ class Expiring:
         if tells == "connected":
             return Verdict("applied", "No server has a connection of this session any more.")
         return Verdict(
-            "cannot-tell",
+            "undetermined",
             "The servers do not list sessions, and this session owned no ephemeral znode, so Zooscope "
             "cannot see whether it exists.",
         )

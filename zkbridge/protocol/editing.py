@@ -195,10 +195,10 @@ class Judge(Request, frozen=True):
 
 
 class Verdict(Message, frozen=True):
-    """What happened to a change whose result was lost, from the current state of the ensemble. ``cannot-tell`` if both
+    """What happened to a change whose result was lost, from the current state of the ensemble. ``undetermined`` if both
     cases look the same, or if the ensemble cannot be asked."""
 
-    verdict: Literal["applied", "not-applied", "cannot-tell"]
+    verdict: Literal["applied", "not-applied", "undetermined"]
     words: str
     """The reason, for people."""
 

@@ -13,7 +13,7 @@ from dashboard.accounts import audit_log
 from dashboard.live.bridge_connection import BridgeConnection, CallFailed
 from dashboard.management.base import get_audit_actor
 from dashboard.management.find_run import RunCommand
-from dashboard.models import AuditRow
+from dashboard.models import AuditEntry
 from zkbridge.launcher.site import NAME
 from zkbridge.protocol.calls import ACCEPT
 from zkbridge.protocol.clusters import Cluster
@@ -49,7 +49,7 @@ async def _accept(cluster: Cluster, who: str) -> None:
     keeping = asyncio.create_task(connection.run())
     try:
         await connection.until_known()
-        row = AuditRow(who=who, method=ACCEPT, cluster=cluster.name, parameters="{}")
+        row = AuditEntry(user=who, action=ACCEPT, cluster=cluster.name, parameters="{}")
         await sync_to_async(audit_log.write)(row)
         try:
             await connection.call(ACCEPT, {}, who)

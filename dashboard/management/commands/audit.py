@@ -8,7 +8,7 @@ from django.core.management.base import CommandError, CommandParser
 from dashboard.accounts import audit_triggers
 from dashboard.management.base import get_audit_actor
 from dashboard.management.find_run import RunCommand
-from dashboard.models import AuditRow
+from dashboard.models import AuditEntry
 
 
 class Command(RunCommand):
@@ -25,11 +25,10 @@ class Command(RunCommand):
         if prune_before:
             self._prune(prune_before)
             return
-        for row in reversed(AuditRow.objects.all()[: max(last, 0)]):
-            result = row.result or "pending"
+        for row in reversed(AuditEntry.objects.all()[: max(last, 0)]):
             self.stdout.write(
-                f"{row.at:%Y-%m-%d %H:%M:%S}Z  {row.who}  {row.address}  {row.method}  {row.target or '-'}  "
-                f"{result}{f' ({row.code})' if row.code else ''}"
+                f"{row.at:%Y-%m-%d %H:%M:%S}Z  {row.user}  {row.client_ip}  {row.action}  {row.target or '-'}  "
+                f"{row.result}{f' ({row.code})' if row.code else ''}"
             )
 
     def _prune(self, day: str) -> None:

@@ -86,7 +86,7 @@ class Command(RunCommand):
             for token in api_tokens.working(user).order_by("id"):
                 scopes = ", ".join(api_tokens.scopes(token)) or "read-only"
                 self.stdout.write(
-                    f"    token {api_tokens.spell(token)}, expires {token.expires:%Y-%m-%d %H:%M} UTC: {scopes}"
+                    f"    token {api_tokens.spell(token)}, expires {token.expires_at:%Y-%m-%d %H:%M} UTC: {scopes}"
                 )
         for group in Group.objects.filter(grants__isnull=False).distinct().order_by("name"):
             self.stdout.write(f"group {group.name}")

@@ -136,7 +136,7 @@ export class ShareDialog implements Dialog {
             <p class="url">${url}</p>`
         : problem ? problemNote(problem) : html`<p>Loading the address.</p>`}
       <div class="answers">
-        ${view.may.has("users.manage") ? html`<a class="btn-quiet" href=${at("/people")}>Who may come in</a>` : nothing}
+        ${view.may.has("users.manage") ? html`<a class="btn-quiet" href=${at("/users")}>Manage users</a>` : nothing}
         ${url ? this.copies("Copy address", url) : nothing}
         ${closeButton(() => this.context.close())}
       </div>

@@ -35,17 +35,17 @@ export function account(view: FullView): TemplateResult | typeof nothing {
       <p class="account-who"><b>${view.user}</b><span>${view.role}</span></p>
       ${places.length && !places.includes(ROOT) ? html`<p class="account-note">You can change znodes ${placesWords(places)}.</p>` : nothing}
       ${view.readOnly
-        ? html`<p class="account-note">Nobody can change the tree, because Zooscope was started without <code>--allow-changes</code>.</p>`
+        ? html`<p class="account-note">Read-only: Zooscope was started without <code>--allow-changes</code>.</p>`
         : nothing}
-      <a href=${at("/tokens")}>Tokens for scripts</a>
+      <a href=${at("/tokens")}>API tokens</a>
       <a href=${at("/api/docs")}>API documentation</a>
       ${hasPassword() ? html`<a href=${at("/password")}>Change password</a>` : nothing}
-      ${view.may.has("users.manage") ? html`<a href=${at("/people")}>People</a>` : nothing}
+      ${view.may.has("users.manage") ? html`<a href=${at("/users")}>Users</a>` : nothing}
       ${view.may.has("audit.read") ? html`<a href=${at("/audit")}>Audit log</a>` : nothing}
-      <a href=${`${home()}/login`}>Log in as someone else</a>
-      <form method="post" action=${`${home()}/leave`}>
+      <a href=${`${home()}/login`}>Switch user</a>
+      <form method="post" action=${`${home()}/logout`}>
         <input type="hidden" name="csrfmiddlewaretoken" value=${csrfToken()} />
-        <button type="submit">Log out</button>
+        <button type="submit">Sign out</button>
       </form>
     </div>`;
 }

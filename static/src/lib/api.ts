@@ -137,7 +137,7 @@ const UNKNOWN: Problem = {
 const NO_ANSWER: Problem = { code: "failed", message: "No answer came.", hint: "Nothing was changed. Try again." };
 
 function failed(problem: Problem, { problem: _, ...value }: Record<string, unknown> = {}): Outcome {
-  const row = problem.code === "unknown" && typeof value["row"] === "number" ? value["row"] : null;
+  const row = problem.code === "unknown" && typeof value["audit_id"] === "number" ? value["audit_id"] : null;
   return { ok: false, problem, value, row };
 }
 
@@ -165,15 +165,15 @@ function requestId(): string {
 }
 
 /** The address with which a phone takes part in the class, from the address that viewers open. */
-export const phoneAddress = (url: string): string => url.replace("/join/", "/phone/");
+export const phoneAddress = (url: string): string => url.replace("/invite/", "/phone/");
 
 // The address that viewers open. The web process tells it only to operators.
 
 export async function joinAddress(): Promise<{ url: string; problem: Problem | null }> {
   try {
     const response = await fetch(at("/api/me"), { credentials: "same-origin", headers: { Accept: "application/json" } });
-    const body = (await response.json()) as { join?: unknown };
-    if (typeof body.join === "string" && /^https?:\/\//.test(body.join)) return { url: body.join, problem: null };
+    const body = (await response.json()) as { invite_url?: unknown };
+    if (typeof body.invite_url === "string" && /^https?:\/\//.test(body.invite_url)) return { url: body.invite_url, problem: null };
   } catch {
     return { url: "", problem: { code: "failed", message: "Zooscope did not answer.", hint: "Try again." } };
   }

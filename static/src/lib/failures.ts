@@ -9,7 +9,7 @@ const PAUSES = [1_000, 2_000, 4_000, 8_000, 15_000];
 export const LONGEST = 300_000;
 
 export interface Verdict {
-  verdict: "applied" | "not-applied" | "cannot-tell";
+  verdict: "applied" | "not-applied" | "undetermined";
   /** What was found, in words. */
   words: string;
 }
@@ -20,8 +20,8 @@ export async function verdictOn(actions: Actions, row: number): Promise<Verdict 
   for (let turn = 0; Date.now() - began < LONGEST; turn += 1) {
     await new Promise((resolve) => setTimeout(resolve, PAUSES[Math.min(turn, PAUSES.length - 1)]));
     const { ok, value } = await actions.request("GET", `/api/actions/${row}`);
-    const { verdict, found } = value;
-    if (!ok || (verdict !== "applied" && verdict !== "not-applied" && verdict !== "cannot-tell")) continue;
+    const { verdict, verdict_message: found } = value;
+    if (!ok || (verdict !== "applied" && verdict !== "not-applied" && verdict !== "undetermined")) continue;
     return { verdict, words: typeof found === "string" ? found : "" };
   }
   return null;
@@ -30,7 +30,7 @@ export async function verdictOn(actions: Actions, row: number): Promise<Verdict 
 const TURNED_OUT = {
   applied: { tone: "done", title: "done after all." },
   "not-applied": { tone: "problem", title: "not done." },
-  "cannot-tell": { tone: "unknown", title: "still unknown." },
+  undetermined: { tone: "unknown", title: "still unknown." },
 } as const;
 
 /** Nothing can be changed now, whatever is tried. The top bar shows this state. */

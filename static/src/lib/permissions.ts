@@ -71,7 +71,7 @@ export async function readPermits(actions: Actions): Promise<{ user: string; per
   if (!ok) return null;
   const grants = listed(value["grants"]).filter(isGranted);
   const shut = listed(value["protected"]).filter((prefix) => typeof prefix === "string");
-  return { user: String(value["user"]), permits: new Permits(grants, shut, value["signs_in"] !== false, listed(value["copies_to"]).map(String)) };
+  return { user: String(value["user"]), permits: new Permits(grants, shut, value["has_zookeeper_auth"] !== false, listed(value["copy_targets"]).map(String)) };
 }
 
 /** Used until `/api/me` has answered: everything that the socket names, at all paths except ZooKeeper's own. */

@@ -60,7 +60,7 @@ beforeEach(() => {
     actions,
     toasts,
     znodes,
-    joinAddress: () => Promise.resolve({ url: "http://zoo.test/join/x", problem: null }),
+    joinAddress: () => Promise.resolve({ url: "http://zoo.test/invite/x", problem: null }),
     redraw: () => {},
     role: "",
   });

@@ -138,7 +138,7 @@ describe("the wall", () => {
 
   it("gives the code the room of the line until somebody takes part", () => {
     const view = { ...sampleView({}), page: "class" as const, classroom: classroom(NOW, 7, null) };
-    view.mine.address = "http://192.168.1.7:8000/join/x";
+    view.mine.address = "http://192.168.1.7:8000/invite/x";
     const place = document.createElement("div");
     render(wallPage(view), place);
     expect(place.querySelectorAll(".wall-join .qr")).toHaveLength(1);

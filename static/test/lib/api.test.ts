@@ -112,8 +112,8 @@ describe("an unknown result", () => {
   const problem = { code: "unknown", message: "The connection was lost.", hint: "Look." };
 
   it("is asked for until it is known, and said in the same place", async () => {
-    const verdicts = [{ verdict: "" }, { verdict: "applied", found: "It is there, made in the same transaction." }];
-    const { actions, sent } = answering((address) => (address === "/api/znodes" ? json(504, { problem, row: 7 }) : json(200, verdicts.shift())));
+    const verdicts = [{ verdict: "" }, { verdict: "applied", verdict_message: "It is there, made in the same transaction." }];
+    const { actions, sent } = answering((address) => (address === "/api/znodes" ? json(504, { problem, audit_id: 7 }) : json(200, verdicts.shift())));
     const toasts = new Toasts(() => {});
     const outcome = await actions.request("POST", "/api/znodes", {});
     const told = tellFailure(actions, toasts, "Create /a", outcome);

@@ -86,7 +86,7 @@ describe("Create", () => {
   });
 
   it("says that a result is unknown, and stays for another look", async () => {
-    const bench = await Bench.operator(({ verb, address }) => (verb === "POST" && address === "/api/znodes" ? [504, problem("unknown", "The connection was lost.", { row: 7 })] : undefined));
+    const bench = await Bench.operator(({ verb, address }) => (verb === "POST" && address === "/api/znodes" ? [504, problem("unknown", "The connection was lost.", { audit_id: 7 })] : undefined));
     bench.forest.add("/app");
     await bench.open("create", "/app");
     await bench.type("Name", "x");
@@ -269,7 +269,7 @@ describe("Copy, move, rename", () => {
   });
 
   it("copies to another cluster under the same path", async () => {
-    const me: Answer = (request) => (request.address === "/api/me" ? { ...operator(request), copies_to: ["test"] } : undefined);
+    const me: Answer = (request) => (request.address === "/api/me" ? { ...operator(request), copy_targets: ["test"] } : undefined);
     const bench = await Bench.operator(me, subtree);
     const clusters = ["prod", "test", "private"].map((name) => ({ name, title: name.toUpperCase(), label: "", word: "LIVE" as const, here: name === "prod" }));
     bench.view = { ...bench.view, clusters };
@@ -422,7 +422,7 @@ describe("Change ACL", () => {
 });
 
 describe("The ready-made ACLs of a new znode", () => {
-  const anonymous: Answer = (request) => (request.address === "/api/me" ? { ...operator(request), signs_in: false } : undefined);
+  const anonymous: Answer = (request) => (request.address === "/api/me" ? { ...operator(request), has_zookeeper_auth: false } : undefined);
 
   it("leave out 'read-only' where nobody would be left to change it", async () => {
     const bench = await Bench.operator(anonymous);

@@ -168,13 +168,13 @@ const DOUBTS = {
   asking: "It is not known whether this was saved.",
   applied: "It was saved.",
   "not-applied": "It was not saved.",
-  "cannot-tell": "It is not known whether this was saved.",
+  "undetermined": "It is not known whether this was saved.",
 };
 
 function doubt({ session }: Editing) {
   const { unknown } = session;
   if (!unknown) return nothing;
-  const look = unknown.verdict === "cannot-tell" ? button("Show the current version", () => void session.look()) : nothing;
+  const look = unknown.verdict === "undetermined" ? button("Show the current version", () => void session.look()) : nothing;
   return note("unknown", html`<b>${DOUBTS[unknown.verdict]}</b> ${unknown.words} ${unknown.verdict === "asking" ? "Finding out." : nothing}`, look);
 }
 

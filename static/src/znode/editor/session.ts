@@ -50,7 +50,7 @@ export class Session {
   conflict: Value | null = null;
   problem: Problem | null = null;
   /** The result of saving was lost: what is known of it. */
-  unknown: { words: string; verdict: "asking" | "applied" | "not-applied" | "cannot-tell" } | null = null;
+  unknown: { words: string; verdict: "asking" | "applied" | "not-applied" | "undetermined" } | null = null;
 
   constructor(private readonly parts: Parts) {}
 
@@ -172,7 +172,7 @@ export class Session {
       if (this.moved?.version === this.conflict?.version) this.moved = null;
     } else if (problem?.code === "no-znode") this.gone = true;
     else if (problem?.code === "unknown") {
-      this.unknown = { words: `${problem.message} ${problem.hint ?? ""}`.trim(), verdict: row === null ? "cannot-tell" : "asking" };
+      this.unknown = { words: `${problem.message} ${problem.hint ?? ""}`.trim(), verdict: row === null ? "undetermined" : "asking" };
       if (row !== null) void this.judge(row, data);
     } else this.problem = problem;
     this.parts.changed();
@@ -188,7 +188,7 @@ export class Session {
     const asked = this.unknown;
     const verdict = await verdictOn(this.parts.actions, row);
     if (this.unknown !== asked) return;
-    this.unknown = verdict ? { words: verdict.words, verdict: verdict.verdict } : { words: "There was no answer within five minutes.", verdict: "cannot-tell" };
+    this.unknown = verdict ? { words: verdict.words, verdict: verdict.verdict } : { words: "There was no answer within five minutes.", verdict: "undetermined" };
     if (verdict?.verdict === "applied") {
       const found = await this.read();
       // Somebody may have written again since: then both are shown.

@@ -136,10 +136,10 @@ describe("saving", () => {
     expect(sent()).toHaveLength(2);
   });
 
-  test.each(["applied", "not-applied", "cannot-tell"] as const)("whose result is lost is unknown, then %s; it is never sent again", async (verdict) => {
+  test.each(["applied", "not-applied", "undetermined"] as const)("whose result is lost is unknown, then %s; it is never sent again", async (verdict) => {
     await session.open();
-    put = () => [504, { problem: { code: "unknown", message: "No answer.", hint: "Look." }, row: 12 }];
-    office.answers.unshift(({ address }) => (address === "/api/actions/12" ? { result: "unknown", verdict, found: "It holds what was written." } : undefined));
+    put = () => [504, { problem: { code: "unknown", message: "No answer.", hint: "Look." }, audit_id: 12 }];
+    office.answers.unshift(({ address }) => (address === "/api/actions/12" ? { result: "unknown", verdict, verdict_message: "It holds what was written." } : undefined));
     await session.save(encoded("new"));
     expect(session.unknown).toMatchObject({ verdict: "asking" });
     now = { text: verdict === "applied" ? "new" : "old", version: 4, mzxid: "0x11" };
@@ -156,7 +156,7 @@ describe("saving", () => {
       return undefined;
     });
     await session.save(encoded("new"));
-    expect(session.unknown?.verdict).toBe("cannot-tell");
+    expect(session.unknown?.verdict).toBe("undetermined");
     now = { text: "new", version: 4, mzxid: "0x11" };
     await session.look();
     expect(session.conflict?.data).toEqual(encoded("new"));
