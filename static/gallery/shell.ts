@@ -39,7 +39,7 @@ const forest = Forest.sample(() => NOW);
 const all = attendance(Number(query.get("sessions") ?? 3), query.get("kind") ?? "");
 forest.others = (name, asked) => (name === "sessions" ? sessionsOf(all, asked, query.get("kind") ?? "") : name === "session" ? partingOf(all, asked.get("id") ?? "") : null);
 // The ensemble’s page draws from topics of the sample’s own.
-const store = page === "ensemble" || page === "lab" ? made.store : forest.store;
+const store = page === "ensemble" || page === "alerts" || page === "lab" ? made.store : forest.store;
 // ?page=ensemble&plots=full|gaps|young|empty|problem|untold&servers=7&alerts=quiet|firing&span=24h
 if (query.has("plots")) feed(store, Number(query.get("servers") ?? 3), query.get("plots") as PlotSample, ALERTS[query.get("alerts") ?? "quiet"]!);
 const toasts = new Toasts(() => requestAnimationFrame(draw));
@@ -58,7 +58,7 @@ if (scenario) {
 // &page=class&phones=200&asked=open|closed|answered&own=maple&lecturer&follow
 if (query.has("phones")) {
   const mine = { phone: query.get("own") ?? "", question: "", answer: "", address: "http://192.168.1.20:8000/invite/3vT0cZxk2Qy8mB5nR7wJ4hLp6sDf1aGe" };
-  view = { ...view, classroom: classroom(NOW, Number(query.get("phones")), query.get("asked")), mine, following: { leads: query.has("lecturer") && query.has("follow"), follows: false, shown: query.has("follow") ? "/class" : "" }, may: new Set(query.has("lecturer") ? ["scenario.run"] : []), status: { ...view.status!, lab: true } };
+  view = { ...view, classroom: classroom(NOW, Number(query.get("phones")), query.get("asked")), mine, following: { leads: query.has("lecturer") && query.has("follow"), follows: false, shown: query.has("follow") ? "/classroom" : "" }, may: new Set(query.has("lecturer") ? ["scenario.run"] : []), status: { ...view.status!, lab: true } };
 }
 let tabs = tabsAfter(NO_TABS, view.selection);
 

@@ -177,7 +177,7 @@ def lesson(room: Class, viewers: str) -> list[Figure]:
     with sync_playwright() as playwright:
         wall = playwright.chromium.launch(executable_path=CHROMIUM, args=ARGUMENTS).new_page(viewport=WIDE)
         wall.goto(viewers)
-        wall.goto(f"{viewers.partition('/invite/')[0]}/class")
+        wall.goto(f"{viewers.partition('/invite/')[0]}/classroom")
         wall.wait_for_selector(".dot")
         wall.evaluate(RECORD)
         room.close(list(room.phones)[-ASLEEP:])

@@ -90,7 +90,7 @@ def anew(stack: Stack, page: Page) -> None:
     before = stack.log("bridge").count(": live on")
     stack.launch_bridge()
     wait_for("the bridge is live", lambda: stack.log("bridge").count(": live on") > before, 60)
-    page.goto(f"{stack.origin}/tree")
+    page.goto(f"{stack.origin}/znodes")
     page.wait_for_selector("#app[data-live='LIVE']")
     page.locator(".tree-rows .row", has_text="/wide").wait_for()
     page.wait_for_timeout(1_500)

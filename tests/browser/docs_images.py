@@ -105,7 +105,7 @@ def capture_overview(page: Page, cluster: SampleCluster) -> None:
     page.find("#app[data-past=true]").wait_for()
     page.tab.wait_for_timeout(SETTLE_MS)
     save(page, "time-travel.png")
-    page.open("/ensemble")
+    page.open("/servers")
     save(page, "servers.png")
 
 

@@ -29,7 +29,7 @@ SIZES = {
     "phone": {"width": 390, "height": 844},
 }
 THEMES = ("light", "dark")
-PAGES = ("tree", "ensemble", "sessions", "usage", "lab", "class")
+PAGES = ("znodes", "servers", "sessions", "alerts", "usage", "lab", "classroom")
 
 
 class Look:
@@ -92,7 +92,7 @@ def states(look: Look, demo: Demo) -> None:
         client.ensure_path("/config")
         client.set("/config", b'{"queue":"/tasks","batch_size":20,"retry":{"max":3,"backoff_ms":250}}')
         plant(client, [*wide(3_000), (f"/{'long-name-' * 20}", b"")])
-    look.go("/tree?znode=%2Fconfig")
+    look.go("/znodes?znode=%2Fconfig")
     look.take("6-tree")
     look.go("/?znode=%2Fconfig")
     look.take("7-znode")

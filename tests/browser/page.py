@@ -202,4 +202,4 @@ class Page:
 
 
 def znode_url(path: str) -> str:
-    return f"/tree?znode={quote(path, safe='')}"
+    return f"/znodes?znode={quote(path, safe='')}"

@@ -39,7 +39,16 @@ NAMES = """() => {
     return faults;
 }"""
 PHONE: ViewportSize = {"width": 390, "height": 844}
-PAGES = ["/?znode=%2Felection", "/tree?znode=%2Fservice_registry", "/ensemble", "/sessions", "/usage", "/lab", "/class"]
+PAGES = [
+    "/?znode=%2Felection",
+    "/znodes?znode=%2Fservice_registry",
+    "/servers",
+    "/sessions",
+    "/alerts",
+    "/usage",
+    "/lab",
+    "/classroom",
+]
 STANDING = ".node .hit, .row[aria-label], h1:not(.sr)"
 PLAIN = ["/tokens", "/audit"]
 
@@ -163,7 +172,7 @@ def share(page: Page) -> None:
 
 
 def members(page: Page) -> None:
-    page.open("/ensemble")
+    page.open("/servers")
     page.button("Change the members…").click()
 
 

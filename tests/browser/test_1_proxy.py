@@ -58,7 +58,7 @@ def test_people_change_and_watch_a_tree_through_nginx(chromium: Browser, links: 
     )
     viewer.tab.goto(links["viewer"].replace(here, there))
     viewer.is_live()
-    viewer.find(".nav a:visible", "Tree").click()
+    viewer.find(".nav a:visible", "Znodes").click()
     operator.tab.goto(links["operator"])
     operator.is_live()
     operator.open(znode_url("/")).button("Create child").click()

@@ -28,7 +28,7 @@ def znodes(demo: Demo) -> Iterator[None]:
 
 @pytest.fixture
 def tree(viewer: Page) -> Page:
-    viewer.tab.goto(viewer.base + "/tree")
+    viewer.tab.goto(viewer.base + "/znodes")
     viewer.is_live()
     expect(viewer.row("/wide")).to_contain_text(re.compile(r"3,\d+\s*children"))
     return viewer

@@ -223,7 +223,7 @@ def test_a_subtree_is_deleted_with_its_path_typed_in(operator: Page, demo: Demo)
         expect(sheet(operator)).to_contain_text("Removed all 41 znodes.")
         assert not client.exists(f"{TOP}/deep")
     operator.tab.keyboard.press("Escape")
-    operator.open("/tree")
+    operator.open("/znodes")
     operator.find(".tray-button").click()
     expect(operator.find(".tray")).to_contain_text(f"Delete {TOP}/deep")
 
@@ -359,7 +359,7 @@ def test_a_hostile_and_long_name_is_text_in_every_sheet(operator: Page, demo: De
 @pytest.mark.thorough
 def test_a_finger_opens_the_menu(open_page: Opener, operator_state: StorageState) -> None:
     page = open_page(operator_state, viewport={"width": 390, "height": 844}, has_touch=True, is_mobile=True)
-    page.open("/tree")
+    page.open("/znodes")
     box = page.row(TOP).locator(".pk").bounding_box()
     assert box is not None and box["width"] >= 24
     page.row(TOP).locator(".pk").tap()

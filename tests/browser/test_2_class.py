@@ -28,7 +28,7 @@ def phone(open_page: Opener, demo: Demo) -> tuple[Page, str]:
 
 def test_a_class_predicts_who_leads_next(operator: Page, open_page: Opener, demo: Demo) -> None:
     operator.tab.set_viewport_size({"width": 1280, "height": 720})
-    operator.open("/class")
+    operator.open("/classroom")
     phones = [phone(open_page, demo) for _ in range(3)]
     (leader, _), (heir, _), (last, _) = phones
     names = [name for _, name in phones]
@@ -68,14 +68,14 @@ def test_a_class_predicts_who_leads_next(operator: Page, open_page: Opener, demo
 
 @pytest.mark.thorough
 def test_a_phone_follows_the_lecturer_leaves_and_comes_back(operator: Page, open_page: Opener, demo: Demo) -> None:
-    operator.open("/class")
+    operator.open("/classroom")
     page, name = phone(open_page, demo)
     operator.button("Let the class follow").click()
     page.find("a", "See what the lecturer shows").click()
     expect(page.find(".wall")).to_be_visible()
-    operator.find(".nav a:visible", "Tree").click()
+    operator.find(".nav a:visible", "Znodes").click()
     expect(page.find('#app[data-page="tree"]')).to_be_visible()
-    page.find(".nav a:visible", "Ensemble").click()
+    page.find(".nav a:visible", "Servers").click()
     operator.find(".nav a:visible", "Sessions").click()
     expect(page.button("Follow the lecturer")).to_be_visible()
     expect(page.find('#app[data-page="ensemble"]')).to_be_visible()
@@ -104,7 +104,7 @@ def test_a_scenario_asks_the_class_first(operator: Page, open_page: Opener, demo
     expect(page.find(".phone-result")).to_be_visible(timeout=40_000 * SCALE)
     # Nothing goes on while the class talks about the answer.
     expect(operator.find(".play .play-state")).to_contain_text("waits for the lecturer")
-    operator.open("/class")
+    operator.open("/classroom")
     expect(operator.find(".asked header")).to_contain_text(re.compile("[01] of 1 knew"))
     expect(operator.find(".asked .right")).to_have_count(1)
     operator.open("/lab")

@@ -233,7 +233,7 @@ def test_a_person_finds_who_deleted_a_subtree_and_brings_it_back(operator: Page,
     for below, data in (("", b"all"), ("/1", b"one"), ("/2", b"two")):
         client.create(path + below, data, acl=acl)
     client.delete(path, recursive=True)
-    operator.open("/tree")
+    operator.open("/znodes")
     operator.tab.get_by_role("combobox", name="Find a znode").fill("orders")
     found = operator.find(".seek-deleted button", path)
     expect(found).to_contain_text("deleted")

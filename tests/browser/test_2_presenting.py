@@ -95,13 +95,13 @@ def test_what_is_selected_covers_nothing_and_stays_closed(open_page: Opener, ope
     page = open_page(operator_state, viewport=SMALL).open()
     details = page.find(".insp")
     page.node(page.some_follower()).click()
-    for name in ("Cluster", "Ensemble", "Sessions", "Lab"):
+    for name in ("Overview", "Servers", "Sessions", "Lab"):
         page.find(".top .nav a", name).click()
         expect(details.locator(".title")).to_contain_text("node-")
         assert page.tab.evaluate(FIGURE)["right"] <= details.evaluate("one => one.getBoundingClientRect().left"), name
     page.tab.keyboard.press("Escape")
     expect(details).to_be_hidden()
-    page.find(".top .nav a", "Cluster").click()
+    page.find(".top .nav a", "Overview").click()
     expect(page.find(".slot-stage .node").first).to_be_visible()
     expect(details).to_be_hidden()
 
@@ -114,7 +114,7 @@ def test_space_holds_after_a_click_and_presses_what_the_keyboard_led_to(operator
     before = operator.find("html").get_attribute("data-theme")
     operator.tab.keyboard.press("Space")
     is_held(operator, True)
-    operator.find(".top .nav a", "Tree").click()
+    operator.find(".top .nav a", "Znodes").click()
     operator.tab.keyboard.press("Space")
     is_held(operator, False)
     assert operator.find("html").get_attribute("data-theme") == before
@@ -143,7 +143,7 @@ def test_no_lane_is_cut_in_half_and_what_is_not_in_sight_is_named(operator: Page
 @pytest.mark.thorough
 def test_nothing_scrolls_sideways_in_the_column_on_the_right(operator: Page) -> None:
     operator.open()
-    for name in ("Cluster", "Tree", "Ensemble", "Sessions", "Lab"):
+    for name in ("Overview", "Znodes", "Servers", "Sessions", "Lab"):
         operator.find(".top .nav a", name).click()
         expect(operator.find(".insp-body .groups li").first).to_be_visible()
         body = operator.find(".insp-body")

@@ -112,6 +112,6 @@ def test_who_watches_what_is_asked_when_somebody_asks(operator: Page, demo: Demo
         return False
 
     page.sees("the chain", chained)
-    page.tab.goto(page.base + f"/tree?znode=%2Felection%2F{line[0]}")
+    page.tab.goto(page.base + f"/znodes?znode=%2Felection%2F{line[0]}")
     page.button("Who watches this?").click()
     expect(page.find(".ww-who")).to_contain_text("node-")

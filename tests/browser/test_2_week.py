@@ -200,7 +200,7 @@ def test_two_people_edit_one_znode_and_both_changes_stay(operator: Page, top: Ka
 
 
 def test_a_rule_of_alerts_is_added_and_checked(admin: Page) -> None:
-    admin.open("/ensemble")
+    admin.open("/alerts")
     hands = Hands(admin)
     hands.click(admin.button("Change the rules…"))
     hands.click(admin.button("Add a rule"))
@@ -216,7 +216,7 @@ def test_a_rule_of_alerts_is_added_and_checked(admin: Page) -> None:
 
 
 def test_all_servers_are_restarted(admin: Page) -> None:
-    admin.open("/ensemble")
+    admin.open("/servers")
     hands = Hands(admin)
     hands.click(admin.button("Restart all, one by one"))
     hands.press("Enter")
@@ -347,7 +347,7 @@ def test_who_loads_the_ensemble_is_found_with_its_znodes(operator: Page, top: Ka
     with ThreadPoolExecutor(1) as pool:
         loading = pool.submit(load)
         try:
-            operator.open("/tree")
+            operator.open("/znodes")
             hands = Hands(operator)
             hands.click(operator.tab.get_by_role("link", name="Sessions"))
             hands.click(operator.button("Requests/s"))
@@ -414,5 +414,5 @@ def test_a_subtree_is_copied_to_another_cluster(several: Page, top: KazooClient)
     assert hands.steps == 3
     assert top.exists(f"{TOP}/test/app/jobs")
     several.button("Show it").click()
-    several.tab.wait_for_url("**/c/test/tree?znode=%2Fapp")
+    several.tab.wait_for_url("**/c/test/znodes?znode=%2Fapp")
     expect(several.find(".zn-name")).to_contain_text("app")

@@ -74,7 +74,7 @@ class Phone:
 
 @pytest.fixture
 def lecturer(operator: Page) -> Iterator[Page]:
-    operator.open("/class")
+    operator.open("/classroom")
 
     def begin_anew() -> None:
         for action in ("question/skip", "end", "open"):

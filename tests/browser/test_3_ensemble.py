@@ -45,7 +45,7 @@ def start(page: Page, number: str) -> None:
 
 
 def test_what_servers_tell(operator: Page) -> None:
-    operator.open("/ensemble")
+    operator.open("/servers")
     expect(operator.find("#ens-quorum")).to_contain_text("3 of 3 up: can lose 1")
     assert sorted(roles(operator).values()) == ["follower", "follower", "quorum leader"]
     for name in ("Behind", "Latency", "Queued", "Clients", "Watches", "Znodes", "Data", "Files", "Serves", "Snapshot"):
@@ -63,7 +63,7 @@ def test_what_servers_tell(operator: Page) -> None:
 
 @pytest.mark.thorough
 def test_an_election_is_timed_by_whoever_knows_best(operator: Page) -> None:
-    operator.open("/ensemble")
+    operator.open("/servers")
     expect(operator.find("#ens-quorum")).to_contain_text("3 of 3 up")
     leader = who(operator, "quorum leader")
     before = operator.find(".reign").count()
@@ -83,7 +83,7 @@ def test_an_election_is_timed_by_whoever_knows_best(operator: Page) -> None:
 
 @pytest.mark.thorough
 def test_a_server_that_answers_nonsense_does_no_harm_and_is_said_to(operator: Page, demo: Demo) -> None:
-    operator.open("/ensemble")
+    operator.open("/servers")
     expect(operator.find("#ens-quorum")).to_contain_text("3 of 3 up")
     number = who(operator, "follower")
     member = next(one for one in demo.lab.members if one.id == number)

@@ -24,7 +24,7 @@ INKED = """(canvas) => {
 
 
 def test_plots_are_drawn_and_read_by_mouse_keys_and_in_a_table(operator: Page) -> None:
-    operator.open("/ensemble")
+    operator.open("/servers")
     plots = operator.find(".plots")
     expect(plots.locator(".plot canvas").first).to_be_visible()
     for kind in ("rate", "latency", "lag", "connections"):
@@ -86,11 +86,9 @@ def test_a_server_that_is_down_is_an_alert_on_every_page_until_it_is_back(operat
     alert = viewer.find(".alerts-row")
     expect(alert).to_contain_text(f"Server {number} is down")
     expect(alert).to_contain_text(re.compile(r"warning · server-down · since \d\d:\d\d:\d\d"))
-    viewer.find(".alerts-rules summary").click()
     expect(viewer.find(".alerts-rules [data-state=firing]")).to_contain_text("server-down")
     start(operator, number)
     operator.sees("it follows again", lambda: roles(operator)[number] == "follower", 40)
     expect(operator.find(".slot-stage")).to_contain_text("can lose 1")
     expect(viewer.find(".alert-badge")).to_have_count(0, timeout=40_000 * SCALE)
     expect(viewer.find(".alerts-past")).to_contain_text(f"Server {number} is down")
-    expect(viewer.find(".plots")).to_be_visible()

@@ -56,5 +56,5 @@ def test_a_web_process_that_dies_is_said_and_comes_back(operator: Page, demo: De
     expect(operator.find(".slot-band")).to_contain_text(re.compile("Offline"))
     operator.is_live(30)
     operator.sees("the same node leads", lambda: operator.leader() == leader)
-    operator.open("/tree?znode=%2Felection")
+    operator.open("/znodes?znode=%2Felection")
     expect(operator.find(".insp .zn-name")).to_contain_text("/election")

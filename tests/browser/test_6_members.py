@@ -43,7 +43,7 @@ def test_a_server_is_added_and_removed(operator: Page, demo: Demo) -> None:
 @pytest.fixture
 def sheet_page(open_page: Opener, operator_state: StorageState) -> Page:
     """The page on which an operator changes the members."""
-    return open_page(operator_state).open("/ensemble")
+    return open_page(operator_state).open("/servers")
 
 
 def test_the_sheet_shows_what_becomes_of_the_quorum_and_refuses(sheet_page: Page, demo: Demo) -> None:

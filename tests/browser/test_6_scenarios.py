@@ -84,7 +84,7 @@ def test_a_scenario_is_run_and_told_step_by_step(operator: Page, viewer: Page, d
 @pytest.mark.thorough
 def test_an_end_stands_until_it_is_put_back(operator: Page, viewer: Page, demo: Demo) -> None:
     """The closing headline tells of what was done, and not of the cleaning up; and there is time to talk about it."""
-    viewer.open("/tree")
+    viewer.open("/znodes")
     operator.open("/lab")
     ready(operator)
     before = standing(demo)

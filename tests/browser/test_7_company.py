@@ -44,7 +44,7 @@ def person(chromium: Browser, company: Company, name: str, group: str) -> Page:
 def test_people_go_on_working_while_one_process_after_the_other_is_killed(chromium: Browser, company: Company) -> None:
     ann = person(chromium, company, "ann", "zk-admins")
     bob = person(chromium, company, "bob", "staff")
-    bob.open("/tree")
+    bob.open("/znodes")
     for killed in ("nobody", *WEB, *BRIDGES):
         if killed != "nobody":
             company.kill(killed)

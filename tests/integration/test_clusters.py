@@ -151,7 +151,7 @@ async def test_each_cluster_has_its_bridge_and_its_addresses_and_no_secret_is_to
     assert running.keys() == {"bridge-prod", "bridge-spare", "bridge-unavailable", "web"}
 
     visitor = await asyncio.to_thread(Visitor, serve)
-    for path in ("/", "/c/prod/", "/c/gone/tree", "/c/spare/api/me", "/api/openapi.json"):
+    for path in ("/", "/c/prod/", "/c/gone/znodes", "/c/spare/api/me", "/api/openapi.json"):
         assert await asyncio.to_thread(visitor.get, path) in (200, 503), path
     assert await asyncio.to_thread(visitor.get, "/c/nobody/") == 404
     live = await visitor.watch("prod", lambda frame: frame.get("data", {}).get("state") == "live")

@@ -126,9 +126,9 @@ async def test_people_log_in_with_their_groups(site: Site) -> None:
     provider = site.provider
     provider.claims = {"sub": "1", "preferred_username": "ann", "groups": ["zk-admins"]}
     async with site.browser() as browser:
-        found = re.search('href="([^"]+)">Sign in with Example Ltd', await text(browser, "/login?next=/tree"))
+        found = re.search('href="([^"]+)">Sign in with Example Ltd', await text(browser, "/login?next=/znodes"))
         assert found
-        assert 'data-onward="/tree"' in await text(browser, found[1])
+        assert 'data-onward="/znodes"' in await text(browser, found[1])
         assert await role(browser) == "ann admin"
         async with browser.get("/login/oidc", allow_redirects=False) as response:
             (age,) = (int(one["max-age"]) for one in response.cookies.values())

@@ -139,9 +139,9 @@ async def test_each_cluster_is_shown_to_those_alone_who_may_look_at_it(both: Bot
     cookie = await join()
     user = await User.objects.aget(username="ann")
     await sync_to_async(user.user_permissions.clear)()
-    assert (await get(both.app, "/tree", cookie))[0] == 403
+    assert (await get(both.app, "/znodes", cookie))[0] == 403
     await Grant.objects.acreate(user=user, permission=VIEW, cluster="two")
-    for path, status in (("/tree", 302), ("/c/one/tree", 403), ("/api/me", 403), ("/c/two/api/me", 200)):
+    for path, status in (("/znodes", 302), ("/c/one/znodes", 403), ("/api/me", 403), ("/c/two/api/me", 200)):
         assert (await get(both.app, path, cookie))[0] == status, path
     refused = Socket(both.hubs[0], cookie, app=both.app)
     assert (await refused.connect())[0] and await refused.closed() == NOT_HERE
@@ -159,7 +159,7 @@ async def test_requests_are_of_the_cluster_of_their_address(both: Both) -> None:
         status, body = await get(both.app, path, cookie)
         me = msgspec.json.decode(body)
         assert status == 200 and ("/kafka" in me["protected"]) is protected and me["read_only"] is protected
-    for path, title in (("/", "One"), ("/tree", "One"), ("/c/two/", "Two"), ("/c/two/tree", "Two")):
+    for path, title in (("/", "One"), ("/znodes", "One"), ("/c/two/", "Two"), ("/c/two/znodes", "Two")):
         status, body = await get(both.app, path, cookie)
         if status == 503:
             pytest.skip("the page has not been built")

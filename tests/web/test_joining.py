@@ -31,7 +31,7 @@ def session(browser: Browser) -> str:
 
 
 async def test_a_stranger_is_told_how_to_join(stranger: Browser) -> None:
-    for address in ("/", "/tree"):
+    for address in ("/", "/znodes"):
         response = await stranger.get(address)
         assert response.status_code == 401
         assert b"zooscope links" in response.content and b'id="app"' not in response.content

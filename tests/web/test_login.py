@@ -236,7 +236,7 @@ async def test_suspicions_are_forgotten(database: None) -> None:
 @pytest.mark.parametrize(
     ("wanted", "leads"),
     [
-        ("/tree?znode=%2Fa", "/tree?znode=%2Fa"),
+        ("/znodes?znode=%2Fa", "/znodes?znode=%2Fa"),
         ("/audit", "/audit"),
         ("", "/"),
         ("//evil.example", "/"),

@@ -158,8 +158,8 @@ async def test_who_signed_in_before_sessions_had_tokens_is_told_one_once(operato
     await store.apop(csrf.SEED)
     await store.asave()
     assert (await operator.post("/api/nodes")).status_code == 403
-    operator.csrf, onward = signed_in(await operator.browser.get("/tree?znode=%2Fa"))
-    assert onward == "/tree?znode=%2Fa"
+    operator.csrf, onward = signed_in(await operator.browser.get("/znodes?znode=%2Fa"))
+    assert onward == "/znodes?znode=%2Fa"
     assert (await operator.post("/api/nodes")).status_code == 201
     assert b"data-csrf-token" not in (await operator.browser.get("/")).content
 
@@ -212,7 +212,7 @@ async def test_a_token_without_scopes_changes_nothing_anywhere(operator: Person,
 
 ALL = [
     "/",
-    "/tree",
+    "/znodes",
     "/healthz",
     "/livez",
     "/readyz",
@@ -261,7 +261,7 @@ async def test_headers_of_errors(stranger: Browser, operator: Person, monkeypatc
     in_api = await operator.browser.get("/api/me")
     host = await stranger.get("/", headers={"Host": "evil.example"})
     forged = await stranger.post("/invite", {"link": "x"})
-    verb = await stranger.options("/tree")
+    verb = await stranger.options("/znodes")
     large = await stranger.post("/invite", {"link": "x" * 70_000})
     expected = [(failed, 500), (in_api, 500), (host, 400), (forged, 403), (verb, 405), (large, 413)]
     for response, status in expected:
@@ -301,10 +301,10 @@ async def test_pages_hold_nothing_inline_and_name_no_other_host(stranger: Browse
 
 
 async def test_the_menu_has_the_pages_of_a_lab_only_where_there_is_one(operator: Person, hub: FakeHub) -> None:
-    for lab, there in ((True, ["lab", "class"]), (False, ["usage"])):
+    for lab, there in ((True, ["usage", "lab", "classroom"]), (False, ["usage"])):
         hub.topics = {"status": {"lab": lab}}
         menu = (await operator.browser.get("/audit")).content.decode().split("</nav>")[0]
-        assert re.findall('<a href="/(lab|class|usage)"', menu) == there
+        assert re.findall('<a href="/(lab|classroom|usage)"', menu) == there
 
 
 async def test_a_page_needs_the_thread_of_the_database_once(viewer: Person, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -331,7 +331,7 @@ async def test_the_shell_names_what_was_built(
     manifest = {"src/main.ts": {"file": "assets/main-1.js", "css": ["assets/main-2.css"], "isEntry": True}}
     (tmp_path / "main.json").write_text(json.dumps(manifest))
     for person, role in ((operator, "operator"), (viewer, "viewer")):
-        page = (await person.browser.get("/tree")).content.decode()
+        page = (await person.browser.get("/znodes")).content.decode()
         assert 'src="/static/assets/main-1.js"' in page and 'href="/static/assets/main-2.css"' in page
         assert f'data-role="{role}"' in page and 'data-base=""' in page
         assert "<script>alert" not in page

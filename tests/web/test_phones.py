@@ -11,7 +11,7 @@ LESSON = {
     "classroom.open": {},
     "classroom.close": {},
     "classroom.end": {},
-    "classroom.show": {"url": "/tree"},
+    "classroom.show": {"url": "/znodes"},
     "classroom.question": {"text": "Who leads next?", "options": ["maple", "otter"]},
     "classroom.question.close": {},
     "classroom.question.skip": {},

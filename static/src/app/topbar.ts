@@ -182,7 +182,7 @@ const MARK = html`<svg viewBox="0 0 26 26" aria-hidden="true">
 
 export function topbar(view: FullView): TemplateResult {
   return html`
-    <a class="mark" href=${at("/")} aria-label="Zooscope, cluster" @click=${go(view, "cluster")}>${MARK}<span>Zooscope</span></a>
+    <a class="mark" href=${at("/")} aria-label="Zooscope overview" @click=${go(view, "cluster")}>${MARK}<span>Zooscope</span></a>
     ${clusterName(view)} ${nav(view)}
     <span class="grow"></span>
     <div class="inst">

@@ -42,7 +42,7 @@ export function phonePage(view: PhoneView): TemplateResult {
   return html`<div class="phone ${leads ? "leading" : ""}">
     <header><a href=${at("/")} title="Watch the whole cluster">Zooscope</a><span>${right}</span></header>
     <main>${offline ? html`<div role="alert">${title("No connection", `Your phone does not know its place now. ${offline}`)}</div>` : content(view, mine)}</main>
-    ${value?.follow_url ? html`<a class="phone-follow" href=${at("/class?follow")} @click=${view.follow}>See what the lecturer shows</a>` : nothing}
+    ${value?.follow_url ? html`<a class="phone-follow" href=${at("/classroom?follow")} @click=${view.follow}>See what the lecturer shows</a>` : nothing}
     ${problem ? html`<p class="phone-note" role="alert">${problem.message} ${problem.hint ?? ""}</p>` : nothing}
   </div>`;
 }

@@ -375,7 +375,7 @@ function ensembleLine(view: View, ensemble: Ensemble): TemplateResult {
   const leader = ensemble.leader ? ensemble.servers[ensemble.leader] : undefined;
   const latency = leader?.recent ?? leader?.latency ?? 0;
   const alone = ensemble.answered === false || ensemble.quorum.size <= 1;
-  return html`<div class="ensemble-foot"><a class="ensemble-line ${view.liveness.held ? "of-then" : isLost(ensemble.quorum) ? "lost" : ""}" href=${at("/ensemble")} @click=${open}>
+  return html`<div class="ensemble-foot"><a class="ensemble-line ${view.liveness.held ? "of-then" : isLost(ensemble.quorum) ? "lost" : ""}" href=${at("/servers")} @click=${open}>
     <h2>The ensemble</h2>
     <span class="squares" aria-hidden="true">${servers.slice(0, 9).map((server) => html`<s class="is-${server.role}" title="server ${visible(server.id)}: ${roleWord(server, ROLE_WORDS)}">${visible(server.id).slice(0, 3)}</s>`)}</span>
     <p>${view.liveness.held ? `As of ${timeOfDay(view.now)}: ` : nothing}${alone ? html`<b>${ensembleNotes(ensemble)[0]!.replace(/^has /, "Has ")}</b>` : html`<b>${quorumLine(ensemble)}</b> ${leader ? `Server ${visible(leader.id)} leads${latency < 0.1 ? "" : `, ${duration(latency)} a request${leader.recent === undefined ? " (lifetime average)" : ""}`}.` : nothing}`}

@@ -1,4 +1,4 @@
-// Alerts: the list on the page `Ensemble`, and the badge on every page.
+// Alerts: the Alerts page, and the badge in the header.
 import { html, nothing, type TemplateResult } from "lit-html";
 import { isAsked } from "../class/question";
 import type { View } from "../lib/view";
@@ -7,6 +7,8 @@ import type { Alert, AlertRule, Alerts, Delivery, PastAlert } from "../protocol"
 import { ALERTS, firingIn, wrongNow } from "../lib/alerts";
 import { icon } from "../lib/icons";
 import { momentLink } from "../lib/moment";
+import type { FullView } from "../znode/dialog";
+import { rulesButton } from "./rules";
 import "./alerts.css";
 
 /** Of the past ones, how many are shown at first. */
@@ -22,7 +24,7 @@ const SENDERS: Record<NonNullable<Alerts["sender"]>, TemplateResult | typeof not
   unknown: html`<p class="alerts-note">It is not known at the moment which Zooscope sends the alerts.</p>`,
 };
 
-const HEAD = html`<header class="ens-head"><h2>Alerts</h2></header>`;
+const HEAD = html`<h1 class="ens-headline">Alerts</h1>`;
 
 /** In the bar on top, while something is wrong; it leads to the page that says what. */
 export function alertBadge(view: View): TemplateResult | typeof nothing {
@@ -31,9 +33,14 @@ export function alertBadge(view: View): TemplateResult | typeof nothing {
   // That the ensemble can lose no more servers may be the answer.
   if (!first || isAsked(view)) return nothing;
   const words = `${firing.map((alert) => `${visible(alert.words)} Since ${timeOfDay(alert.since)}.`).join("\n")}`;
-  return html`<button class="alert-badge" data-severity=${first.severity} title=${words} @click=${() => view.send({ want: "go", to: "ensemble" })}>
+  return html`<button class="alert-badge" data-severity=${first.severity} title=${words} @click=${() => view.send({ want: "go", to: "alerts" })}>
     ${icon("i-warn")}<b>${firing.length}</b><span>${firing.length === 1 ? "alert" : "alerts"}</span>
   </button>`;
+}
+
+export function alertsPage(view: FullView): TemplateResult {
+  // An alert could reveal the answer to an open classroom question.
+  return html`<div class="ens-page">${isAsked(view) ? html`${HEAD}<p class="alerts-quiet">Alerts are hidden while a classroom question is open.</p>` : alertsSection(view, rulesButton(view))}</div>`;
 }
 
 /** `change`: the button that opens the rules. */
@@ -56,7 +63,7 @@ export function alertsSection(view: View, change: unknown = nothing): TemplateRe
     ${alerts.notices ? delivery(view, alerts.notices, "Apprise") : nothing}
     ${past.length ? history(view, past) : nothing}
     ${rules.length
-      ? html`<details class="alerts-rules"><summary>${plural(rules.length, "rule")}</summary>
+      ? html`<details class="alerts-rules" open><summary>${plural(rules.length, "rule")}</summary>
           <dl>${rules.map(([name, rule]) => html`<div data-state=${rule.state ?? "quiet"}><dt>${visible(name)} <small>${rule.severity}</small></dt><dd>${visible(rule.words)}: <b>${STATES[rule.state ?? "quiet"]}</b></dd></div>`)}</dl>
         </details>`
       : nothing}

@@ -8,9 +8,7 @@ import { momentLink } from "../lib/moment";
 import type { View } from "../lib/view";
 import type { FullView } from "../znode/dialog";
 import type { Ensemble, QuorumGroup, Reign, Server, Servers } from "../protocol";
-import { alertsSection } from "./alerts";
 import { plotsSection } from "./plots";
-import { rulesButton } from "./rules";
 import { reconfigPart } from "./reconfig";
 import { restartButton, restartSection } from "./restart";
 import { followServers, shortNumber, serversOf, stateOf, type ServerState } from "./server_details";
@@ -235,7 +233,6 @@ export function ensemblePage(view: FullView): TemplateResult {
   const asked = isAsked(view);
   return html`<div class="ens-page">
     ${quorumSection(view)}
-    ${asked ? nothing : alertsSection(view, rulesButton(view))}
     ${serversSection(view)} ${restartSection(view)} ${asked ? nothing : html`${restartButton(view)} ${reconfigPart(view)}`}
     ${plotsSection(view)}
     ${asked ? nothing : reignsSection(view)}

@@ -26,7 +26,7 @@ export type Selection =
   | { kind: "znode"; path: string }
   | null;
 
-export type PageName = "cluster" | "tree" | "ensemble" | "sessions" | "usage" | "lab" | "class";
+export type PageName = "cluster" | "tree" | "ensemble" | "sessions" | "alerts" | "usage" | "lab" | "class";
 
 /** The actions on znodes. */
 export type ZnodeActionId =

@@ -473,7 +473,7 @@ export class JobDialog implements Dialog {
   /** Where it is: a copy can be on another cluster. */
   private show(path: string): void {
     const cluster = this.context.jobs.find(this.id)?.parameters["cluster"];
-    if (typeof cluster === "string") return location.assign(ofCluster(cluster, withQuery("/tree", { znode: path })));
+    if (typeof cluster === "string") return location.assign(ofCluster(cluster, withQuery("/znodes", { znode: path })));
     this.context.close();
     this.context.show(path);
   }

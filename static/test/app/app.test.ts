@@ -423,7 +423,7 @@ describe("App", () => {
     app.send({ want: "select", what: { kind: "node", id: "node-2" } });
     expect(location.search).toBe("?node=node-2");
     app.send({ want: "go", to: "tree" });
-    expect(location.pathname + location.search).toBe("/tree");
+    expect(location.pathname + location.search).toBe("/znodes");
     app.send({ want: "go", to: "cluster" });
     expect(app.view().selection).toEqual({ kind: "node", id: "node-2" });
     app.escape();

@@ -35,7 +35,7 @@ describe("the clusters", () => {
 
   it("are links to the same page of each, with its state in words", () => {
     const links = [...drawn(undefined, "tree").querySelectorAll("nav a")];
-    expect(links.map((link) => link.getAttribute("href"))).toEqual(["/c/prod/tree", "/c/test-1/tree", "/c/old/tree"]);
+    expect(links.map((link) => link.getAttribute("href"))).toEqual(["/c/prod/znodes", "/c/test-1/znodes", "/c/old/znodes"]);
     expect(links.map((link) => link.getAttribute("aria-current"))).toEqual(["true", null, null]);
     expect(links[1]?.textContent?.replace(/\s+/g, " ").trim()).toBe("<b>Test</b>NO QUORUM");
     expect(drawn().querySelectorAll(".others .lamp")).toHaveLength(2);
@@ -67,22 +67,22 @@ describe("addresses of a cluster", () => {
 
   it("are below its own", () => {
     expect(at("/api/me")).toBe("/c/prod/api/me");
-    expect([within("/c/prod/tree"), within("/c/prod/"), within("/tree"), within("/c/production/tree")]).toEqual([
-      "/tree", "/", "/tree", "/c/production/tree",
+    expect([within("/c/prod/znodes"), within("/c/prod/"), within("/znodes"), within("/c/production/znodes")]).toEqual([
+      "/znodes", "/", "/znodes", "/c/production/znodes",
     ]);
   });
 
   it("are below the path of the whole site, also where a tunnel leaves that out", () => {
     document.documentElement.dataset["home"] = "/zoo";
     document.querySelector<HTMLElement>("#app")!.dataset["base"] = "/zoo/c/prod";
-    expect([at("/api/me"), ofCluster("old", "/tree")]).toEqual(["/zoo/c/prod/api/me", "/zoo/c/old/tree"]);
-    expect([within("/zoo/c/prod/tree"), within("/c/prod/tree"), within("/zoo/tree")]).toEqual(["/tree", "/tree", "/zoo/tree"]);
+    expect([at("/api/me"), ofCluster("old", "/znodes")]).toEqual(["/zoo/c/prod/api/me", "/zoo/c/old/znodes"]);
+    expect([within("/zoo/c/prod/znodes"), within("/c/prod/znodes"), within("/zoo/znodes")]).toEqual(["/znodes", "/znodes", "/zoo/znodes"]);
     delete document.documentElement.dataset["home"];
   });
 
   it("are what the router reads and writes", () => {
     const place = { page: "tree", selection: { kind: "znode", path: "/a" } } as const;
-    expect(spell(place)).toBe("/c/prod/tree?znode=%2Fa");
+    expect(spell(place)).toBe("/c/prod/znodes?znode=%2Fa");
     expect(parse(new URL(spell(place), "http://zoo.test"))).toEqual(place);
     expect(spell({ page: "cluster", selection: null })).toBe("/c/prod/");
   });

@@ -50,7 +50,7 @@ it("leaves Space to what the keyboard led to after a click elsewhere, and to the
 });
 
 it("holds the picture after a click on a link of the navigation", () => {
-  document.body.innerHTML = `<a href="/tree">Tree</a>`;
+  document.body.innerHTML = `<a href="/znodes">Tree</a>`;
   const link = document.querySelector("a")!;
   click(link);
   press(link);

@@ -26,11 +26,11 @@ it("has notices inside a dialog while one is open, where they can be clicked", a
 });
 
 it("shares the page, and the moment if it is recorded", async () => {
-  history.replaceState(null, "", "/tree?znode=%2Fapp");
+  history.replaceState(null, "", "/znodes?znode=%2Fapp");
   const bench = await Bench.operator();
   bench.view = { ...bench.view, recording: {} as typeof bench.view.recording, now: 5_000.5 };
   bench.znodes.open(new ShareDialog(bench.znodes, Promise.resolve({ url: "", problem: null })));
   bench.draw();
   const links = [...bench.root.querySelectorAll<HTMLElement>(".share-here button")].map(({ title }) => title.slice(location.origin.length));
-  expect(links).toEqual(["/tree?znode=%2Fapp", "/tree?znode=%2Fapp&at=5001"]);
+  expect(links).toEqual(["/znodes?znode=%2Fapp", "/znodes?znode=%2Fapp&at=5001"]);
 });

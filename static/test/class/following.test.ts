@@ -5,12 +5,12 @@ describe("following the lecturer", () => {
   it("goes where the lecturer goes, until one leaves, and back there with one press", () => {
     const go = vi.fn();
     const following = new Following({ tell: () => {}, go });
-    following.take({ follow_url: "/tree" });
+    following.take({ follow_url: "/znodes" });
     expect(go).not.toHaveBeenCalled();
     following.follow(true);
-    following.take({ follow_url: "/ensemble" });
-    following.take({ follow_url: "/ensemble" });
-    expect(go.mock.calls).toEqual([["/tree"], ["/ensemble"]]);
+    following.take({ follow_url: "/servers" });
+    following.take({ follow_url: "/servers" });
+    expect(go.mock.calls).toEqual([["/znodes"], ["/servers"]]);
     following.follow(false);
     following.take({ follow_url: "/lab" });
     expect(go).toHaveBeenCalledTimes(2);
@@ -22,7 +22,7 @@ describe("following the lecturer", () => {
     vi.useFakeTimers();
     const tell = vi.fn();
     const following = new Following({ tell, go: () => {} });
-    following.moved("/class");
+    following.moved("/classroom");
     following.lead(true);
     following.moved("/");
     following.moved("/?group=%2Fa");
@@ -32,7 +32,7 @@ describe("following the lecturer", () => {
     following.lead(false);
     following.moved("/lab");
     vi.runAllTimers();
-    expect(tell.mock.calls).toEqual([["/class"], ["/?group=%2Fa"], [""]]);
+    expect(tell.mock.calls).toEqual([["/classroom"], ["/?group=%2Fa"], [""]]);
     vi.useRealTimers();
   });
 });

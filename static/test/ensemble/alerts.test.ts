@@ -60,7 +60,7 @@ test("the badge counts, and leads to the page that says more", () => {
   expect(text(badge)).toBe("4alerts");
   expect(badge.dataset["severity"]).toBe("critical");
   badge.click();
-  expect(sent).toEqual([{ want: "go", to: "ensemble" }]);
+  expect(sent).toEqual([{ want: "go", to: "alerts" }]);
 });
 
 test("what is over is no alert in red, though it still fires", () => {
