@@ -41,10 +41,32 @@ from dashboard.api.parameters import reject_unknown_parameters
 from dashboard.api.schemas import BoundedParser, Described
 from dashboard.errors import Refused
 
+TAG_DESCRIPTIONS = {
+    "znodes": "Read, search and modify znodes and their ACLs.",
+    "subtrees": "Count and export a znode and its descendants.",
+    "jobs": "Background jobs for recursive operations, diffs, imports and restores.",
+    "decoders": "Decode and encode znode data.",
+    "history": "Past changes to znodes and sessions.",
+    "recording": "The state of the cluster at an earlier time.",
+    "applications": "Leaders and members of the applications that use the ensemble.",
+    "sessions": "Client sessions, watches and tracing.",
+    "ensemble": "Reconfiguration and rolling restarts.",
+    "alerts": "Alerts and their rules.",
+    "users": "The current user, and user management.",
+    "tokens": "Your API tokens.",
+    "audit": "The audit log, and the outcome of earlier actions.",
+    "lab": "Nodes, servers, network faults, scenarios and the workload of the demo.",
+    "classroom": "Participants and questions in the demo's classroom.",
+}
+
 api = Described(
-    title="Zooscope",
+    title="Zooscope REST API",
     version="1",
-    description="Inspect and manage a ZooKeeper cluster. Errors have the form {problem: {code, message, hint}}.",
+    description=(
+        "Inspect and manage an Apache ZooKeeper cluster. Authenticate with an API token from `/tokens`, sent as "
+        "`Authorization: Bearer zs_…`. Errors have the form `{problem: {code, message, hint}}`."
+    ),
+    openapi_extra={"tags": [{"name": name, "description": text} for name, text in TAG_DESCRIPTIONS.items()]},
     docs_url=None,
     openapi_url=None,
     parser=BoundedParser(),
@@ -104,7 +126,7 @@ def invalid(request: HttpRequest, error: ValidationError) -> HttpResponse:
     wrong = ", ".join(_place(found) for found in first if found["type"] != "missing")
     words = [f"Missing: {missing[:200]}."] if missing else []
     words += [f"Unknown or invalid: {wrong[:200]}."] if wrong else []
-    return errors.as_json(errors.problem("bad-request", " ".join(words), "/api/openapi.json describes all parameters."))
+    return errors.as_json(errors.problem("bad-request", " ".join(words), "See /api/docs for the parameters."))
 
 
 def _place(found: dict[str, Any]) -> str:

@@ -20,7 +20,7 @@ from dashboard.errors import Refused
 from dashboard.sharing import Full
 from zkbridge.protocol.base import Problem
 
-router = Router(tags=["data"])
+router = Router(tags=["decoders"])
 
 _NAME = r"^[a-z][a-z0-9_-]{0,39}$"
 

@@ -13,7 +13,7 @@ from dashboard.accounts import permissions
 from dashboard.accounts.audit_log import AuditEntry
 from dashboard.api import actions
 from dashboard.api.actions import Command, Nothing, act, ask, carry_out
-from dashboard.api.schemas import Acted, answers
+from dashboard.api.schemas import ActionResult, answers
 from dashboard.errors import Refused
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.calls import ACCEPT
@@ -114,7 +114,7 @@ async def restart(request: HttpRequest, body: RestartStep | None = Body(None)) -
     return await act(request, "ensemble.restart", about=about, **step)
 
 
-@router.post("/accept", response=Acted, summary="Accept the current state of an ensemble that has lost changes")
+@router.post("/accept", response=ActionResult, summary="Accept the current state of an ensemble that has lost changes")
 async def accept(request: HttpRequest, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
     """Changes nothing in the ensemble. Refused if it has lost no changes, as far as Zooscope knows."""
     return await act(request, ACCEPT)

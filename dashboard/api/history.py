@@ -29,7 +29,7 @@ from zkbridge.protocol.history import MOST, Differences, History, PastChange
 from zkbridge.protocol.usage import Lives, WholeLife
 from zkbridge.protocol.znodes import Unseen
 
-router = Router(tags=["znodes"])
+router = Router(tags=["history"])
 
 PERIOD = 1.0
 """Seconds between two looks for new changes."""

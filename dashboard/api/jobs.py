@@ -38,7 +38,7 @@ from zkbridge.protocol.base import Problem
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.editing import Ace
 
-router = Router(tags=["subtrees"])
+router = Router(tags=["jobs"])
 
 MOST_SHOWN = 100
 

@@ -42,7 +42,7 @@ class LinkActionRequest(Schema):
     """For 'cut': do it even if the ensemble loses its quorum."""
 
 
-@router.post("/{action}", response=schemas.Acted, summary="Partition, slow down or heal a link")
+@router.post("/{action}", response=schemas.ActionResult, summary="Partition, slow down or heal a link")
 async def on_link(request: HttpRequest, action: str, body: LinkActionRequest) -> HttpResponse:
     if action not in LINK_ACTIONS:
         text = f"Available actions: {', '.join(LINK_ACTIONS)}."
@@ -52,6 +52,6 @@ async def on_link(request: HttpRequest, action: str, body: LinkActionRequest) ->
     return await act(request, f"link.{action}", about=about, **given)
 
 
-@lab.post("/heal", response=schemas.Acted, summary="Heal all faults in the lab")
+@lab.post("/heal", response=schemas.ActionResult, summary="Heal all faults in the lab")
 async def heal(request: HttpRequest, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
     return await act(request, "lab.heal")

@@ -8,7 +8,7 @@ from ninja import Router, Schema
 from dashboard import clusters
 from dashboard.accounts import invitations, permissions
 
-router = Router(tags=["me"])
+router = Router(tags=["users"])
 
 
 class Granted(Schema):

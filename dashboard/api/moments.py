@@ -13,7 +13,7 @@ from dashboard import clusters
 from dashboard.api.actions import ask
 from zkbridge.protocol.topics import MAX_NAME
 
-router = Router(tags=["znodes"])
+router = Router(tags=["recording"])
 
 FRESH = 3.0
 """Seconds in which everybody gets the same answer, as Zooscope checks every 3 s whether it may show a znode."""

@@ -14,7 +14,7 @@ from dashboard.api.links import Seconds
 from dashboard.errors import Refused
 from zkbridge.protocol.calls import NODE_ACTIONS
 
-router = Router(tags=["nodes"])
+router = Router(tags=["lab"])
 
 _ID = re.compile(r"[a-z]+-[0-9]{1,6}|0x[0-9a-f]{1,16}")
 
@@ -34,12 +34,14 @@ class NodeActionRequest(Schema):
     """Seconds until a paused node resumes automatically; 60 by default."""
 
 
-@router.post("", response={201: schemas.Acted}, summary="Start one or more nodes")
+@router.post("", response={201: schemas.ActionResult}, summary="Start one or more nodes")
 async def add(request: HttpRequest, body: AddNodesRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
     return await act(request, "node.add", status=201, **(body.model_dump(exclude_defaults=True) if body else {}))
 
 
-@router.post("/{id}/{action}", response=schemas.Acted, summary="Stop, kill, pause, resume, start or dismiss a node")
+@router.post(
+    "/{id}/{action}", response=schemas.ActionResult, summary="Stop, kill, pause, resume, start or dismiss a node"
+)
 async def on_node(
     request: HttpRequest,
     id: str,

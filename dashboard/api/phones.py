@@ -92,37 +92,37 @@ async def _do(request: HttpRequest, method: str, **parameters: str) -> PhoneResp
         raise Refused(failed.problem) from None
 
 
-@lecturer.post("/open", response=schemas.Acted, summary="Open the class to new phones")
+@lecturer.post("/open", response=schemas.ActionResult, summary="Open the class to new phones")
 async def open_(request: HttpRequest, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
     return await act(request, "classroom.open", permission=PERMISSION)
 
 
-@lecturer.post("/close", response=schemas.Acted, summary="Close the class to new phones")
+@lecturer.post("/close", response=schemas.ActionResult, summary="Close the class to new phones")
 async def close(request: HttpRequest, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
     return await act(request, "classroom.close", permission=PERMISSION)
 
 
-@lecturer.post("/end", response=schemas.Acted, summary="End the class and close all phone sessions")
+@lecturer.post("/end", response=schemas.ActionResult, summary="End the class and close all phone sessions")
 async def end(request: HttpRequest, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
     return await act(request, "classroom.end", permission=PERMISSION)
 
 
-@lecturer.post("/show", response=schemas.Acted, summary="Present a page to the class")
+@lecturer.post("/show", response=schemas.ActionResult, summary="Present a page to the class")
 async def show(request: HttpRequest, body: PresentRequest) -> HttpResponse:
     return await act(request, "classroom.show", permission=PERMISSION, url=body.url)
 
 
-@lecturer.post("/question", response=schemas.Acted, summary="Ask the class a question")
+@lecturer.post("/question", response=schemas.ActionResult, summary="Ask the class a question")
 async def ask(request: HttpRequest, body: QuestionRequest) -> HttpResponse:
     return await act(request, "classroom.question", permission=PERMISSION, **body.dict())
 
 
-@lecturer.post("/question/close", response=schemas.Acted, summary="Close voting or reveal the answer")
+@lecturer.post("/question/close", response=schemas.ActionResult, summary="Close voting or reveal the answer")
 async def close_question(request: HttpRequest, body: CloseQuestionRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
     happened = body or CloseQuestionRequest()
     return await act(request, "classroom.question.close", permission=PERMISSION, **happened.dict())
 
 
-@lecturer.post("/question/skip", response=schemas.Acted, summary="Remove the question")
+@lecturer.post("/question/skip", response=schemas.ActionResult, summary="Remove the question")
 async def skip(request: HttpRequest, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
     return await act(request, "classroom.question.skip", permission=PERMISSION)

@@ -29,7 +29,7 @@ from dashboard.models import AuditEntry
 from zkbridge.protocol.past_tree import RecordedTree
 from zkbridge.protocol.recording import MOST_PARTS, Overview, Stretch
 
-router = Router(tags=["cluster"])
+router = Router(tags=["recording"])
 
 KEPT = 32_000_000
 """Bytes of packed stretches that are kept for each cluster."""

@@ -88,23 +88,26 @@ class Changed(Schema):
     made: list[str] = []
 
 
-class Acted(Schema):
-    """The result of an action on the lab. ``id`` is a new node or server, and ``ids`` are all new nodes. ``short`` says
-    so if fewer were started than requested. ``fault`` is the id of a broken link. The numbers say what was healed.
-    ``version`` and ``words`` describe the configuration after a server has joined or left. ``serves``: whether a wiped
-    server serves again."""
+class ActionResult(Schema):
+    """The result of an action. Only the fields that apply to the action are present.
+
+    ``id`` is the new node or server, and ``ids`` lists all new nodes. ``warning`` is set if fewer nodes were started
+    than requested. ``fault`` is the ID of a network fault. ``links``, ``resumed`` and ``started`` count what was
+    healed. ``version`` and ``message`` describe the configuration after a server was added or removed. ``serving`` is
+    whether a wiped server is serving clients again.
+    """
 
     result: Literal["ok"] = "ok"
     id: str | None = None
     ids: list[str] | None = None
-    short: str | None = None
+    warning: str | None = None
     fault: str | None = None
     links: int | None = None
     resumed: int | None = None
     started: int | None = None
     version: str | None = None
-    words: str | None = None
-    serves: bool | None = None
+    message: str | None = None
+    serving: bool | None = None
 
 
 class Problem(Schema):
@@ -113,7 +116,7 @@ class Problem(Schema):
     hint: str
 
 
-class Failure(Schema):
+class ErrorResponse(Schema):
     """An error. If the outcome is unknown, ``audit_id`` identifies the action at /api/actions. After a version
     conflict, ``now`` is the current state of the znode."""
 
@@ -183,7 +186,7 @@ class Described(NinjaAPI):
         schema = super().get_openapi_schema(**options)
         parts = schema["components"]
         _, passed_on = msgspec.json.schema_components(PASSED_ON, ref_template="#/components/schemas/{name}")
-        parts["schemas"] = passed_on | parts["schemas"] | _definitions(Failure)
+        parts["schemas"] = passed_on | parts["schemas"] | _definitions(ErrorResponse)
         parts["securitySchemes"] = {
             "token": {"type": "http", "scheme": "bearer", "description": "An API token, created at /tokens."},
             "session": {"type": "apiKey", "in": "cookie", "name": settings.SESSION_COOKIE_NAME},
@@ -231,7 +234,7 @@ def _definitions(model: type[Schema]) -> dict[str, Any]:
 
 _REFUSED = {
     "description": "The request failed and nothing was changed, unless the error code is 'unknown'.",
-    "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Failure"}}},
+    "content": {"application/json": {"schema": {"$ref": "#/components/schemas/ErrorResponse"}}},
 }
 
 

@@ -14,7 +14,7 @@ from dashboard.api.links import Seconds
 from dashboard.errors import Refused
 from zkbridge.protocol.calls import SERVER_ACTIONS
 
-router = Router(tags=["servers"])
+router = Router(tags=["lab"])
 
 _ID = re.compile(r"[0-9]{1,3}")
 
@@ -37,14 +37,14 @@ class NewServer(Schema):
     """Whether it has a vote."""
 
 
-@router.post("", response={201: schemas.Acted}, summary="Add a server to the lab and to its ensemble")
+@router.post("", response={201: schemas.ActionResult}, summary="Add a server to the lab and to its ensemble")
 async def add(request: HttpRequest, body: NewServer | None = Body(None)) -> HttpResponse:  # noqa: B008
     """Answers when the server is a member, which takes some seconds, or with a problem when everything was undone."""
     return await act(request, "server.add", status=201, role=body.role if body is not None else "participant")
 
 
 @router.post(
-    "/{id}/{action}", response=schemas.Acted, summary="Stop, kill, pause, resume, start, wipe or remove a server"
+    "/{id}/{action}", response=schemas.ActionResult, summary="Stop, kill, pause, resume, start, wipe or remove a server"
 )
 async def on_server(request: HttpRequest, id: str, action: str, body: ServerCall | None = Body(None)) -> HttpResponse:  # noqa: B008
     if action not in SERVER_ACTIONS:

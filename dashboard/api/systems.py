@@ -13,7 +13,7 @@ from dashboard.live.bridge_connection import CallFailed
 from zkbridge.protocol.groups import Condition, Group, Groups, Leadership
 from zkbridge.protocol.status import SERVED, Status
 
-router = Router(tags=["systems"])
+router = Router(tags=["applications"])
 
 PATIENCE = 5.0
 """Seconds that the bridge may take to tell."""

@@ -7,7 +7,7 @@ from pydantic import ConfigDict
 from dashboard.api import schemas
 from dashboard.api.actions import Nothing, act
 
-router = Router(tags=["workload"])
+router = Router(tags=["lab"])
 
 PERMISSION = "workload.run"
 
@@ -23,12 +23,12 @@ class WorkloadRequest(Schema):
     work: int = 20
 
 
-class WorkloadStarted(schemas.Acted):
+class WorkloadStarted(schemas.ActionResult):
     tasks: int = 0
     first: int = 0
 
 
-class WorkloadEnded(schemas.Acted):
+class WorkloadEnded(schemas.ActionResult):
     tasks: int = 0
     deleted: int = 0
 

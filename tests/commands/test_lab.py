@@ -136,7 +136,7 @@ class Servers:
 
     async def wipe(self, ident: str, do: Callable[[], Awaitable[None]]) -> dict[str, Any]:
         await do()
-        return {"serves": True}
+        return {"serving": True}
 
 
 class Bench:
@@ -213,7 +213,7 @@ async def test_adding_several_says_where_fewer_came(bench: Bench) -> None:
     bench.lab.ids = ["node-6", "node-7"]
     assert (await bench.call("node.add", count=2)).value == {"id": "node-6", "ids": ["node-6", "node-7"]}
     value = (await bench.call("node.add", count=10)).value
-    assert value is not None and value["short"] == "2 of 10 nodes were started."
+    assert value is not None and value["warning"] == "2 of 10 nodes were started."
     for count in (0, 41, -1, 2.5, True, "ten"):
         assert (await bench.refused("node.add", count=count)).code == "bad-request"
 
@@ -365,7 +365,7 @@ async def test_servers_join_and_leave(bench: Bench) -> None:
 async def test_a_server_that_is_wiped_counts_as_down_meanwhile(bench: Bench) -> None:
     bench.cluster_state.servers[2] = server("3", "down", "killed")
     assert (await bench.refused("server.wipe", id="2")).code == "would-lose-quorum" and bench.trail == []
-    assert (await bench.call("server.wipe", id="2", force=True)).value == {"serves": True}
+    assert (await bench.call("server.wipe", id="2", force=True)).value == {"serving": True}
     assert bench.trail == [Record(NOW, "server-2", "asked", action="server.wipe", by="ann"), ("server-2", "wipe")]
     assert (await bench.refused("server.wipe", id="2", seconds=5)).code == "bad-request"
 

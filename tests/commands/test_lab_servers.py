@@ -88,7 +88,7 @@ async def refused(doing: Callable[[], object]) -> Problem:
 async def test_one_is_started_follows_and_joins() -> None:
     world = World()
     answer = await world.server_commands.add("participant", world.ask)
-    assert answer == {"id": "4", "version": "0x6", "words": "4 servers"}
+    assert answer == {"id": "4", "version": "0x6", "message": "4 servers"}
     assert world.done == [
         "asked",
         "start participant of 3",
@@ -144,7 +144,7 @@ async def test_what_cannot_be_undone_is_said() -> None:
 
 async def test_one_that_leaves_is_taken_out_before_it_ends() -> None:
     world = World()
-    assert await world.server_commands.remove("3", world.ask) == {"version": "0x6", "words": "4 servers"}
+    assert await world.server_commands.remove("3", world.ask) == {"version": "0x6", "message": "4 servers"}
     assert world.done == ["asked", "reconfig 3", "server-3 left", "end server-3"]
 
 
@@ -177,7 +177,7 @@ async def test_one_is_wiped(comes_back: bool, monkeypatch: pytest.MonkeyPatch) -
     monkeypatch.setattr(lab_servers, "STARTING", 0.05)
     world = World()
     world.heard = [JoiningServer("follower")] if comes_back else [JoiningServer(reason="connection refused")]
-    assert await world.server_commands.wipe("3", lambda: world.wipe_server("server-3")) == {"serves": comes_back}
+    assert await world.server_commands.wipe("3", lambda: world.wipe_server("server-3")) == {"serving": comes_back}
     assert world.done[:2] == ["wipe server-3", "server-3 wiped"]
 
 

@@ -43,7 +43,7 @@ def test_a_name_stands_for_one_shape() -> None:
 
 async def test_every_route_says_how_it_refuses_and_who_is_let_in(stranger: Browser) -> None:
     schema = await described(stranger)
-    assert schema["components"]["schemas"]["Failure"]["properties"].keys() == {"problem", "audit_id", "now"}
+    assert schema["components"]["schemas"]["ErrorResponse"]["properties"].keys() == {"problem", "audit_id", "now"}
     for path, verbs in schema["paths"].items():
         for verb, operation in verbs.items():
             answers = operation["responses"]
@@ -148,3 +148,9 @@ async def test_half_a_character_in_an_acl_is_refused(operator: Person, hub: Fake
         response = await operator.send(verb, address, {**body, "acl": [{**entry, "perms": "r"}]})
         assert response.status_code == 400 and problem(response) == "bad-acl", address
     assert not hub.calls
+
+
+def test_every_tag_has_a_description() -> None:
+    schema = api.get_openapi_schema(path_prefix="/api/")
+    used = {tag for methods in schema["paths"].values() for operation in methods.values() for tag in operation["tags"]}
+    assert used == {tag["name"] for tag in schema["tags"]}

@@ -144,7 +144,7 @@ class LabCommands:
         lab = self._need_lab()
         self._ask("", call)
         ids = await lab.add_nodes(count, variant)
-        short = {"short": f"{len(ids)} of {count} nodes were started."} if len(ids) < count else {}
+        short = {"warning": f"{len(ids)} of {count} nodes were started."} if len(ids) < count else {}
         return {"id": ids[0], "ids": ids} | short
 
     async def _link(self, call: Call, action: str) -> dict[str, Any]:

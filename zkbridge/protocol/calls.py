@@ -25,8 +25,8 @@ METHODS: tuple[str, ...] = (
     *(f"link.{action}" for action in LINK_ACTIONS),
     "lab.heal",
 )
-"""``node.add`` takes ``count`` (1 when absent) and answers ``{"id": "node-6", "ids": ["node-6", …]}``; with ``short``,
-in words, where fewer were started than asked for. All others of nodes and servers take ``{"id": …}``.
+"""``node.add`` takes ``count`` (1 when absent) and answers ``{"id": "node-6", "ids": ["node-6", …]}``; with ``warning``
+if fewer were started than requested. All others of nodes and servers take ``{"id": …}``.
 
 ``server.add`` takes ``{"role": "participant"}`` or 'observer' and answers ``{"id": "4"}`` once it is a member.
 

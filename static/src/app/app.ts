@@ -529,8 +529,8 @@ export class App {
     if (!outcome) return;
     if (outcome.ok) {
       this.parts.toasts.answered(called(method, id));
-      if (method === ADD_SERVER.method) this.parts.toasts.add("done", `Server ${String(outcome.value["id"])} joined.`, `${String(outcome.value["words"] ?? "")}.`);
-      const short = outcome.value["short"];
+      if (method === ADD_SERVER.method) this.parts.toasts.add("done", `Server ${String(outcome.value["id"])} joined.`, `${String(outcome.value["message"] ?? "")}.`);
+      const short = outcome.value["warning"];
       if (typeof short === "string") this.parts.toasts.add("problem", "Fewer nodes were started", short);
       if (method === HEAL.method) this.parts.toasts.add("done", ...healedWords(outcome.value, this.view().lab));
       if (method === "node.dismiss" && this.selection?.kind === "node" && this.selection.id === id) this.select(null);

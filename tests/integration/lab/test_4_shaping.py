@@ -47,7 +47,7 @@ async def test_a_server_is_added_told_of_and_removed(demo: Command, operator: Pe
         await page.until("three serve", lambda: three_serve(page))
         status, answer = await post(operator, "/api/servers", {})
         assert status == 201, answer
-        assert answer["id"] == "4" and answer["words"] == "4 servers, a quorum needs 3: can lose 1, as 3 could"
+        assert answer["id"] == "4" and answer["message"] == "4 servers, a quorum needs 3: can lose 1, as 3 could"
         began = time.monotonic()
         assert members(demo) == {"1", "2", "3", "4"}
         await page.until("it is a member", lambda: shown(page).get("4", {}).get("role") == "following", 5)
@@ -148,7 +148,7 @@ async def test_a_server_that_is_wiped_comes_back_with_the_same_tree(demo: Comman
         data = demo.path / f"server-{ident}" / "data/version-2"
         logs = {file.name for file in data.iterdir()}
         status, answer = await post(operator, f"/api/servers/{ident}/wipe")
-        assert (status, answer.get("serves")) == (200, True), answer
+        assert (status, answer.get("serving")) == (200, True), answer
         assert demo.running()[f"server-{ident}"] != before and await mode_of(member.host, member.port) == "follower"
         assert any(file.name.startswith("snapshot.") for file in data.iterdir()) and logs
         assert _tree(f"{member.host}:{member.port}") == _tree(description.read(demo.path).hosts)
