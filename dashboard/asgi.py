@@ -105,7 +105,8 @@ def has_password(headers: list[tuple[bytes, bytes]]) -> bool:
 def tell_no_password(peer: str) -> None:
     """Log this once for each address."""
     logger.warning(
-        "%s says who somebody is, without the password in ZOOSCOPE_AUTH_PROXY_PASSWORD_FILE. It is not believed.", peer
+        "Ignoring identity headers from %s: the password in ZOOSCOPE_AUTH_PROXY_PASSWORD_FILE is missing or wrong.",
+        peer,
     )
 
 
@@ -123,8 +124,8 @@ def client(scope: dict[str, Any]) -> tuple[str, int] | None:
 def tell_unlisted(peer: str) -> None:
     """Log this once for each address."""
     logger.warning(
-        "%s sends X-Forwarded-For, and is not in ZOOSCOPE_TRUSTED_PROXIES. If it is your reverse proxy, add it. "
-        "Until then, everybody who comes through it seems to have its address.",
+        "Ignoring X-Forwarded-For from %s, which is not in ZOOSCOPE_TRUSTED_PROXIES. If it is your reverse proxy, "
+        "add it. Otherwise all its clients share its IP address in rate limits and the audit log.",
         peer,
     )
 

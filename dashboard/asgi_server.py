@@ -195,7 +195,7 @@ def close_pages(server: Any) -> Deferred[Any]:
     """Tell all pages that the process ends, and wait until they have heard it."""
     pages = [page for page in server.connections if isinstance(page, PromptSocket) and page.state == page.STATE_OPEN]
     for page in pages:
-        page.serverClose(RESTART, "Zooscope is being restarted.")
+        page.serverClose(RESTART, "Zooscope is restarting.")
     heard = DeferredList([page.is_closed for page in pages])
     return heard.addTimeout(FAREWELL, reactor).addErrback(lambda late: None)  # type: ignore[arg-type]
 

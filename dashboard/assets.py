@@ -35,4 +35,4 @@ def _load(manifest: Path, changed: int) -> Assets:
             return Assets(style=entry["file"])
         return Assets(entry["file"], *entry.get("css", []))
     except (ValueError, KeyError, TypeError, AttributeError) as error:
-        raise NotBuilt(f"{manifest.name} of the build cannot be read: {error}") from error
+        raise NotBuilt(f"Cannot read the front-end build's {manifest.name}: {error}") from error

@@ -85,12 +85,12 @@ def with_redis(cluster: Cluster, file: str = "") -> Cluster:
             "redis_url": lambda: bridges.redis_url,
         }[key]().strip()
     except (OSError, UnicodeDecodeError) as error:
-        words = getattr(error, "strerror", None) or "it is not text"
+        words = getattr(error, "strerror", None) or "not a text file"
         raise BadConfig(f"{where}: {bridges.redis_url_file} cannot be read: {words}.") from None
     if not is_redis(address):
-        raise BadConfig(f"{where}: must name an address redis://… or rediss://….")
+        raise BadConfig(f"{where}: must contain a redis:// or rediss:// URL.")
     if importlib.util.find_spec("redis") is None:
-        raise BadConfig(f"{where}: needs the Python package redis: install zooscope[redis].")
+        raise BadConfig(f"{where}: requires the redis extra: pip install 'zooscope[redis]'.")
     return replace(cluster, bridges=replace(bridges, redis_url=address))
 
 
@@ -99,7 +99,7 @@ def read(file: Path) -> tuple[Cluster, ...]:
     try:
         content = file.read_bytes()
         if len(content) > LARGEST:
-            raise BadConfig(f"{file} has {len(content)} bytes, and may have {LARGEST}.")
+            raise BadConfig(f"{file} has {len(content)} bytes, but the limit is {LARGEST}.")
         text = content.decode()
         document: Any = json.loads(text) if file.suffix == ".json" else tomllib.loads(text)
     except OSError as error:
@@ -107,9 +107,9 @@ def read(file: Path) -> tuple[Cluster, ...]:
     except UnicodeDecodeError:
         raise BadConfig(f"{file} is not UTF-8 text.") from None
     except tomllib.TOMLDecodeError as error:
-        raise BadConfig(f"{file} is not TOML: {error}.") from None
+        raise BadConfig(f"{file} is not valid TOML: {error}.") from None
     except (json.JSONDecodeError, RecursionError):
-        raise BadConfig(f"{file} is not JSON.") from None
+        raise BadConfig(f"{file} is not valid JSON.") from None
     if not isinstance(document, dict):
-        raise BadConfig(f"{file} is not a table of clusters.")
+        raise BadConfig(f"{file} must contain a JSON object.")
     return parse(document, str(file), str(file.absolute().parent))

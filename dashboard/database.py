@@ -31,7 +31,7 @@ def check() -> None:
     if not applied:
         raise NotMigrated(_nothing())
     if not _newest() <= applied.keys():
-        raise NotMigrated(f"The database is not up to date. Run '{COMMAND} migrate'.")
+        raise NotMigrated(f"The database schema is out of date. Run '{COMMAND} migrate'.")
 
 
 def explain(error: Error) -> str:
@@ -44,7 +44,7 @@ def explain(error: Error) -> str:
 
 
 def _spell(error: Error) -> str:
-    return f"The database cannot be used: {' '.join(str(error).split())[:500]}"
+    return f"Database error: {' '.join(str(error).split())[:500]}"
 
 
 def _is_missing() -> bool:
@@ -65,8 +65,8 @@ def _name() -> str:
 
 def _nothing() -> str:
     return (
-        f"Zooscope has stored nothing in the database {_name()} yet. If it has another one, use its settings, "
-        f"ZOOSCOPE_STATE_DIR or DATABASE_URL. If it is new, run '{COMMAND} migrate'."
+        f"The database {_name()} has not been initialized. For a new installation, run '{COMMAND} migrate'. "
+        "For an existing one, check ZOOSCOPE_STATE_DIR and DATABASE_URL."
     )
 
 

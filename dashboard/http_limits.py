@@ -157,8 +157,8 @@ class Channel(HTTPChannel):  # type: ignore[misc]
 
     def lineLengthExceeded(self, line: bytes) -> None:  # noqa: N802
         """Twisted itself would close the connection without an answer."""
-        words = f"The address, or a header, is longer than {self.MAX_LENGTH:,} bytes."
-        self._refuse("414 URI Too Long", errors.problem("uri-too-long", words, "Send less at a time."))
+        words = f"The URL or a header is longer than {self.MAX_LENGTH:,} bytes."
+        self._refuse("414 URI Too Long", errors.problem("uri-too-long", words, "Send a shorter request."))
         self.loseConnection()
 
     def client(self, request: Request | None) -> tuple[str, bool]:

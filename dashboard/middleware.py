@@ -155,8 +155,8 @@ def bodies(get_response: Next) -> Next:
             return errors.answer(request, "length-required")
         most = largest(request.path_info)
         if length > most:
-            hint = f"Send at most {most // 1024:,} KB."
-            return errors.answer(request, errors.problem("too-large", "The body of the request is too large.", hint))
+            hint = f"Send at most {most // 1024:,} KiB."
+            return errors.answer(request, errors.problem("too-large", "The request body is too large.", hint))
         return await get_response(request)
 
     return middleware

@@ -51,7 +51,7 @@ def page(dist: Path) -> tuple[str, str]:
     try:
         before, _, after = (dist / "recording.html").read_text("utf-8").partition(PLACE)
     except FileNotFoundError:
-        raise NotBuilt("The page for files has not been built.") from None
+        raise NotBuilt("The recording viewer has not been built.") from None
     return before, after
 
 

@@ -54,6 +54,6 @@ def check(prefix: str) -> None:
     own = {"c", "live", "static", *(page.split("/")[1] for page in pages)}
     if first and first in own:
         raise ImproperlyConfigured(
-            f"ZOOSCOPE_URL cannot have the path {prefix}, because pages of Zooscope itself begin with /{first}. "
+            f"ZOOSCOPE_URL cannot have the path {prefix}, because Zooscope's own URLs start with /{first}. "
             "Choose another path, such as /zooscope."
         )

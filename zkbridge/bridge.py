@@ -553,7 +553,9 @@ class Bridge:
         except Exception:
             if time.monotonic() - self._failed >= QUIET:
                 self._failed = time.monotonic()
-                logger.exception("the cluster state failed; pages may be incomplete until this process is restarted")
+                logger.exception(
+                    "Updating the cluster state failed. Data may be incomplete until the bridge is restarted."
+                )
 
     # what the rooms report
 
@@ -691,19 +693,17 @@ class Bridge:
         if "standalone" in self._server_probes.answering.values():
             raise Refusal(
                 "learner-refused",
-                "The server runs alone, so there is no leader that tells Zooscope who makes the changes.",
-                "Start it with standaloneEnabled=false, or Zooscope without learner.",
+                "The server is in standalone mode, so it has no quorum port to stream transactions from.",
+                "Set standaloneEnabled=false on the server, or remove Zooscope's learner setting.",
             )
         if leader is None:
-            raise Refusal(
-                "no-leader", "Zooscope does not know which server leads, so it cannot ask it for transactions."
-            )
+            raise Refusal("no-leader", "The leader is unknown, so Zooscope cannot stream transactions from it.")
         spec = read(self._mirror.config or "").specs.get(leader.id)
         if spec is None:
             raise Refusal(
                 "learner-unreachable",
-                "Zooscope does not know where the leader listens to other servers.",
-                f"Let Zooscope read {CONFIG}.",
+                "The leader's quorum port is unknown.",
+                f"Give Zooscope read access to {CONFIG}.",
             )
         # In a lab, the names of servers are known to the servers only.
         return Leader(leader.host if self._lab is not None else spec.host, spec.quorum)
@@ -798,7 +798,7 @@ class Bridge:
                 arrived(path, znode.mzxid, data)
                 self._server.wake()
         except (ZooKeeperError, TimeoutError) as error:
-            logger.info("a znode's data could not be read: %s", error)
+            logger.info("Cannot read a znode's data: %s", error)
         finally:
             del self._reading[path, arrived]
         self._read_whole()

@@ -159,8 +159,8 @@ class BridgeConnection:
             raise CallFailed(
                 Problem(
                     "bridge-unavailable",
-                    "Zooscope cannot reach the cluster now, so nothing was done.",
-                    "Try again soon.",
+                    "The cluster's bridge is unreachable, so nothing was done.",
+                    "Try again shortly.",
                 )
             )
         return await self._used.call(method, params, by)
@@ -281,7 +281,7 @@ class _Line:
             try:
                 await self._step()
             except Exception:
-                logger.exception("the connection to the bridge at %s broke", self.address)
+                logger.exception("Unexpected error on the connection to the bridge at %s", self.address)
             self._become("gone")
             if time.monotonic() - began > LASTING:
                 retry = FIRST_RETRY
@@ -308,7 +308,7 @@ class _Line:
         frame = _encoder.encode(Call(number, method, params, by))
         if len(frame) > MAX_HUB_FRAME:  # the bridge would close the connection, which all pages share
             words = f"The request has {len(frame):,} bytes, but the limit is {MAX_HUB_FRAME:,}, so nothing was done."
-            raise CallFailed(Problem("too-large", words, "Ask for less at a time."))
+            raise CallFailed(Problem("too-large", words, "Send a smaller request."))
         future: asyncio.Future[Result] = asyncio.get_running_loop().create_future()
         self._calls[number] = future
         patience = PATIENCE.get(method, DEADLINE)
@@ -316,7 +316,7 @@ class _Line:
         try:
             result = await asyncio.wait_for(future, patience)
         except TimeoutError:
-            raise CallFailed(_unknown(f"Zooscope did not answer within {patience:g} s")) from None
+            raise CallFailed(_unknown(f"The bridge did not respond within {patience:g} s")) from None
         finally:
             self._calls.pop(number, None)
         if result.problem is not None:
@@ -340,7 +340,7 @@ class _Line:
                 self._socket = None
                 writer.cancel()
                 for number in self._calls:
-                    self._answer(Result(number, problem=_unknown("The connection to the cluster broke")))
+                    self._answer(Result(number, problem=_unknown("The connection to the bridge was lost")))
             self._become("gone")  # before the connection is closed, which can take long
 
     async def _open(self) -> ClientConnection:
@@ -363,15 +363,15 @@ class _Line:
                 frame = _decoder.decode(message)
             except TimeoutError:
                 if not self._alone or self.state == "gone":
-                    return "it does not answer"
+                    return "no response"
                 self._become("silent")
                 continue
             except ConnectionClosed:
-                return "the connection ended"
+                return "connection closed"
             except (msgspec.DecodeError, RecursionError) as error:
-                return f"it sent a frame that cannot be read. Is it of another version? {error}"
+                return f"invalid frame, possibly from a different Zooscope version ({error})"
             if isinstance(frame, Hello) and frame.protocol != PROTOCOL:
-                return "it is of another version of Zooscope. Upgrade both"
+                return "protocol version mismatch. Run the same Zooscope version on both hosts"
             if isinstance(frame, Hello):
                 if not _enforces_visibility(frame, self._cluster):
                     return "it does not hide or redact all the paths configured here. Give both the same settings"
@@ -402,7 +402,7 @@ class _Line:
             self.tried, self.state, self.rank = True, state, rank
             if state == "up" and self._logged:
                 self._logged.clear()
-                logger.info("the bridge at %s answers again", self.address)
+                logger.info("Reconnected to the bridge at %s", self.address)
             self._on_change()
 
     def _log(self, why: str) -> None:
@@ -410,7 +410,7 @@ class _Line:
         now = time.monotonic()
         if now - self._logged.get(why, -REMIND) >= REMIND:
             self._logged[why] = now
-            logger.warning("the bridge at %s cannot be reached: %s; trying again", self.address, why)
+            logger.warning("Cannot use the bridge at %s: %s. Retrying.", self.address, why)
 
 
 async def _next(socket: ClientConnection) -> str:
@@ -432,21 +432,23 @@ def _certified(bridges: Bridges) -> ssl.SSLContext:
         context.load_cert_chain(bridges.certificate, bridges.key, "")
     except OSError as error:
         file = error.filename or f"{bridges.ca}, {bridges.certificate} or {bridges.key}"
-        raise OSError(f"{file} cannot be used for the table 'bridges': {error.strerror or error}") from None
+        raise OSError(f"cannot load {file} from the 'bridges' table: {error.strerror or error}") from None
     return context
 
 
 def _words(error: Exception) -> str:
     """What is wrong, for whoever reads the log."""
     if isinstance(error, ssl.SSLCertVerificationError):
-        return f"its certificate cannot be trusted ({error.verify_message})"
+        return f"certificate verification failed ({error.verify_message})"
     if isinstance(error, InvalidMessage):
         # With TLS 1.3, whoever refuses a certificate does so after the handshake, and only ends the connection.
-        return "it ended the connection. Perhaps it does not trust the certificate of this host, or this has expired"
-    return str(error) or "it does not answer"
+        return "connection closed after the TLS handshake. This host's certificate may be untrusted or expired"
+    return str(error) or "no response"
 
 
 def _unknown(why: str) -> Problem:
     return Problem(
-        "unknown", f"{why}: the action may or may not have happened.", "Check the current state before you try again."
+        "unknown",
+        f"{why}, so the action may or may not have happened.",
+        "Check the current state before you try again.",
     )

@@ -77,16 +77,16 @@ class Channel:
             redis = Redis.from_url(
                 self._address, socket_timeout=PATIENCE, socket_connect_timeout=PATIENCE, retry=Retry(NoBackoff(), 0)
             )
-            why = "the log says why"
+            why = "unexpected error"
             try:
                 async with redis, redis.pubsub() as pubsub:
                     await self._hear(pubsub)
             except (RedisError, OSError, Interrupted, msgspec.DecodeError) as error:
                 why = str(error)
             except Exception:
-                logger.exception("hearing topics through Redis broke")
+                logger.exception("Unexpected error in the Redis subscription")
             if self.heard or why != said:
-                logger.warning("topics come from the bridge itself, not through Redis: %s", why)
+                logger.warning("Redis is unavailable; receiving updates directly from the bridge: %s", why)
             said = why
             if self.heard:
                 self._turn(False)
@@ -107,7 +107,7 @@ class Channel:
             while True:
                 message = await pubsub.get_message(timeout=MAX_SILENCE)
                 if message is None:
-                    raise Interrupted(f"nothing came for {MAX_SILENCE:g} s")
+                    raise Interrupted(f"no messages for {MAX_SILENCE:g} s")
                 topic = message["channel"].decode().removeprefix(channel(self._run_id))
                 if message["type"] == "subscribe" and topic in self._topics:
                     self._ask(topic)  # only now would its value come here
@@ -131,7 +131,7 @@ class Channel:
 
     def _take_beat(self, beat: Published) -> None:
         if not self.heard:
-            logger.info("topics come through Redis")
+            logger.info("Receiving updates through Redis")
             self._turn(True)
         for topic, place in beat.last.items():
             if topic in self._topics and self._places.get(topic) != place:

@@ -91,8 +91,8 @@ class PageConsumer(AsyncWebsocketConsumer):  # type: ignore[misc]
         if not await self.identify(page):
             problem = Problem(
                 "not-authenticated",
-                "You are not logged in, or your login has ended.",
-                "Log in, or open a link to join.",
+                "You are not signed in, or your session has expired.",
+                "Sign in or open an invite link.",
             )
             await self.turn_away(problem, NOT_JOINED)
             return
@@ -103,24 +103,24 @@ class PageConsumer(AsyncWebsocketConsumer):  # type: ignore[misc]
         try:
             self.hub.join(page)
         except Full as full:
-            words = "You have opened as many pages as one person may." if full.own else "Too many pages are open."
-            await self.turn_away(Problem("too-many", words, "Close some of them, or try again later."), CROWDED)
+            words = "You have too many tabs open." if full.own else "The server has reached its connection limit."
+            await self.turn_away(Problem("too-many", words, "Close some tabs, or try again later."), CROWDED)
             return
         self.page = page
         self.scope["sockets"].add(self.session(), self.signed_out)
         self.tasks = [asyncio.create_task(self.write(page)), asyncio.create_task(self.keep_checking(page))]
-        logger.info("a page of %s connected from %s", page.user, self.address())
+        logger.info("WebSocket of %s connected from %s", page.user, self.address())
 
     async def write(self, page: OpenPage) -> None:
         """Send the page's frames. If this fails, close the socket, so that the page reconnects at once."""
         try:
             await page.run()
         except Exception:
-            logger.exception("a frame could not be sent to a page of %s", page.user)
+            logger.exception("Cannot send a frame to a WebSocket of %s", page.user)
             await self.close(BROKEN)
 
     async def turn_away(self, problem: Problem, code: int) -> None:
-        logger.info("a page from %s was refused: %s", self.address(), problem.code)
+        logger.info("Rejected a WebSocket from %s: %s", self.address(), problem.code)
         await self.send(_encoder.encode(Trouble(problem)).decode())
         await self.close(code)
 
@@ -130,7 +130,7 @@ class PageConsumer(AsyncWebsocketConsumer):  # type: ignore[misc]
         if self.page is not None:
             self.scope["sockets"].discard(self.session(), self.signed_out)
             self.hub.leave(self.page)
-            logger.info("a page of %s left (%s)", self.page.user, code)
+            logger.info("WebSocket of %s closed with code %s", self.page.user, code)
 
     async def receive(self, text_data: str | None = None, bytes_data: bytes | None = None) -> None:
         page = self.page
@@ -138,16 +138,16 @@ class PageConsumer(AsyncWebsocketConsumer):  # type: ignore[misc]
             return
         size = len((text_data or "").encode()) if bytes_data is None else len(bytes_data)
         if size > MAX_FRAME:
-            self.refuse(page, "too-large", f"The frame has {size} bytes, and may have {MAX_FRAME}.")
-            self.end(page, TOO_LARGE, "too large a frame")
+            self.refuse(page, "too-large", f"The frame has {size} bytes, but the limit is {MAX_FRAME}.")
+            self.end(page, TOO_LARGE, "frame too large")
             return
         try:
             if text_data is None:
-                raise msgspec.DecodeError("it is binary")
+                raise msgspec.DecodeError("binary frames are not supported")
             frame = _decoder.decode(text_data)
             bucket = self.acking if isinstance(frame, Ack) else self.asking
             if not bucket.take(time.monotonic()):
-                self.refuse(page, "too-many", "The page sends frames too fast.")
+                self.refuse(page, "too-many", "The client is sending frames too fast.")
                 self.end(page, TOO_MANY, "too many frames")
             elif isinstance(frame, Ack):
                 self.hub.ack(page, frame.n)
@@ -179,16 +179,16 @@ class PageConsumer(AsyncWebsocketConsumer):  # type: ignore[misc]
         try:
             joined = await self.identify(page)
         except Exception:
-            logger.exception("could not find out who a page of %s is", page.user)
+            logger.exception("Cannot revalidate the session of %s", page.user)
             if time.monotonic() - self.checked > UNCHECKED:
-                self.end(page, NOT_JOINED, "the session cannot be checked")
+                self.end(page, NOT_JOINED, "session validation failed")
             return
         self.checked = time.monotonic()
         if not joined:
             self.signed_out()
         elif not self.sees(page):
             self.hub.tell(page, permissions.not_visible(clusters.of_scope(self.scope)))
-            self.end(page, NOT_HERE, "its user may no longer look at this cluster")
+            self.end(page, NOT_HERE, "access to this cluster was revoked")
         elif before != (page.role, page.user, page.may, page.clusters):
             self.hub.greet(page)
 
@@ -197,9 +197,9 @@ class PageConsumer(AsyncWebsocketConsumer):  # type: ignore[misc]
         if self.page is not None and self.page.close_code is None:
             self.hub.tell(
                 self.page,
-                Problem("not-authenticated", "Your login has ended.", "Log in again, or open a link to join."),
+                Problem("not-authenticated", "You have been signed out.", "Sign in again or open an invite link."),
             )
-            self.end(self.page, NOT_JOINED, "the session has ended")
+            self.end(self.page, NOT_JOINED, "signed out")
 
     def sees(self, page: OpenPage) -> bool:
         """Whether the page's user may look at this cluster, according to `identify`."""
@@ -225,7 +225,7 @@ class PageConsumer(AsyncWebsocketConsumer):  # type: ignore[misc]
         self.hub.tell(page, Problem(code, text, "See docs/reference/protocol.md."))
 
     def end(self, page: OpenPage, code: int, why: str) -> None:
-        logger.warning("closing a page of %s from %s: %s", page.user, self.address(), why)
+        logger.warning("Closing the WebSocket of %s from %s: %s", page.user, self.address(), why)
         self.hub.leave(page)
         page.end(code, why)
 
@@ -247,7 +247,7 @@ class OwnPages:
             await self._application(scope, receive, send)
             return
         logger.warning(
-            "Refused a socket from the origin %.100r, which is in neither ZOOSCOPE_URL nor ZOOSCOPE_ORIGINS", origin
+            "Rejected a WebSocket from the origin %.100r, which is in neither ZOOSCOPE_URL nor ZOOSCOPE_ORIGINS", origin
         )
         await receive()
         await send({"type": "websocket.accept"})

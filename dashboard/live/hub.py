@@ -263,7 +263,7 @@ class Hub:
 
     def _turn_out(self, page: OpenPage) -> None:
         self.leave(page)
-        page.end(CROWDED, "others need the room, and you have the most pages open")
+        page.end(CROWDED, "connection limit reached, and this user has the most connections")
 
     def greet(self, page: OpenPage) -> None:
         """Tell the page its user and its bridge. This is called at first, and when one of them has changed."""
@@ -416,7 +416,7 @@ class Hub:
         if shown is None or shown.value is None:
             return
         if (frame.epoch, frame.seq) != (shown.epoch, shown.seq + 1):
-            logger.error("topic %s jumped from seq %d to %d", frame.topic[:200], shown.seq, frame.seq)
+            logger.error("Topic %s skipped from seq %d to %d", frame.topic[:200], shown.seq, frame.seq)
             shown.value, shown.snapshot = None, ""
             self._connection.subscribe(frame.topic, shown.turn)
             return
@@ -426,7 +426,7 @@ class Hub:
 
     def _take_trouble(self, frame: Trouble, text: str) -> None:
         if not is_search(frame.topic):  # searches are private, so they are not logged
-            logger.warning("the bridge says of topic %r: %s", frame.topic[:200], frame.problem.message)
+            logger.warning("The bridge reported a problem with topic %r: %s", frame.topic[:200], frame.problem.message)
         shown = self._shown.get(frame.topic)
         if shown is None:
             return
@@ -454,7 +454,7 @@ class Hub:
 
     def _on_bridge(self, state: str) -> None:
         """The connection is 'up', 'silent' or 'gone' from now on."""
-        logger.info("the bridge is %s", state)
+        logger.info("Bridge state: %s", state)
         if state == "gone":
             self._limit({})  # nobody says now what people have open elsewhere
         self._since = self.clock()
@@ -488,7 +488,7 @@ class Hub:
                 self._drop(key)
         for page in self._pages:
             if page.silent(now) > SILENT and page.close_code is None:
-                logger.warning("a page of %s stopped reading; closing it", page.user or "nobody")
+                logger.warning("Closing a WebSocket of %s that stopped reading", page.user or "an anonymous user")
                 self.counters.closed += 1
                 page.end(TOO_SLOW, "frames are not being acknowledged")
 
@@ -522,10 +522,14 @@ class Hub:
             page.push(texts[page.clusters, page.role], now)
 
 
-_BUSY = Problem("too-many", "Too many requests are waiting, so nothing was done.", "Try again soon.")
-_ENOUGH = Problem("too-many", "You have opened as much as one person may.", "Close something first.")
-_NO_ROOM = Problem("too-many", "Too much is open in Zooscope now, so it cannot show more.", "Try again in a minute.")
-_GAVE_WAY = Problem("too-many", "Others need room, and you have opened the most.", "Close something first.")
+_BUSY = Problem("too-many", "Too many requests are pending, so nothing was done.", "Try again shortly.")
+_ENOUGH = Problem("too-many", "You have reached your subscription limit.", "Close some tabs and try again.")
+_NO_ROOM = Problem("too-many", "The server has reached its subscription limit.", "Try again in a minute.")
+_GAVE_WAY = Problem(
+    "too-many",
+    "The server has reached its subscription limit, and you have the most subscriptions.",
+    "Close some tabs and try again.",
+)
 
 
 def is_search(key: str) -> bool:

@@ -115,7 +115,7 @@ class OpenPage:
         """
         if not self._acked <= n <= self._sent:
             raise ValueError(
-                f"{n} frames cannot have arrived: {self._acked} were acknowledged, and {self._sent} were sent"
+                f"cannot acknowledge {n} frames: {self._sent} were sent and {self._acked} already acknowledged"
             )
         for _ in range(n - self._acked):
             self._bytes -= self._sizes.popleft()

@@ -43,7 +43,7 @@ def links(demo: Demo, tmp_path: Path) -> Iterator[dict[str, str]]:
         command.wait_until_ready()
         yield {"operator": command.link("Operator"), "viewer": command.link("Viewers"), "other": other}
         # Without ZOOSCOPE_TRUSTED_PROXIES, the terminal says what is missing.
-        command.wait_for_words("127.0.0.1 sends X-Forwarded-For, and is not in ZOOSCOPE_TRUSTED_PROXIES")
+        command.wait_for_words("Ignoring X-Forwarded-For from 127.0.0.1, which is not in ZOOSCOPE_TRUSTED_PROXIES")
     finally:
         command.destroy()
         nginx.stop()

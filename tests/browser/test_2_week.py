@@ -91,7 +91,7 @@ def test_somebody_comes_and_goes(admin: Page, open_page: Opener) -> None:
     expect(bob.find(".account-button")).to_contain_text("operator")  # the page that is open
     assert hands.steps == 2
     hands.click(admin.button("Deactivate"))
-    expect(bob.find(".band")).to_contain_text("Your login has ended")
+    expect(bob.find(".band")).to_contain_text("You have been signed out")
     assert hands.steps == 3
     assert faults(admin) == []
 

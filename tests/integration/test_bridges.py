@@ -74,7 +74,7 @@ class TwoBridges(Stack):
         self._launch(name, *MANAGE, "bridge", "--cluster", "tested", *own, *self.options)
 
     def listens(self, name: str) -> bool:
-        return "can connect to" in self.log(name)
+        return "Listening for remote web processes" in self.log(name)
 
     def launch_web(self, port: int = 0) -> subprocess.Popen[bytes]:
         name = f"web-{port}" if port else "web"
@@ -149,8 +149,8 @@ async def test_topics_come_through_redis_from_the_bridge_that_is_used(
                 for turn, name in enumerate(("first", "second"), 1):
                     await page.until("it is live", lambda: page.values.get("status", {}).get("state") == "live", 60)
                     await page.until(
-                        "topics come through Redis",
-                        lambda turn=turn: stack.log("web").count("topics come through Redis") == turn,
+                        "Receiving updates through Redis",
+                        lambda turn=turn: stack.log("web").count("Receiving updates through Redis") == turn,
                     )
                     with ensemble.client() as client:
                         client.create(f"/by-{name}")

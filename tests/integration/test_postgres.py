@@ -132,8 +132,8 @@ def test_commands_say_in_one_line_why_the_database_cannot_be_used(tmp_path: Path
             assert "If it is new, run" in said(database, *command)
         migrated = {**os.environ, "ZOOSCOPE_STATE_DIR": str(tmp_path), **database}
         subprocess.run([*MANAGE, "migrate", "-v", "0", "dashboard", "0015"], env=migrated, check=True)
-        assert "The database is not up to date. Run " in said(database, "web")
-    assert "has stored nothing in the database" in said({}, "users", "list")
+        assert "The database schema is out of date. Run " in said(database, "web")
+    assert "has not been initialized" in said({}, "users", "list")
 
 
 @pytest.mark.thorough

@@ -174,7 +174,7 @@ def test_a_second_bridge_on_the_same_socket_is_refused_in_words(stack: Stack) ->
     first = stack.process("bridge")
     second = stack.launch_bridge()
     assert second.wait(20) == 1
-    assert "Another bridge already listens on" in stack.log("bridge")
+    assert "Another bridge is already listening on" in stack.log("bridge")
     assert first.poll() is None
     first.kill()
     first.wait()

@@ -205,9 +205,9 @@ async def test_bridges_that_accept_connections_and_say_nothing_are_passed_over(
     ("whose", "web", "bridge"),
     [
         ("nobody", "", ""),
-        ("a stranger", "does not trust the certificate of this host", "unable to get local issuer certificate"),
-        ("old", "does not trust the certificate of this host", "certificate has expired"),
-        ("distrustful", "its certificate cannot be trusted", ""),
+        ("a stranger", "certificate may be untrusted or expired", "unable to get local issuer certificate"),
+        ("old", "certificate may be untrusted or expired", "certificate has expired"),
+        ("distrustful", "certificate verification failed", ""),
     ],
 )
 async def test_nobody_without_a_valid_certificate_gets_a_byte(
@@ -234,7 +234,7 @@ async def test_nobody_without_a_valid_certificate_gets_a_byte(
         }[whose]
         hub = Hub(on(own, port))
         hub.start()
-        refused = f"refused the web process at 127.0.0.1: {bridge}" if bridge else ""
+        refused = f"Rejected the web process at 127.0.0.1: {bridge}" if bridge else ""
         await until("the logs say why", lambda: web in caplog.text and refused in caplog.text)
         assert hub.bridge() == "gone"
         await hub.stop()
@@ -288,10 +288,12 @@ async def test_what_keeps_a_bridge_from_listening_is_named(folder: Path, authori
     (port,) = free_ports(1)
     bridges = certified(authority)
     server = await start(folder, "one", bridges, port)
-    with pytest.raises(CannotListen, match=rf"Cannot listen on 127\.0\.0\.1:{port}: .*'listen' in the table 'bridges'"):
+    with pytest.raises(
+        CannotListen, match=rf"Cannot listen on 127\.0\.0\.1:{port}: .*'listen' in the cluster's 'bridges'"
+    ):
         await start(folder, "two", bridges, port)
     await server.close()
-    with pytest.raises(CannotListen, match=r"nothing\.pem cannot be used for the table 'bridges': No such file"):
+    with pytest.raises(CannotListen, match=r"Cannot load .*nothing\.pem from the 'bridges' table: No such file"):
         await start(folder, "three", Bridges("nothing.pem", bridges.certificate, bridges.key), port)
 
 
@@ -303,7 +305,7 @@ async def test_a_file_that_a_web_process_cannot_use_is_named(
     hubs = [Hub(on(Bridges(good.ca, good.certificate, str(file)), 1)) for file in ("/nothing.pem", text)]
     for hub in hubs:
         hub.start()
-    words = "cannot be used for the table 'bridges'"
+    words = "from the 'bridges' table"
     await until("one is missing", lambda: f"/nothing.pem {words}: No such file or directory" in caplog.text)
     await until("the other one has no key", lambda: f"{text} {words}: " in caplog.text)
     for hub in hubs:

@@ -170,10 +170,10 @@ async def test_an_acknowledgement_that_cannot_be(bridge: FakeBridge, hub: Hub) -
     page = Page()
     await shown(bridge, hub, page)
     for n in (-1, 10_000):
-        with pytest.raises(ValueError, match="cannot have arrived"):
+        with pytest.raises(ValueError, match="cannot acknowledge"):
             hub.ack(page.opened, n)
     hub.ack(page.opened, 2)
-    with pytest.raises(ValueError, match="cannot have arrived"):
+    with pytest.raises(ValueError, match="cannot acknowledge"):
         hub.ack(page.opened, 1)
 
 

@@ -260,7 +260,7 @@ async def test_the_socket_is_private(bench: Bench, path: Path) -> None:
 
 
 async def test_a_socket_that_is_listened_on_is_left_alone(bench: Bench, path: Path) -> None:
-    with pytest.raises(CannotListen, match="Another bridge already listens"):
+    with pytest.raises(CannotListen, match="Another bridge is already listening"):
         await Bench(path).server.open()
     async with await connect(path) as hub:
         assert (await receive(hub))["type"] == "hello"
@@ -285,7 +285,7 @@ def test_what_is_no_socket_is_left_alone(path: Path) -> None:
 def test_a_directory_open_to_others_is_refused(path: Path) -> None:
     path.parent.mkdir(mode=0o700)
     path.parent.chmod(0o755)
-    with pytest.raises(CannotListen, match="Other users can open"):
+    with pytest.raises(CannotListen, match="is accessible to other users"):
         bind(path)
 
 

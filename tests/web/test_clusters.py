@@ -32,11 +32,11 @@ def test_without_a_file_there_is_the_one_of_the_environment() -> None:
     [
         ("z.toml", None, "cannot be read: No such file or directory."),
         ("z.toml", b"\xff", "is not UTF-8 text."),
-        ("z.toml", b"a = ", "is not TOML: Invalid value (at end of document)."),
-        ("z.json", b"{", "is not JSON."),
-        ("z.json", b"[" * 200_000, "is not JSON."),
-        ("z.json", b"[]", "is not a table of clusters."),
-        ("z.toml", b"#" * (clusters.LARGEST + 1), "bytes, and may have 1048576."),
+        ("z.toml", b"a = ", "is not valid TOML: Invalid value (at end of document)."),
+        ("z.json", b"{", "is not valid JSON."),
+        ("z.json", b"[" * 200_000, "is not valid JSON."),
+        ("z.json", b"[]", "must contain a JSON object."),
+        ("z.toml", b"#" * (clusters.LARGEST + 1), "bytes, but the limit is 1048576."),
     ],
 )
 def test_a_file_that_cannot_be_read_is_named(name: str, content: bytes | None, words: str, tmp_path: Path) -> None:

@@ -87,7 +87,7 @@ BRIDGES = "zookeeper='zk'\nbridges={ca='a', certificate='c', key='k', listen='he
             "[clusters.a.webhook], url_env: the environment variable ABSENT",
         ),
         ("zookeeper='zk'\nwebhook={url_env='HOME'}", "[clusters.a.webhook], url_env: HOME must be an http"),
-        (f"{BRIDGES}, redis_url_env='HOME'}}", "[clusters.a.bridges], redis_url_env: must name an address redis://"),
+        (f"{BRIDGES}, redis_url_env='HOME'}}", "[clusters.a.bridges], redis_url_env: must contain a redis://"),
         (
             f"{BRIDGES}, redis_url_file='r'}}",
             "[clusters.a.bridges], redis_url_file: {folder}/r cannot be read: No such",

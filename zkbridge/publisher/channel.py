@@ -70,17 +70,17 @@ class Channel:
                 try:
                     await self._redis.ping()
                     if failing:
-                        logger.info("publishing through Redis again")
+                        logger.info("Resumed publishing through Redis")
                     failing = False
                     await self.writer.run()
                 except (RedisError, OSError) as error:
                     if not failing:
                         logger.warning(
-                            "cannot publish through Redis (%s); web processes use their own connections", error
+                            "Cannot publish through Redis (%s); web processes fall back to direct connections", error
                         )
                     failing = True
                 except Exception:
-                    logger.exception("publishing through Redis broke")
+                    logger.exception("Unexpected error while publishing through Redis")
                 self._beats += 1  # frames were lost, and the gap tells web processes so
                 await asyncio.sleep(RETRY)
         finally:

@@ -138,9 +138,9 @@ class StreamServer:
                 port = self._port = _Port(place)
             except OSError as error:
                 words = f"Cannot listen on {self._bridges.listen}: {error.strerror or error}."
-                raise CannotListen(f"{words} It is 'listen' in the table 'bridges' of the cluster.") from None
+                raise CannotListen(f"{words} Check 'listen' in the cluster's 'bridges' table.") from None
             self._servers.append(await serve(self._serve, sock=port, ssl=context, open_timeout=HANDSHAKE, **usual))
-            logger.info("web processes on other hosts can connect to %s", self._bridges.listen)
+            logger.info("Listening for remote web processes on %s", self._bridges.listen)
         if self._bridges is not None and self._bridges.redis_url:
             from zkbridge.publisher.channel import Channel  # its library is installed only where it is used
 
@@ -216,12 +216,12 @@ class StreamServer:
             self._port.finished(connection.transport.get_extra_info("socket").fileno())
         line = _Line(self, connection)
         self._lines.add(line)
-        logger.info("a hub connected; %d now", len(self._lines))
+        logger.info("Web process connected (%d in total)", len(self._lines))
         try:
             await line.run()
         finally:
             self._lines.discard(line)
-            logger.info("a hub left; %d now", len(self._lines))
+            logger.info("Web process disconnected (%d remaining)", len(self._lines))
 
 
 class _Line:
@@ -258,7 +258,7 @@ class _Line:
         except ConnectionClosed:
             pass
         except Exception:
-            logger.exception("the stream to a hub broke")
+            logger.exception("Unexpected error while streaming to a web process")
             await self._connection.close(1011)
 
     async def _send(self, frame: Message, text: bytes) -> None:
@@ -276,8 +276,8 @@ class _Line:
             async for message in self._connection:
                 self._take(message)
                 if len(self.writer.outgoing) > MAX_OUTGOING:
-                    logger.warning("a hub asks but does not read; closing it")
-                    await self._connection.close(1008, "answers are not being read")
+                    logger.warning("Disconnecting a web process that is not reading its responses")
+                    await self._connection.close(1008, "responses are not being read")
                     return
         except ConnectionClosed:
             return
@@ -304,7 +304,7 @@ class _Line:
             self._server.count(self, frame.people)
         elif self._calls >= MAX_CALLS:
             words = f"{self._calls} actions are already running, which is the limit."
-            self._say(Result(frame.id, problem=Problem("too-many", words, "Wait until one of them has ended.")))
+            self._say(Result(frame.id, problem=Problem("too-many", words, "Try again when one has finished.")))
         else:
             self._calls += 1
             self._server.begin(self._call(frame))
@@ -383,7 +383,7 @@ class _Handshake(ssl.SSLObject):
 @functools.lru_cache(100)
 def _tell_refused(client: str, why: str, period: int) -> None:
     """Log this once for each host, reason and period."""
-    logger.warning("refused the web process at %s: %s", client, why)
+    logger.warning("Rejected the web process at %s: %s", client, why)
 
 
 def certified(bridges: Bridges) -> ssl.SSLContext:
@@ -397,7 +397,7 @@ def certified(bridges: Bridges) -> ssl.SSLContext:
         try:
             connection.context = _read(bridges)
         except CannotListen as error:
-            logger.warning("the certificates that were read before stay in use. %s", error)
+            logger.warning("Keeping the previously loaded certificates. %s", error)
 
     context.sni_callback = renew
     context.sslobject_class = _Handshake
@@ -412,7 +412,7 @@ def _read(bridges: Bridges) -> ssl.SSLContext:
         context.load_cert_chain(bridges.certificate, bridges.key, "")
     except OSError as error:
         file = error.filename or f"{bridges.ca}, {bridges.certificate} or {bridges.key}"
-        raise CannotListen(f"{file} cannot be used for the table 'bridges': {error.strerror or error}.") from None
+        raise CannotListen(f"Cannot load {file} from the 'bridges' table: {error.strerror or error}.") from None
     context.verify_mode = ssl.CERT_REQUIRED
     return context
 
@@ -424,16 +424,16 @@ def bind(path: Path) -> socket.socket:
     or if others can open the directory.
     """
     if len(os.fsencode(path)) > 100:
-        raise CannotListen(f"The path of the Unix socket is longer than 100 bytes: {path}. Use a shorter path.")
+        raise CannotListen(f"The Unix socket path is longer than 100 bytes: {path}. Use a shorter path.")
     path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     directory = path.parent.stat()
     if directory.st_uid != os.getuid() or stat.S_IMODE(directory.st_mode) & 0o077:
         raise CannotListen(
-            f"Other users can open the directory {path.parent}. Use a directory of your own with mode 0700."
+            f"The directory {path.parent} is accessible to other users. Use one that you own, with mode 0700."
         )
     if path.is_socket():
         if _answers(path):
-            raise CannotListen(f"Another bridge already listens on {path}. Stop it, or choose another socket.")
+            raise CannotListen(f"Another bridge is already listening on {path}. Stop it, or choose another socket.")
         path.unlink()
     elif path.exists():
         raise CannotListen(f"{path} exists and is not a socket. Remove it, or choose another path.")

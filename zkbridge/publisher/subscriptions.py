@@ -85,9 +85,9 @@ class Values:
             except BadTopic as bad:
                 found = Computed(stamp, {}, bad.problem)
             except Exception:
-                logger.exception("topic %s could not be computed", topic.key[:200])
+                logger.exception("Cannot compute topic %s", topic.key[:200])
                 words = f"Zooscope could not compute the topic {topic.key[:200]!r}."
-                found = Computed(stamp, {}, Problem("failed", words, "Zooscope's log has the details."))
+                found = Computed(stamp, {}, Problem("failed", words, "See the bridge's log for details."))
             self._latest[topic.key] = found
             self.computed(topic, found, now)
         return found

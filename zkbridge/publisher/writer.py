@@ -80,7 +80,7 @@ class Writer:
         if len(text) > MAX_BRIDGE_FRAME:  # the hub would close the connection
             size = f"has {len(text):,} bytes, but the limit is {MAX_BRIDGE_FRAME:,}."
             if isinstance(frame, Result):
-                frame = Result(frame.id, problem=Problem("too-large", f"The answer {size}", "Ask for less at a time."))
+                frame = Result(frame.id, problem=Problem("too-large", f"The response {size}", "Request less data."))
             elif isinstance(frame, Snapshot | Delta):
                 self.subscriptions.unsent(frame.topic)
                 # With this code the hub keeps the topic, which may be shorter later.
