@@ -22,6 +22,7 @@ class ZooscopeCommand(BaseCommand):
     """A command whose ``--help`` shows examples and hides Django's generic options."""
 
     examples: tuple[str, ...] = ()
+    checks_environment = True
 
     # Django's system checks load the whole API, which takes longer than most commands. The test suite runs them.
     requires_system_checks: list[str] = []
@@ -52,7 +53,7 @@ class ZooscopeCommand(BaseCommand):
 
     def execute(self, *arguments: Any, **options: Any) -> str | None:
         # A file given with --config can refer to more variables, so the command checks them once it has read the file.
-        if not options.get("config"):
+        if self.checks_environment and not options.get("config"):
             check_environment(settings.CLUSTERS)
         return super().execute(*arguments, **options)
 

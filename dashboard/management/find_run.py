@@ -14,6 +14,9 @@ from zkbridge.launcher.run_dir import webs
 class RunCommand(ZooscopeCommand):
     """Uses the run in ZOOSCOPE_STATE_DIR, or the only one in ZOOSCOPE_HOME that is running or kept."""
 
+    # These commands do not see the file given to `serve --config`, so they cannot tell which variables it refers to.
+    checks_environment = False
+
     def execute(self, *arguments: Any, **options: Any) -> str | None:
         if "ZOOSCOPE_STATE_DIR" not in os.environ:
             found, running = webs(settings.HOME)
