@@ -58,6 +58,7 @@ nav:
       - teaching/lab.md
       - teaching/workload.md
   - Reference:
+      - reference/configuration.md
       - reference/api.md
       - reference/curl.md
       - reference/protocol.md

@@ -136,7 +136,7 @@ KNOWN_VARIABLES = frozenset(
 # https://kubernetes.io/docs/concepts/services-networking/service/#environment-variables
 _SERVICE_LINK = re.compile(r"\w+_(SERVICE_HOST=|SERVICE_PORT(_\w+)?=|PORT_\d+_(TCP|UDP|SCTP)|PORT=(tcp|udp|sctp)://)")
 
-_POSTGRES_OPTIONS = (
+POSTGRES_OPTIONS = (
     "application_name",
     "connect_timeout",
     "sslcert",
@@ -286,9 +286,9 @@ def _configure_postgres(config: dict[str, Any], password_file: str) -> dict[str,
         raise ImproperlyConfigured("DATABASE_URL must name one database, as in postgres://user@host:5432/name.")
     options = config.get("OPTIONS", {})
     host = options.pop("host", config["HOST"])  # The directory of a Unix socket.
-    if unknown := sorted(options.keys() - set(_POSTGRES_OPTIONS)):
+    if unknown := sorted(options.keys() - set(POSTGRES_OPTIONS)):
         raise ImproperlyConfigured(
-            f"DATABASE_URL has the unknown option {unknown[0][:40]!r}. Supported: host, {', '.join(_POSTGRES_OPTIONS)}."
+            f"DATABASE_URL has the unknown option {unknown[0][:40]!r}. Supported: host, {', '.join(POSTGRES_OPTIONS)}."
         )
     return config | {
         "HOST": host,

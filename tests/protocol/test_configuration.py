@@ -77,7 +77,7 @@ def test_everything_that_can_be_said() -> None:
 EXAMPLES = [
     pytest.param(example, id=f"{page.name}-{number}")
     for page in sorted((Path(__file__).parents[2] / "docs").rglob("*.md"))
-    for number, example in enumerate(re.findall(r"```toml\n(\[clusters.*?)```", page.read_text(), re.DOTALL))
+    for number, example in enumerate(re.findall(r"```toml\n( *\[clusters.*?)```", page.read_text(), re.DOTALL))
 ]
 
 

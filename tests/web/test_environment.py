@@ -1,5 +1,6 @@
 """Parsing of installation-wide variables, and detection of misspelled variable names."""
 
+import re
 from ipaddress import ip_network
 from pathlib import Path
 
@@ -8,7 +9,9 @@ from django.core.exceptions import ImproperlyConfigured
 from django.core.management import call_command
 
 from dashboard import environment
-from dashboard.management import start
+from dashboard.management import config_reference, start
+
+REFERENCE = Path(__file__).parents[2] / "docs/reference/configuration.md"
 
 
 def test_values_are_converted_to_their_declared_types() -> None:
@@ -90,3 +93,13 @@ def test_configuration_file_can_refer_to_any_variable(monkeypatch: pytest.Monkey
     monkeypatch.setenv("ZOOSCOPE_DIGEST_B", "user:password")
     with pytest.raises(ImproperlyConfigured, match="ZOOSCOPE_DIGEST_B"):
         start.chosen(config=str(file), zookeeper="")
+
+
+def test_configuration_reference_is_up_to_date() -> None:
+    command = "python -m dashboard.management.config_reference > docs/reference/configuration.md"
+    assert REFERENCE.read_text() == config_reference.render(), f"Run: {command}"
+
+
+def test_configuration_reference_lists_exactly_the_known_variables() -> None:
+    rows = [line for line in REFERENCE.read_text().splitlines() if line.startswith("|")]
+    assert set(re.findall(r"ZOOSCOPE_\w+", "".join(rows))) == environment.KNOWN_VARIABLES
