@@ -1,5 +1,5 @@
-# Zooscope in Kubernetes, for one cluster. Change the image, the addresses and the secret, then: kubectl apply -f kubernetes.yaml
-# Links to join: kubectl exec deploy/zooscope -c web -- zooscope links
+# Zooscope for one ZooKeeper cluster. Set the image, the hostnames and the secret, then run: kubectl apply -f kubernetes.yaml
+# Print the login and invite links: kubectl exec deploy/zooscope -c web -- zooscope links
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -15,7 +15,7 @@ kind: Secret
 metadata:
   name: zooscope
 stringData:
-  # How Zooscope logs in to ZooKeeper. Without a log-in, remove this and digest_env above.
+  # ZooKeeper credentials. If none are needed, remove this Secret, and digest_env and envFrom, which refer to it.
   ZOOKEEPER_DIGEST: "zooscope:change this"
 ---
 apiVersion: v1
@@ -34,7 +34,7 @@ metadata:
   name: zooscope
 spec:
   replicas: 1
-  # The volume has a database for one web process at a time.
+  # The SQLite database on the volume supports one pod at a time.
   strategy:
     type: Recreate
   selector:
@@ -121,7 +121,7 @@ kind: Ingress
 metadata:
   name: zooscope
   annotations:
-    # For ingress-nginx: exports are large, and pages keep a connection.
+    # For ingress-nginx: uploads are large, and WebSocket connections are long-lived.
     nginx.ingress.kubernetes.io/proxy-body-size: "0"
     nginx.ingress.kubernetes.io/proxy-request-buffering: "off"
     nginx.ingress.kubernetes.io/proxy-read-timeout: "600"
