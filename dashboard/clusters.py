@@ -12,8 +12,15 @@ from django.conf import settings
 from django.http import HttpRequest
 from msgspec.structs import replace
 
-from zkbridge.protocol.clusters import BadConfig, Cluster, from_variables, is_redis, parse, reject_cluster_variables
-from zkbridge.protocol.clusters import place as setting
+from zkbridge.protocol.clusters import (
+    BadConfig,
+    Cluster,
+    format_location,
+    from_variables,
+    is_redis,
+    parse,
+    reject_cluster_variables,
+)
 
 LARGEST = 1_048_576
 """Bytes that a configuration file can have."""
@@ -77,7 +84,7 @@ def with_redis(cluster: Cluster, file: str = "") -> Cluster:
     key = next((key for key in ("redis_url_env", "redis_url_file", "redis_url") if getattr(bridges, key, "")), "")
     if bridges is None or not key:
         return cluster
-    where = setting(file or os.environ.get("ZOOSCOPE_CONFIG", ""), cluster.name, key, "bridges")
+    where = format_location(file or os.environ.get("ZOOSCOPE_CONFIG", ""), cluster.name, key, "bridges")
     try:
         address = {
             "redis_url_env": lambda: os.environ.get(bridges.redis_url_env, ""),

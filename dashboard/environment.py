@@ -207,10 +207,10 @@ def check_variable_names(environ: Mapping[str, str], clusters: Iterable[Cluster]
     Raises:
         ImproperlyConfigured: An unknown variable resembles a setting.
     """
-    known = KNOWN_VARIABLES.union(*(cluster.referenced_variables for cluster in clusters))
+    known_names = KNOWN_VARIABLES.union(*(cluster.referenced_variables for cluster in clusters))
     warnings = []
     for name, value in sorted(environ.items()):
-        if name in known or not value.strip() or _SERVICE_LINK.match(f"{name}={value}"):
+        if name in known_names or not value.strip() or _SERVICE_LINK.match(f"{name}={value}"):
             continue
         prefix, _, key = name.upper().replace("-", "_").partition("_")
         if not difflib.get_close_matches(prefix, ["ZOOSCOPE"], cutoff=0.85):
@@ -225,7 +225,7 @@ def _suggest_variable(key: str) -> str | None:
     keys = sorted(name.removeprefix("ZOOSCOPE_") for name in KNOWN_VARIABLES)
     matches = difflib.get_close_matches(key, keys, cutoff=0.75)
     # Also match a name with a word too many or too few, such as HIDDEN_PATHS or LOG.
-    matches += [known for known in keys if key.startswith(f"{known}_") or known.startswith(f"{key}_")]
+    matches += [name for name in keys if key.startswith(f"{name}_") or name.startswith(f"{key}_")]
     return f"ZOOSCOPE_{matches[0]}" if matches else None
 
 

@@ -193,7 +193,9 @@ def _describe_fields(struct: type[msgspec.Struct]) -> Iterator[tuple[str, str, s
     for field in msgspec.structs.fields(struct):
         if field.name in docstrings:
             values = describe_type(field.type)
-            suffix = "" if values in ("a string", "a path", "a file path", "a directory path") else f" Must be {values}."
+            suffix = (
+                "" if values in ("a string", "a path", "a file path", "a directory path") else f" Must be {values}."
+            )
             yield field.name, _format_default(field), docstrings[field.name] + suffix
 
 

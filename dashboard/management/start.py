@@ -35,9 +35,9 @@ from zkbridge.protocol.clusters import (
     BadConfig,
     Cluster,
     Notices,
+    format_location,
     from_variables,
     is_web,
-    place,
 )
 from zkbridge.zookeeper import secret_files
 from zkbridge.zookeeper.auth import Identity
@@ -301,7 +301,7 @@ def examine(cluster: Cluster, file: str) -> None:
     except connect_string.BadHosts as bad:
         if not file:
             raise
-        raise BadConfig(f"{place(file, cluster.name, 'zookeeper')}: {bad}") from None
+        raise BadConfig(f"{format_location(file, cluster.name, 'zookeeper')}: {bad}") from None
     except BadSetting as bad:
         part, _, key = bad.key.rpartition(".")
-        raise BadConfig(f"{place(file, cluster.name, key, part)}: {bad.words}") from None
+        raise BadConfig(f"{format_location(file, cluster.name, key, part)}: {bad.words}") from None

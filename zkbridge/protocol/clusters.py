@@ -273,7 +273,7 @@ def reject_cluster_variables(environ: Mapping[str, str], context: str, advice: s
         raise BadConfig(f"{', '.join(ignored)} would have no effect {context}. {advice}")
 
 
-def place(file_name: str, cluster_name: str, key: str, subtable: str = "") -> str:
+def format_location(file_name: str, cluster_name: str, key: str, subtable: str = "") -> str:
     """Format the location of a setting for an error message. Without a file, that is its environment variable."""
     if not file_name:
         return get_variable_name(key, subtable)
@@ -300,16 +300,16 @@ def _refer_to_secret_variables(table: dict[str, Any], environ: Mapping[str, str]
 def _from_table(name: str, table: Any, file_name: str, directory: str) -> Cluster:
     if not _CLUSTER_NAME.fullmatch(name):
         message = "the name must be 1 to 60 letters, digits, '.', '_' or '-', and start with a letter or a digit."
-        raise BadConfig(f"{place(file_name, name[:60], '')}: {message}")
+        raise BadConfig(f"{format_location(file_name, name[:60], '')}: {message}")
     if not isinstance(table, dict):
-        raise BadConfig(f"{place(file_name, name, '')} must be a table.")
+        raise BadConfig(f"{format_location(file_name, name, '')} must be a table.")
     try:
         cluster = _build_cluster(name, table, directory, from_text=False)
         if not cluster.zookeeper.strip():
             raise _InvalidKey("is required. Set it to the connect string, host:port,host:port[/chroot].", "zookeeper")
         return cluster
     except _InvalidKey as error:
-        raise BadConfig(f"{place(file_name, name, error.key, error.subtable)}: {error.message}") from None
+        raise BadConfig(f"{format_location(file_name, name, error.key, error.subtable)}: {error.message}") from None
 
 
 def _build_cluster(name: str, table: Mapping[str, Any], directory: str, *, from_text: bool) -> Cluster:
