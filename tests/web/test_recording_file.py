@@ -137,5 +137,5 @@ def test_every_protocol_field_is_exported_or_deliberately_omitted() -> None:
         "Alerts.notices",
         "Stage.followed_leader",
         "Node.wrong",
-        "Class.shows",
+        "Classroom.follow_url",
     }
