@@ -48,7 +48,7 @@ def test_a_proxy_that_is_not_listed_is_named_once(caplog: pytest.LogCaptureFixtu
     scope = {"client": ("192.0.2.77", 50123), "headers": [(b"x-forwarded-for", b"198.51.100.7")]}
     assert asgi.client(scope) == asgi.client(scope) == ("192.0.2.77", 50123)
     (line,) = caplog.messages
-    assert line.startswith("192.0.2.77 ") and "ZOOSCOPE_TRUSTED_PROXIES" in line
+    assert line.startswith("Ignoring X-Forwarded-For from 192.0.2.77,") and "ZOOSCOPE_TRUSTED_PROXIES" in line
 
 
 async def test_a_host_that_is_not_known_is_told_with_the_setting(caplog: pytest.LogCaptureFixture) -> None:
