@@ -7,7 +7,7 @@ const name = (i: number): string => NAMES[i] ?? `${NAMES[i % NAMES.length]}${i}`
 
 const QUESTION: Question = {
   id: "q1",
-  text: "The leader is about to crash. Who leads next?",
+  text: "The leader is about to crash. Who is the next leader?",
   options: { a: "The newest one", b: "The one with the next lowest number", c: "Whoever is fastest", d: "All vote again" },
   answers: { a: 21, b: 112, c: 39, d: 24 },
   participant_count: 200,

@@ -1,4 +1,4 @@
-"""A lesson on the wall: phones take part, a question is asked, it happens, and the wall says who knew."""
+"""A lesson on the wall: phones take part, a question is asked, it happens, and the wall says who answered correctly."""
 
 from __future__ import annotations
 
@@ -33,13 +33,15 @@ def test_a_class_predicts_who_leads_next(operator: Page, open_page: Opener, demo
     (leader, _), (heir, _), (last, _) = phones
     names = [name for _, name in phones]
     expect(operator.find(".large .name")).to_have_text(names)
-    expect(operator.find(".wall-story")).to_contain_text(f"{names[0]} leads, because its znode has the lowest number.")
+    expect(operator.find(".wall-story")).to_contain_text(
+        f"{names[0]} leads, because its znode has the lowest sequence number."
+    )
 
     operator.button("Ask a question").click()
     dialog = operator.find("dialog[open]")
-    dialog.get_by_label("Question", exact=True).fill("Who leads next?")
-    dialog.get_by_label("Answer a").fill("The newest")
-    dialog.get_by_label("Answer b").fill("The next lowest number")
+    dialog.get_by_label("Question", exact=True).fill("Who is the next leader?")
+    dialog.get_by_label("Option a").fill("The newest")
+    dialog.get_by_label("Option b").fill("The next lowest number")
     dialog.get_by_role("button", name=re.compile("^Ask")).click()
     expect(operator.find(".asked header")).to_contain_text("0 of 3 have answered.")
     for page, _ in phones:
@@ -55,11 +57,13 @@ def test_a_class_predicts_who_leads_next(operator: Page, open_page: Opener, demo
     leader.button(re.compile("^Leave")).click()
     expect(heir.find("h1")).to_have_text("You lead")
     expect(operator.find(".wall-story")).to_have_text(
-        re.compile(rf"{names[0]} left 1\. .* {names[1]} was woken and leads 2\.\s+The other one was not woken\.")
+        re.compile(
+            rf"{names[0]} left 1\. .* {names[1]} was notified and took over 2\.\s+The other one was not notified\."
+        )
     )
     operator.find(".asked button", "The next lowest number").click()
     expect(heir.find(".phone-result")).to_contain_text("You were right.")
-    expect(operator.find(".asked header")).to_contain_text("2 of 3 knew.")
+    expect(operator.find(".asked header")).to_contain_text("2 of 3 answered correctly.")
     expect(operator.find(".asked .right")).to_contain_text("The next lowest number")
     assert operator.tab.evaluate(FITS), "nobody has to scroll"
     operator.find(".asked").get_by_role("button", name="Close").click()
@@ -70,8 +74,8 @@ def test_a_class_predicts_who_leads_next(operator: Page, open_page: Opener, demo
 def test_a_phone_follows_the_lecturer_leaves_and_comes_back(operator: Page, open_page: Opener, demo: Demo) -> None:
     operator.open("/classroom")
     page, name = phone(open_page, demo)
-    operator.button("Let the class follow").click()
-    page.find("a", "See what the lecturer shows").click()
+    operator.button("Start presenting").click()
+    page.find("a", "Follow the lecturer").click()
     expect(page.find(".wall")).to_be_visible()
     operator.find(".nav a:visible", "Znodes").click()
     expect(page.find('#app[data-page="tree"]')).to_be_visible()
@@ -84,7 +88,7 @@ def test_a_phone_follows_the_lecturer_leaves_and_comes_back(operator: Page, open
     page.find("a", f"Back to {name}").click()
     expect(page.find("h1", re.compile("^You (lead|are)"))).to_be_visible()
     operator.find(".follow").get_by_role("button", name="Stop").click()
-    expect(page.find("a", "See what the lecturer shows")).to_have_count(0)
+    expect(page.find("a", "Follow the lecturer")).to_have_count(0)
 
 
 @pytest.mark.thorough
@@ -103,11 +107,11 @@ def test_a_scenario_asks_the_class_first(operator: Page, open_page: Opener, demo
     operator.button("Go", exact=True).click()
     expect(page.find(".phone-result")).to_be_visible(timeout=40_000 * SCALE)
     # Nothing goes on while the class talks about the answer.
-    expect(operator.find(".play .play-state")).to_contain_text("waits for the lecturer")
+    expect(operator.find(".play .play-state")).to_contain_text("waiting for the lecturer")
     operator.open("/classroom")
-    expect(operator.find(".asked header")).to_contain_text(re.compile("[01] of 1 knew"))
+    expect(operator.find(".asked header")).to_contain_text(re.compile("[01] of 1 answered correctly"))
     expect(operator.find(".asked .right")).to_have_count(1)
     operator.open("/lab")
-    operator.button("Go on").click()
+    operator.button("Continue").click()
     expect(operator.find(".asked")).to_have_count(0)
     expect(operator.find(".play .play-state")).to_contain_text("passed", timeout=40_000 * SCALE)

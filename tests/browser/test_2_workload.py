@@ -1,4 +1,4 @@
-"""Tasks for the nodes: ordered on the lab's page, seen on the stage, cleared away."""
+"""Master-worker workload: ordered on the lab's page, seen on the stage, cleared away."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def test_tasks_are_ordered_done_and_cleared_away(
     stage.sees("somebody works", lambda: len(stage.in_state("alive")) >= 2)
     expect(stage.find(".load")).to_have_count(0)
     operator.open("/lab")
-    tasks, work = operator.tab.get_by_label("Tasks", exact=True), operator.tab.get_by_label("Each takes")
+    tasks, work = operator.tab.get_by_label("Tasks", exact=True), operator.tab.get_by_label("Time per task")
     tasks.fill("0")
     expect(operator.find(".workload-said")).to_have_text("Tasks: a whole number from 1 to 100,000.")
     expect(operator.button("Start", exact=True)).to_be_disabled()
@@ -32,12 +32,12 @@ def test_tasks_are_ordered_done_and_cleared_away(
     expect(stage.find(".load.is-lead .load-words")).to_have_text(re.compile(r"^\d+ (to hand out|waiting)$|^\d+$"))
     expect(stage.find(".load.is-worker .load-words").first).to_have_text(re.compile(r"^\d+ (queued )?· [\d.]+/s$"))
     expect(stage.find(".stage-note")).to_contain_text(re.compile(r"of 300 tasks are done"))
-    expect(operator.find(".workload-now")).to_have_text("300 of 300 done, all of them", timeout=30_000 * SCALE)
-    expect(operator.find(".workload-check")).to_have_text("300 tasks checked. None is lost or done twice.")
+    expect(operator.find(".workload-now")).to_have_text("300 of 300 done, complete", timeout=30_000 * SCALE)
+    expect(operator.find(".workload-check")).to_have_text("300 tasks checked. None was lost or duplicated.")
     expect(stage.find(".load")).to_have_count(0)
     with demo.zookeeper() as client:
         assert client.exists("/status").numChildren == 300
-    operator.button("Clear away").click()
+    operator.button("Clear").click()
     expect(operator.find(".workload-state")).to_have_count(0)
     with demo.zookeeper() as client:
         assert [client.get_children(path) for path in ("/tasks", "/assign", "/status")] == [[], [], []]

@@ -95,15 +95,15 @@ def test_a_lesson_with_ten_phones(lecturer: Page, open_page: Opener, chromium: B
     expect(lecturer.find(".wall-join")).to_contain_text(f"{PHONES} phones in line")
     first, second, third, fourth, *others = phones
     assert [phone for phone in phones if phone.leads()] == [first]
-    third.says(f"You watch {second.name}")
+    third.says(f"You watch your predecessor, {second.name}")
     assert faults(first.page) == faults(third.page) == []
 
     # The class predicts who leads next.
     lecturer.button("Ask a question").click()
     dialog = lecturer.find("dialog[open]")
-    dialog.get_by_label("Question", exact=True).fill("Who leads next?")
-    dialog.get_by_label("Answer a").fill("The newest")
-    dialog.get_by_label("Answer b").fill("The next lowest number")
+    dialog.get_by_label("Question", exact=True).fill("Who is the next leader?")
+    dialog.get_by_label("Option a").fill("The newest")
+    dialog.get_by_label("Option b").fill("The next lowest number")
     dialog.get_by_role("button", name=re.compile("^Ask")).click()
     for phone in phones:
         phone.page.find(".phone-options button", "newest" if phone is first else "lowest").click()
@@ -114,8 +114,8 @@ def test_a_lesson_with_ten_phones(lecturer: Page, open_page: Opener, chromium: B
     first.press("Crash")
     first.says("You are silent")
     second.says("You lead")
-    second.says(f"Of {PHONES - 1} phones only yours was woken")
-    first.says(f"This woke {second.name}, and nobody else")
+    second.says(f"Of {PHONES - 1} phones, only yours was notified")
+    first.says(f"Only {second.name} was notified")
     assert not any("Your watch fired" in str(phone.tab.locator("main").text_content()) for phone in others)
     lecturer.find(".asked button", "The next lowest number").click()
     third.says("You were right")
@@ -124,7 +124,7 @@ def test_a_lesson_with_ten_phones(lecturer: Page, open_page: Opener, chromium: B
     # One in the middle leaves: the leader stays, and one phone watches another one.
     third.press("Leave")
     fourth.says("Your watch fired")
-    fourth.says(f"You watch {second.name}")
+    fourth.says(f"You watch your predecessor, {second.name}")
     assert second.leads()
 
     # A page is closed. After its session has expired, it finds itself at the end of the line.
@@ -132,12 +132,12 @@ def test_a_lesson_with_ten_phones(lecturer: Page, open_page: Opener, chromium: B
     sleeper.tab.goto("about:blank")
     last.says("Your watch fired")
     sleeper.tab.goto(f"{lecturer.base}/phone")
-    sleeper.says(f"You watch {last.name}")
+    sleeper.says(f"You watch your predecessor, {last.name}")
     sleeper.says("You have a new session")
     expect(sleeper.title).to_contain_text(f"You are {sleeper.name}")
 
     # The lecturer closes the class, and sends all away.
-    lecturer.button("Let no more in").click()
+    lecturer.button("Close the class").click()
     expect(lecturer.find(".wall-join")).to_contain_text("The class is closed")
     late = open_page(None, SCREEN)
     late.tab.goto(link)

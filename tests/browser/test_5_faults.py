@@ -182,25 +182,25 @@ def test_a_follower_that_hears_nothing_serves_nobody_until_it_is_healed(lab: Lab
 def test_the_labs_page_cuts_slows_and_heals_a_link(lab: Lab) -> None:
     page = lab.page.open("/lab")
     node = lab.all_in_line(2)[-1]
-    page.button(f"{node} and the servers: open").focus()
+    page.button(f"{node} and the servers: healthy").focus()
     page.tab.keyboard.press("Enter")
     form = page.find(".link-form")
     expect(form.get_by_role("heading")).to_contain_text(node)
-    form.get_by_label("For").select_option("30 s")
-    form.get_by_role("button", name="Cut").click()
-    expect(page.button(f"{node} and the servers: cut")).to_be_visible()
+    form.get_by_label("Duration").select_option("30 s")
+    form.get_by_role("button", name="Partition").click()
+    expect(page.button(f"{node} and the servers: partitioned")).to_be_visible()
     row = page.find(".fault-list li")
-    expect(row).to_contain_text(f"No packets pass between {node} and all servers")
+    expect(row).to_contain_text(f"Network partition between {node} and all servers")
     page.sees("it counts down", lambda: re.search(r"heals in (2\d|1\d) s", row.inner_text()))
     form.get_by_role("button", name="Heal").click()
-    expect(page.button(f"{node} and the servers: open")).to_be_visible()
-    page.button("server 1 to server 2: open").click()
+    expect(page.button(f"{node} and the servers: healthy")).to_be_visible()
+    page.button("server 1 to server 2: healthy").click()
     form.get_by_label("only from server 1").check()
-    form.get_by_label("Loses").fill("10")
+    form.get_by_label("Packet loss").fill("10")
     form.get_by_role("button", name="Slow").click()
     expect(page.button("server 1 to server 2: slow")).to_be_visible()
-    expect(page.button("server 2 to server 1: open")).to_be_visible()
-    expect(row).to_contain_text("+200 ms, loses 10%")
+    expect(page.button("server 2 to server 1: healthy")).to_be_visible()
+    expect(row).to_contain_text("+200 ms, 10% loss")
     row.get_by_role("button", name=re.compile("^Heal")).click()
     expect(page.find(".lab-part h2").first).to_have_text("No faults")
     expect(page.find(".memory")).to_contain_text("free")
@@ -225,7 +225,7 @@ def test_everything_is_healed_out_of_a_mess(lab: Lab) -> None:
     page.button("Heal everything").click()
     expect(page.find(".lab-part h2").first).to_have_text("No faults")
     expect(page.button("Heal everything")).to_be_disabled()
-    healed = "Healed: 2 faults of links, 1 process resumed, 1 server started."
+    healed = "Healed: 2 network faults, 1 process resumed, 1 server started."
     expect(page.find(".toast", healed)).to_contain_text(line[3])
     # It waits until the znodes of the dead one are gone.
     start.click()
@@ -244,16 +244,16 @@ def test_viewers_see_what_is_broken_and_can_do_nothing(lab: Lab, viewer: Page) -
     expect(viewer.find(".fault-list")).to_contain_text(node)
     expect(viewer.button("Heal everything")).to_have_count(0)
     expect(viewer.find(".fault-list button")).to_have_count(0)
-    expect(viewer.button("Add ten")).to_have_count(0)
+    expect(viewer.button("Add 10 nodes")).to_have_count(0)
 
 
 def add_ten(lab: Lab) -> None:
-    """Add ten nodes with the page's button. More than 40 are refused."""
+    """Add 10 nodes nodes with the page's button. More than 40 are refused."""
     before, running = len(lab.nodes()), lab.topic("lab")["nodes"]
     refused = lab.post("nodes", {"count": 40 - running + 1})
     assert refused.status == 409 and f"Add at most {40 - running}" in refused.value["problem"]["hint"]
     page = lab.page.open("/lab")
-    page.button("Add ten").click()
+    page.button("Add 10 nodes").click()
     lab.all_in_line(before + 10)
     page.sees("they are counted", lambda: f"{running + 10} of at most 40" in page.find(".adding").first.inner_text())
     page.open()

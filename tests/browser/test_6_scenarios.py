@@ -20,7 +20,7 @@ def row(page: Page, title: str) -> Locator:
 
 def ready(page: Page) -> None:
     """Whatever tests before this one left has to settle."""
-    expect(page.button("Run: Which watch sees what")).to_be_enabled(timeout=60_000 * SCALE)
+    expect(page.button("Run: Watch types")).to_be_enabled(timeout=60_000 * SCALE)
 
 
 def no_hold(page: Page) -> None:
@@ -65,17 +65,19 @@ def test_a_scenario_is_run_and_told_step_by_step(operator: Page, viewer: Page, d
     expect(play.locator(".play-steps > li").nth(1)).to_contain_text("with SIGTERM, so that it closes its session")
     # The page of the figure says where it is, beside what it does there.
     line = viewer.find(".scenario-line")
-    expect(line).to_contain_text("Wait until its session ends", timeout=20_000 * SCALE)
+    expect(line).to_contain_text("Wait for its session to expire", timeout=20_000 * SCALE)
     viewer.sees(
         "the figure shows the silent session", lambda: any(" left" in node["says"] for node in viewer.nodes().values())
     )
     line.get_by_role("button", name="All steps").click()
     expect(viewer.find(".play .play-steps > li").nth(1)).to_contain_text("with SIGTERM, so that it closes its session")
     expect(play.locator(".play-state")).to_contain_text("passed", timeout=40_000 * SCALE)
-    expect(play.locator(".play-words")).to_have_text("7 facts checked, all as expected.")
+    expect(play.locator(".play-words")).to_have_text("7 checks passed.")
     facts = play.locator(".play-facts > li")
     assert facts.count() == 7 and play.locator('.play-facts > li[data-holds="false"]').count() == 0
-    expect(facts.filter(has_text="Clients woken by the kill")).to_contain_text("Clients woken by the kill: 1")
+    expect(facts.filter(has_text="Clients notified after the kill")).to_contain_text(
+        "Clients notified after the kill: 1"
+    )
     assert play.locator('.play-steps > li:not([data-state="done"])').count() == 0
     expect(row(operator, "Kill the leader").locator(".scenario-last")).to_have_text("passed")
     assert standing(demo) == before
@@ -89,12 +91,12 @@ def test_an_end_stands_until_it_is_put_back(operator: Page, viewer: Page, demo: 
     ready(operator)
     before = standing(demo)
     expect(operator.find(".scenario-wish")).to_be_in_viewport()
-    operator.button("Run: Kinds of znode").click()
-    play = operator.find(".play").filter(has_text="Kinds of znode")
+    operator.button("Run: Znode types").click()
+    play = operator.find(".play").filter(has_text="Znode types")
     expect(play.locator(".play-state")).to_contain_text("end state kept", timeout=60_000 * SCALE)
     expect(play.locator(".play-state time")).to_have_text(re.compile(r"^(10:00|9:\d\d)$"))
     begun = play.locator(".play-steps > li")
-    assert begun.count() == 7 and "Put everything back" not in begun.last.inner_text()
+    assert begun.count() == 7 and "Reset the lab" not in begun.last.inner_text()
     expect(operator.button("Run: Kill the leader")).to_be_disabled()
     line = viewer.find(".scenario-line")
     expect(line).to_contain_text("end state kept")
@@ -102,7 +104,7 @@ def test_an_end_stands_until_it_is_put_back(operator: Page, viewer: Page, demo: 
     expect(viewer.row("/scenario")).to_be_visible()
     assert "scenario" in standing(demo)[0]
     operator.tab.keyboard.press("c")
-    expect(operator.find(".slot-story .scenario-line")).to_contain_text("facts checked, all as expected.")
+    expect(operator.find(".slot-story .scenario-line")).to_contain_text("checks passed.")
     operator.find(".scenario-line").get_by_role("button", name="Reset").click()
     expect(operator.find(".scenario-line")).to_contain_text("passed", timeout=60_000 * SCALE)
     assert standing(demo) == before

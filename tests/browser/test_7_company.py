@@ -102,11 +102,11 @@ def test_whole_tasks_are_done_while_processes_are_killed_all_the_time(chromium: 
 
     def play() -> bool:
         ann.open("/lab").find(".scenario-wish input").uncheck()
-        run = ann.button("Run: Kinds of znode")
+        run = ann.button("Run: Znode types")
         expect(run).to_be_enabled(timeout=60_000 * SCALE)
         run.click()
         expect(run).to_be_enabled(timeout=60_000 * SCALE)
-        return ann.find('.play[data-state="passed"]', "Kinds of znode").count() > 0
+        return ann.find('.play[data-state="passed"]', "Znode types").count() > 0
 
     with company.disturbed() as killed, company.zookeeper() as client:
         ann.sees("a scenario that no killed bridge ends", play, 120)

@@ -300,7 +300,7 @@ async def test_what_makes_no_sense_is_refused_and_nothing_is_done(
 
 async def test_refusals_say_why(bench: Bench) -> None:
     problem = await bench.refused("node.kill", id="node-2")
-    assert problem.message == "node-2 cannot be killed: its process has ended (kill -9)."
+    assert problem.message == "node-2 cannot be killed: its process has exited (kill -9)."
 
 
 async def test_a_kill_that_would_break_the_quorum(bench: Bench) -> None:
@@ -321,8 +321,8 @@ async def test_a_cut_that_would_part_the_quorum_is_asked_about(bench: Bench) -> 
         refused = await bench.refused("link.cut", **ends)
         assert refused.code == "would-lose-quorum" and bench.trail == []
         assert refused.message == (
-            "At most 1 of 3 servers would still hear each other, and a quorum needs 2. "
-            "No change would be possible until the link is healed."
+            "At most 1 of 3 servers could still reach each other, and a quorum needs 2. "
+            "Writes would fail until the partition heals."
         )
         assert (await bench.call("link.cut", **ends, force=True)).value == {"fault": "f1"}
     for ends in ({"from": "server-2", "to": "server-3"}, {"from": "node-1", "to": "ensemble"}):
@@ -337,7 +337,8 @@ async def test_a_server_is_not_killed_unasked_while_another_is_cut_off(bench: Be
     bench.cluster_state.cuts = [("server-3", "server-1"), ("server-3", "server-2")]
     refused = await bench.refused("server.kill", id="2")
     assert (
-        refused.code == "would-lose-quorum" and "only 1 of 3 servers would serve and hear each other" in refused.message
+        refused.code == "would-lose-quorum"
+        and "only 1 of 3 servers would be up and connected to each other" in refused.message
     )
     assert bench.trail == []
     assert (await bench.call("server.kill", id="3")).problem is None, "it is no loss"

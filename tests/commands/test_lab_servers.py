@@ -114,8 +114,8 @@ async def test_one_that_does_not_follow_is_undone(state: str, monkeypatch: pytes
     world = World()
     world.heard, world.processes = [JoiningServer(reason="connection refused at its client port 2004")], {"4": state}
     problem = await refused(lambda: world.server_commands.add("participant", world.ask))
-    assert problem.code == "failed" and "it ended the process and deleted its files" in problem.message
-    assert ("ended by itself" if state else "connection refused") in problem.message
+    assert problem.code == "failed" and "it stopped the process and deleted its files" in problem.message
+    assert ("exited unexpectedly" if state else "connection refused") in problem.message
     assert "logs/server-4.log" in problem.hint
     assert world.done[-2:] == ["server-4 undone", "end server-4"] and "reconfig 4" not in world.done
 
@@ -124,7 +124,7 @@ async def test_one_that_the_ensemble_refuses_is_undone() -> None:
     world = World()
     world.refuses = Problem("acl-denied", "The bridge may not.")
     problem = await refused(lambda: world.server_commands.add("observer", world.ask))
-    assert problem.code == "acl-denied" and problem.message.startswith("The bridge may not. Zooscope has undone this")
+    assert problem.code == "acl-denied" and problem.message.startswith("The bridge may not. Zooscope rolled back")
     assert world.done[-2:] == ["server-4 undone", "end server-4"]
 
 
@@ -184,7 +184,7 @@ async def test_one_is_wiped(comes_back: bool, monkeypatch: pytest.MonkeyPatch) -
 async def test_the_last_copy_of_the_data_is_not_wiped() -> None:
     world = World(THREE.splitlines()[0] + "\n")
     problem = await refused(lambda: world.server_commands.wipe("1", lambda: world.wipe_server("server-1")))
-    assert problem.code == "would-lose-quorum" and "all data would be lost" in problem.message and world.done == []
+    assert problem.code == "would-lose-quorum" and "would lose all data" in problem.message and world.done == []
     assert (
         await refused(lambda: world.server_commands.wipe("9", lambda: world.wipe_server("9")))
     ).code == "no-such-server"

@@ -34,8 +34,8 @@ def test_what_is_within_bounds(wanted: Start) -> None:
 @pytest.mark.parametrize(
     ("wanted", "words"),
     [
-        (Start(), "either the number of tasks"),
-        (Start(5, rate=5), "or the number of tasks a second"),
+        (Start(), "either 'tasks'"),
+        (Start(5, rate=5), "or 'rate'"),
         (Start(100_001), "'tasks' is 100001. It must be from 0 to 100,000"),
         (Start(-1), "'tasks' is -1"),
         (Start(rate=2_001), "'rate' is 2001"),
@@ -43,7 +43,7 @@ def test_what_is_within_bounds(wanted: Start) -> None:
         (Start(rate=1, seconds=601), "'seconds' is 601"),
         (Start(1, work=60_001), "'work' is 60001"),
         (Start(1, work=-1), "'work' is -1"),
-        (Start(rate=500, seconds=600), "300,000 tasks. A workload can have 100,000"),
+        (Start(rate=500, seconds=600), "300,000 tasks. The limit is 100,000"),
     ],
 )
 def test_what_is_not(wanted: Start, words: str) -> None:

@@ -52,7 +52,7 @@ Join = Callable[..., Student]
 def test_a_chain_is_right_also_when_who_leads_goes(lens: Lens, join: Join) -> None:
     line = [join(students.chain) for _ in range(3)]
     lens.says(line[0], "right", "leads")
-    lens.says(line[2], "right", f"Watches {line[1].own}")
+    lens.says(line[2], "right", f"Watches its predecessor, {line[1].own}")
     line[0].close()
     lens.says(line[1], "right", "leads")
     line[1].close()
@@ -64,13 +64,13 @@ def test_there_are_several_ways_to_watch_the_one_just_ahead(
     lens: Lens, join: Join, how: Callable[[Student], None]
 ) -> None:
     leader, middle, last = join(students.chain), join(students.chain), join(how)
-    lens.says(last, "right", f"Watches {middle.own}")
+    lens.says(last, "right", f"Watches its predecessor, {middle.own}")
     leader.close()
     lens.says(middle, "right", "leads")
     last.client.exists("/elsewhere")
     time.sleep(REST / 1000)  # the time after which it would be blamed
     last.client.exists("/elsewhere")
-    lens.says(last, "right", f"Watches {middle.own}")
+    lens.says(last, "right", f"Watches its predecessor, {middle.own}")
     middle.close()
     lens.says(last, "right", "leads")
 
@@ -110,20 +110,20 @@ def test_who_has_lost_a_znode_does_not_get_that_of_another_with_the_same_name(
     students.chain(after)
     assert after.own == before.own
     lens.says(after, "right", "leads")
-    lens.says(before, "unknown", "no election")
+    lens.says(before, "unknown", "not in an election")
     after.close()
 
 
 @pytest.mark.parametrize(
     ("mistake", "words"),
     [
-        (students.herd, "Watches all children: each change wakes it"),
-        (students.persistent, "Made a persistent znode"),
+        (students.herd, "Watches all children, which causes a herd effect"),
+        (students.persistent, "Created a persistent znode"),
         *(
             pytest.param(mistake, words, marks=pytest.mark.thorough)
             for mistake, words in (
-                (students.first, "and not {}, the one just ahead"),
-                (students.nobody, "Watches nobody: it will never learn that {} is gone"),
+                (students.first, "instead of its predecessor, {}"),
+                (students.nobody, "Has no watch, so it will never notice when {} is deleted"),
             )
         ),
     ],
@@ -139,22 +139,22 @@ def test_a_mistake_is_told(lens: Lens, join: Join, mistake: Callable[[Student], 
 @pytest.mark.thorough
 def test_who_does_not_look_before_it_leads_is_told(lens: Lens, join: Join) -> None:
     leader, middle, last = join(students.chain), join(students.chain), join(students.blind)
-    lens.says(last, "right", f"Watches {middle.own}")
+    lens.says(last, "right", f"Watches its predecessor, {middle.own}")
     middle.close()
     assert last.leads.wait(20)
-    lens.says(last, "wrong", f"{middle.own} went, and did not look who is left")
+    lens.says(last, "wrong", f"{middle.own} was deleted, without listing the candidates again")
     lens.says(leader, "right", "leads")
 
 
 def test_an_old_znode_in_line_is_told(lens: Lens, join: Join) -> None:
     """After the connection broke, and after the whole process did."""
     one = join(students.again)
-    lens.says(one, "wrong", "came back, and left its old znode")
+    lens.says(one, "wrong", "restarted, and left its stale znode")
     command = [sys.executable, "-m", "tests.integration.students", "chain", lens.address, PATH, "ann"]
     with subprocess.Popen(command, stdout=subprocess.PIPE) as ann:
         assert ann.stdout is not None and ann.stdout.readline() == b"joined\n"
         ann.kill()
-    lens.says(join(students.chain, "ann"), "wrong", "came back, and left its old znode")
+    lens.says(join(students.chain, "ann"), "wrong", "restarted, and left its stale znode")
 
 
 def test_kazoos_recipes_are_not_blamed(lens: Lens, ensemble: RunningEnsemble) -> None:

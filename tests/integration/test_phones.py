@@ -167,13 +167,13 @@ async def test_a_class_that_begins_again_tells_of_its_own_phones(line: Line, ens
 async def test_a_full_class_gives_places_of_closed_pages_to_others(line: Line, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(phones, "MOST", 3)
     names = await joined(line, 3)
-    with pytest.raises(Refused, match="no room"):
+    with pytest.raises(Refused, match="class is full"):
         line.join(LOGINS[3])
     closed, *others = in_order(line)
     line.phone(names[closed]).asked = clock() - QUIET - 1
     new = line.join(LOGINS[3])
     await until("the new one has the place", lambda: in_order(line) == [*others, new] and is_chain(line, 3))
-    with pytest.raises(Refused, match="no room"):
+    with pytest.raises(Refused, match="class is full"):
         line.join(LOGINS[4])
     line.phone(names[others[0]]).asked = clock() - QUIET - 1
     line.phone(names[others[0]]).fall_silent("asleep")
@@ -195,7 +195,7 @@ async def test_one_tab_joins_while_another_one_leaves(line: Line) -> None:
 
 async def test_a_class_goes_on_after_its_process_was_killed(line: Line) -> None:
     names = await joined(line, 3)
-    line.poll.ask(Ask("Who leads next?", ["maple", "otter"]))
+    line.poll.ask(Ask("Who is the next leader?", ["maple", "otter"]))
     question = line.value().question
     assert question is not None
     line.poll.answer(Answer(LOGINS[0], question.id, "b"))

@@ -11,11 +11,11 @@ import pytest
 
 from tests.integration.ensemble import SCALE
 from zkbridge.lab import faults
-from zkbridge.lab.faults import ENSEMBLE, LIMIT, Faults
+from zkbridge.lab.faults import ENSEMBLE, Faults
 from zkbridge.lab.links import LinkState
 from zkbridge.lab.network import Network, NoNetwork
 from zkbridge.launcher.readiness import until
-from zkbridge.model.process_log import Record
+from zkbridge.model.process_log import TIME_LIMIT, Record
 from zkbridge.protocol.base import Refused
 
 CUT = LinkState(cut=True)
@@ -122,7 +122,7 @@ async def test_a_fault_ends_by_itself(keeper: Keeper) -> None:
     await keeper.faults.cut("node-1", "server-1", True, 1, "ann")
     await undone(keeper)
     assert keeper.network.states == {} and keeper.faults.going == []
-    assert keeper.kinds() == [("fault", "node-1", "ann"), ("healed", "node-1", LIMIT)]
+    assert keeper.kinds() == [("fault", "node-1", "ann"), ("healed", "node-1", TIME_LIMIT)]
 
 
 async def test_cut_and_slow_at_once_are_both(keeper: Keeper) -> None:
@@ -132,7 +132,7 @@ async def test_cut_and_slow_at_once_are_both(keeper: Keeper) -> None:
     assert keeper.network.states == {"node-1>server-1": LinkState(cut=True, latency=100), "server-1>node-1": slow}
     with pytest.raises(Refused, match="latency"):
         await keeper.faults.slow("node-1", "server-1", True, None, "ann", LinkState(latency=1e9))
-    with pytest.raises(Refused, match="would not slow"):
+    with pytest.raises(Refused, match="at least one nonzero setting"):
         await keeper.faults.slow("node-1", "server-1", True, None, "ann", LinkState())
 
 
@@ -153,7 +153,7 @@ async def test_a_part_is_healed_and_the_rest_stays_cut_as_long(keeper: Keeper) -
     }
     await keeper.faults.heal("node-1", "server-1", False, "ann")
     assert keys(keeper.network.states) == {"server-1>node-1", "node-1>server-3", "server-3>node-1"}
-    with pytest.raises(Refused, match="is not broken"):
+    with pytest.raises(Refused, match="has no fault"):
         await keeper.faults.heal("node-2", ENSEMBLE, True, "ann")
 
 
@@ -186,8 +186,8 @@ async def test_a_pause_ends_by_itself(keeper: Keeper) -> None:
     assert keeper.signals == [("node-1", signal.SIGCONT)] and keeper.faults.going == []
     assert [(r.kind, r.action, r.by) for r in keeper.said] == [
         ("fault", "node.pause", "ann"),
-        ("asked", "node.resume", LIMIT),
-        ("healed", "node.pause", LIMIT),
+        ("asked", "node.resume", TIME_LIMIT),
+        ("healed", "node.pause", TIME_LIMIT),
     ]
 
 
@@ -213,7 +213,7 @@ async def test_a_server_that_takes_its_time_to_end_is_started_when_it_has(keeper
     keeper.faults.exited("server-2")
     await asyncio.sleep(0)
     assert "server-2" in keeper.running and keeper.faults.going == []
-    assert keeper.kinds()[1:] == [("asked", "server-2", LIMIT), ("healed", "server-2", "")]
+    assert keeper.kinds()[1:] == [("asked", "server-2", TIME_LIMIT), ("healed", "server-2", "")]
 
 
 async def test_a_start_that_fails_is_tried_once_more(keeper: Keeper, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -286,7 +286,7 @@ async def test_all_else_is_healed_where_something_cannot_be(keeper: Keeper) -> N
         await keeper.faults.heal_all("bob")
     problem = refused.value.problem
     assert problem.code == "unknown" and problem.message == (
-        "The lab's relay did not answer within 3 s. 1 more could not be repaired. Everything else was healed."
+        "The lab's relay did not answer within 3 s. 1 more could not be healed. Everything else was healed."
     )
     assert keeper.signals == [("node-2", signal.SIGCONT)] and "server-3" in keeper.running
 

@@ -67,7 +67,7 @@ async def test_a_relay_that_hears_nothing_is_said(tmp_path: Path, monkeypatch: p
     monkeypatch.setattr(room, "WITHIN", 0.05)
     network = Network(tmp_path, tmp_path)
     network.begin(plan(tmp_path, 1))
-    with pytest.raises(NoNetwork, match="did not answer"):
+    with pytest.raises(NoNetwork, match="did not respond"):
         await network.add_nodes([1])
     assert network.nodes == set()
     with contextlib.suppress(NoNetwork):

@@ -21,7 +21,7 @@ def asked(poll: Poll) -> Question:
 
 def test_an_answer_can_be_changed_until_it_happens_and_only_then_the_right_one_is_told() -> None:
     poll = Poll()
-    poll.ask(Ask("Who leads next?", ["The newest", "The next lowest number"]))
+    poll.ask(Ask("Who is the next leader?", ["The newest", "The next lowest number"]))
     ident = asked(poll).id
     for login, option in (("ann", "a"), ("ann", "b"), ("ben", "a"), ("a viewer without a phone", "b")):
         poll.answer(Answer(login, ident, option))

@@ -113,7 +113,7 @@ def test_a_maker_of_nodes_knows_variants(tmp_path) -> None:  # type: ignore[no-u
     (herd,) = maker.next(1, 1, None, "herd")
     assert (usual.group, herd.group) == ("", HERD.election)
     assert "--variant" not in usual.command and herd.command[-2:] == ["--variant", "herd"]
-    with pytest.raises(Refused, match="no variant 'flock'"):
+    with pytest.raises(Refused, match="Unknown node variant 'flock'"):
         maker.next(2, 1, None, "flock")
 
 

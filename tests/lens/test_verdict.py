@@ -36,4 +36,4 @@ def test_who_saw_only_one_ahead_need_not_look_again() -> None:
 def test_who_waits_for_a_persistent_znode_is_told_so() -> None:
     client = seen(SeenLine({OWN: "ephemeral"}, looked=1), data={MIDDLE})
     judged = judge(client, OWN, Line([LINE[0], Place(MIDDLE, 0), LINE[2]]))
-    assert judged is not None and judged.verdict == "right" and "until somebody deletes it" in judged.says
+    assert judged is not None and judged.verdict == "right" and "until it is deleted" in judged.says

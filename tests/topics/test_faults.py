@@ -6,8 +6,8 @@ from tests.topics.world import World
 from zkbridge.topics import lab
 
 COST = (
-    "At most 1 of 3 servers would still hear each other, and a quorum needs 2. "
-    "No change would be possible until the link is healed."
+    "At most 1 of 3 servers could still reach each other, and a quorum needs 2. "
+    "Writes would fail until the partition heals."
 )
 
 

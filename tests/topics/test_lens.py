@@ -178,12 +178,12 @@ def test_a_client_may_wait_before_it_looks(right: Ensemble) -> None:
     slow = Client(right)
     own = slow.join()
     right.wait(6)
-    slow.says("unknown", f"If it does not look again, it never learns that {two} is gone")
+    slow.says("unknown", f"Unless it polls, it will not notice when {two} is deleted")
     slow.chain(own)
     slow.says("right", two)
     second.leave(two)
     right.wait(6)
-    slow.says("unknown", "has not looked yet who is left")
+    slow.says("unknown", "has not listed the candidates yet")
     slow.chain(own)
     slow.says("right", one)
     slow.connect()
@@ -207,7 +207,7 @@ def test_who_asks_again_and_again_is_not_said_to_learn_nothing(ensemble: Ensembl
         ensemble.blamed.clear()  # before its second look, nobody knows that one who looks so rarely will look again
     for _ in range(5):
         client.line()
-        client.says("unknown", f"looks again and again: it learns late that {one} is gone")
+        client.says("unknown", f"Polls instead of watching, so it will be slow to notice when {one} is deleted")
         ensemble.wait(pause)
     first.leave(one)
     client.line()
@@ -237,7 +237,7 @@ def test_another_session_may_watch_for_it(right: Ensemble) -> None:
     holder.line()
     watcher.chain(own)
     right.wait(20)
-    holder.says("unknown", f"another session from its address watches {one}")
+    holder.says("unknown", f"another session from the same host watches {one}")
     first.leave(one)
     watcher.line()
     right.wait(20)
@@ -272,8 +272,8 @@ def test_a_registry_is_no_election(right: Ensemble) -> None:
     for name in clients[2].line(watch=True):
         clients[2].exists(name)
     right.wait(20)
-    clients[0].says("unknown", "nothing tells")
-    clients[2].says("unknown", "In an election that is a mistake")
+    clients[0].says("unknown", "do not look like an election")
+    clients[2].says("unknown", "That is a mistake in an election")
     assert len(names) == 3
 
 
@@ -303,7 +303,7 @@ def test_who_writes_the_same_as_others_is_not_taken_for_one_that_crashed(right: 
     late = Client(right)
     late.chain(late.join(b"host-7"))
     right.wait(4)
-    late.says("unknown", "may be its own old znode")
+    late.says("unknown", "may be its own stale znode")
 
 
 def test_who_deletes_its_old_znode_after_it_came_back_is_right(right: Ensemble) -> None:
@@ -330,7 +330,7 @@ def test_who_counts_down_its_own_list_knows_that_it_leads(right: Ensemble) -> No
         client.says("right", name)
         other.leave(name)
     right.wait(20)
-    client.says("unknown", "That is right if it had seen nobody else ahead")
+    client.says("unknown", "That is correct if it had seen no other candidate ahead")
 
 
 class Person:
@@ -458,22 +458,26 @@ def joins_again(client: Client, own: str, line: list[str]) -> None:
 @pytest.mark.parametrize(
     ("mistake", "words"),
     [
-        (herd, "Watches all children: each change wakes it. Watch only the one just ahead."),
-        (herd_in_chain, "Watches all children: each change wakes it."),
-        (first, "Watches c_0000000000 and not c_0000000002, the one just ahead of it. Watch only the one just ahead."),
+        (herd, "Watches all children, which causes a herd effect. Watch only the predecessor."),
+        (herd_in_chain, "Watches all children, which causes a herd effect."),
+        (first, "Watches c_0000000000 instead of its predecessor, c_0000000002. Watch only the predecessor."),
         (
             nobody,
-            "Watches nobody: it will never learn that c_0000000002 is gone. If it leads, that is wrong: c_0000000000",
+            "Has no watch, so it will never notice when c_0000000002 is deleted. "
+            "It must not act as the leader: c_0000000000",
         ),
-        (itself, "Watches only c_0000000003: it will never learn that c_0000000002 is gone."),
-        (never_looks, "Watches nobody: it will never learn that c_0000000002 is gone."),
-        (too_late, "c_0000000002 went, and did not look who is left before it led, though c_0000000000 is still ahead"),
-        (blind, "c_0000000002 went, and did not look who is left before it led, though c_0000000000 is still ahead"),
+        (itself, "Watches only c_0000000003, so it will never notice when c_0000000002 is deleted."),
+        (never_looks, "Has no watch, so it will never notice when c_0000000002 is deleted."),
+        (
+            too_late,
+            "c_0000000002 was deleted, without listing the candidates again, although c_0000000000 is still ahead",
+        ),
+        (blind, "c_0000000002 was deleted, without listing the candidates again, although c_0000000000 is still ahead"),
         (
             lucky,
-            "c_0000000002 went, and did not look who is left before it led, though it had seen others ahead. Look who",
+            "c_0000000002 was deleted, without listing the candidates again, although it had seen others ahead. List",
         ),
-        (joins_again, "Crashed, came back, and left its old znode c_0000000003 in line. Look for it"),
+        (joins_again, "Reconnected or restarted, and left its stale znode c_0000000003 in the election. Check for"),
     ],
 )
 def test_a_mistake_is_told(ensemble: Ensemble, mistake: Callable[[Client, str, list[str]], None], words: str) -> None:
@@ -496,16 +500,26 @@ def test_a_mistake_is_not_mended_by_others(ensemble: Ensemble) -> None:
     for other, name in line[1:]:
         other.leave(name)
     ensemble.wait(4)
-    client.says("wrong", "and not c_0000000002")
+    client.says("wrong", "instead of its predecessor, c_0000000002")
 
 
 @pytest.mark.parametrize(
     ("prefixes", "gone", "words"),
     [
-        (["m_", "z_", "n_"], 0, "Compares names as text, not by number: watches m_0000000000 and not z_0000000001"),
-        (["m_", "z_", "a_"], 0, "It may compare names as text, not by number: then it is first."),
-        (["c_"] * 11, 0, "Compares names as text, not by number: watches c_0000000001 and not c_0000000009"),
-        (["c_"] * 11, 9, "It may compare names as text, not by number: then it is first."),
+        (
+            ["m_", "z_", "n_"],
+            0,
+            "Sorts names as text, not by sequence number: "
+            "watches m_0000000000 instead of its predecessor, z_0000000001",
+        ),
+        (["m_", "z_", "a_"], 0, "It may be sorting names as text, which would put it first."),
+        (
+            ["c_"] * 11,
+            0,
+            "Sorts names as text, not by sequence number: "
+            "watches c_0000000001 instead of its predecessor, c_0000000009",
+        ),
+        (["c_"] * 11, 9, "It may be sorting names as text, which would put it first."),
     ],
 )
 def test_who_compares_names_as_text_is_told(ensemble: Ensemble, prefixes: list[str], gone: int, words: str) -> None:
@@ -521,7 +535,7 @@ def test_who_compares_names_as_text_is_told(ensemble: Ensemble, prefixes: list[s
         client.exists(names[at - 1])
     ensemble.wait(14)
     client.says("wrong", words)
-    client.says("wrong", "Compare the last ten digits.")
+    client.says("wrong", "Sort by the ten-digit sequence number.")
 
 
 def test_a_client_that_was_killed_is_known_by_what_it_alone_writes(ensemble: Ensemble) -> None:
@@ -533,7 +547,7 @@ def test_a_client_that_was_killed_is_known_by_what_it_alone_writes(ensemble: Ens
     after = Client(ensemble)
     after.chain(after.join(b"ann"))
     ensemble.wait(4)
-    after.says("wrong", f"left its old znode {old} in line")
+    after.says("wrong", f"left its stale znode {old} in the election")
     before.leave(old)
     after.line()
     after.exists(line[0][1])

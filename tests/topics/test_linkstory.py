@@ -114,7 +114,7 @@ def test_the_leader_of_the_ensemble_is_cut_off() -> None:
 def test_a_slow_link() -> None:
     w = World().nodes(5)
     w.say("node-3", "fault", fault="f2", action="link.slow", by="ann", to="ensemble", latency=200, loss=10)
-    slow = "node-3's link with the ensemble was slowed down by ann: +200 ms, loses 10% (1)"
+    slow = "node-3's link with the ensemble was slowed down by ann: +200 ms, 10% loss (1)"
     assert w.last == f"{slow}."
     w.wait(3_000)
     w.say("node-3", "healed", fault="f2", action="link.slow", by="its time limit", to="ensemble")

@@ -506,7 +506,7 @@ def scenario(w: World) -> str:
     w.wait(5_000)
     w.play("holding", RESULT)
     w.wait(5_000)
-    w.play("resetting", RESULT, "Servers, nodes and tree are as they were before.")
+    w.play("resetting", RESULT, "Servers, nodes and znodes are back in their initial state.")
     w.start("node-4")
     w.play("passed")
     w.wait(500)

@@ -12,7 +12,7 @@ LESSON = {
     "classroom.close": {},
     "classroom.end": {},
     "classroom.show": {"url": "/znodes"},
-    "classroom.question": {"text": "Who leads next?", "options": ["maple", "otter"]},
+    "classroom.question": {"text": "Who is the next leader?", "options": ["maple", "otter"]},
     "classroom.question.close": {},
     "classroom.question.skip": {},
 }

@@ -25,9 +25,7 @@ LONGEST = 3_600
 def only(params: dict[str, Any], *allowed: str) -> None:
     """Raise `Refused` for a parameter that is not ``allowed``."""
     for name in params.keys() - set(allowed):
-        raise Refused(
-            "bad-request", f"There is no parameter {name[:80]!r}.", f"Allowed: {', '.join(allowed) or 'none'}."
-        )
+        raise Refused("bad-request", f"Unknown parameter {name[:80]!r}.", f"Allowed: {', '.join(allowed) or 'none'}.")
     if not isinstance(params.get("force", False), bool):
         raise Refused("bad-request", "The parameter 'force' must be true or false.")
 
@@ -38,8 +36,8 @@ def end_of_link(params: dict[str, Any], name: str) -> str:
     if not isinstance(end, str) or not end or len(end) > 40:
         raise Refused(
             "bad-request",
-            f"The parameter {name!r} is missing or is not an end of a link.",
-            "An end is 'ensemble', 'server-2' or 'node-3'.",
+            f"The parameter {name!r} is missing or is not a link endpoint.",
+            "An endpoint looks like 'ensemble', 'server-2' or 'node-3'.",
         )
     return end
 
@@ -56,7 +54,7 @@ def seconds_of(params: dict[str, Any]) -> float | None:
 def figure(params: dict[str, Any], name: str) -> float:
     value = params[name]
     if not isinstance(value, int | float) or isinstance(value, bool) or not 0 <= value <= 1e9:
-        raise Refused("bad-request", f"The parameter {name!r} must be a number, 0 or more.")
+        raise Refused("bad-request", f"The parameter {name!r} must be a non-negative number.")
     return value
 
 
@@ -65,8 +63,8 @@ def ident_of(params: dict[str, Any]) -> str:
     if not isinstance(ident, str) or not ident:
         raise Refused(
             "bad-request",
-            "The parameter 'id' is missing or is not text.",
-            "The topics stage and ensemble have the ids.",
+            "The parameter 'id' is missing or is not a string.",
+            "Use the ID of a node, such as 'node-3', or of a server, such as '2'.",
         )
     return ident
 
@@ -135,11 +133,11 @@ class LabCommands:
         only(call.params, "count", "variant")
         count = call.params.get("count", 1)
         if not isinstance(count, int) or isinstance(count, bool) or not 1 <= count <= MOST_AT_ONCE:
-            raise Refused("bad-request", f"The parameter 'count' must be a whole number from 1 to {MOST_AT_ONCE}.")
+            raise Refused("bad-request", f"The parameter 'count' must be an integer from 1 to {MOST_AT_ONCE}.")
         variant = call.params.get("variant", "")
         if not isinstance(variant, str):
             raise Refused(
-                "bad-request", "The parameter 'variant' must be text.", "The variants are 'chain' and 'herd'."
+                "bad-request", "The parameter 'variant' must be a string.", "The variants are 'chain' and 'herd'."
             )
         lab = self._need_lab()
         self._ask("", call)
@@ -176,7 +174,9 @@ class LabCommands:
         assert isinstance(stage, Stage)
         node = stage.nodes.get(ident)
         if node is None:
-            raise Refused("no-such-node", f"There is no node {ident[:80]!r}.", "It may be gone. Check the figure.")
+            raise Refused(
+                "no-such-node", f"There is no node {ident[:80]!r}.", "It may have been removed. Check the diagram."
+            )
         if action == "dismiss":
             if action not in node.actions:
                 raise Refused("invalid-state", f"{node.name} is {node.state}. Only dead nodes can be dismissed.")
@@ -254,7 +254,7 @@ class LabCommands:
     @property
     def _lab_servers(self) -> LabServerCommands:
         if self._server_commands is None:
-            raise Refused("no-lab", "This Zooscope has no ensemble to change.")
+            raise Refused("no-lab", "This cluster is not a lab, so servers cannot be added or removed.")
         return self._server_commands
 
     def _keep_quorum(self, ensemble: Ensemble, server: Server) -> None:
@@ -263,13 +263,12 @@ class LabCommands:
         rule, rest = Rule.of(ensemble.servers.values()), serving - {server.id}
         left = rule.together(rest, leader, cut)
         if server.id in serving and rule.holds(rule.together(serving, leader, cut)) and not rule.holds(left):
-            hear = " and hear each other" if rule.holds(rest) else ""
+            hear = " and connected to each other" if rule.holds(rest) else ""
             raise Refused(
                 "would-lose-quorum",
-                f"Without server {server.id} only {rule.counted(left)} of {rule.size} {rule.unit} would "
-                f"serve{hear}, and the ensemble needs {rule.needs}. No change would be possible until a "
-                "server is started again.",
-                "Start another server first, or confirm that you want this.",
+                f"Without server {server.id}, only {rule.counted(left)} of {rule.size} {rule.unit} would be up{hear}, "
+                f"and a quorum needs {rule.needs}. Writes would fail until a server is restarted.",
+                "Start another server first, or confirm to proceed anyway.",
             )
 
     def _keep_together(self, origin: str, to: str, both: bool) -> None:
@@ -280,7 +279,7 @@ class LabCommands:
         more = pairs(ways(origin, to, both, servers))
         words = cost(rule, self._serving(ensemble), ensemble.leader, self._cut(), more)
         if words:
-            raise Refused("would-lose-quorum", words, "Heal another link first, or confirm that you want this.")
+            raise Refused("would-lose-quorum", words, "Heal another link first, or confirm to proceed anyway.")
 
     def _serving(self, ensemble: Ensemble) -> set[str]:
         """Voters that serve. Those just ended or frozen count as down though no probe has missed them yet."""
@@ -333,5 +332,5 @@ _DONE = {
 def _standing(node: Node) -> str:
     """What a node is now, to say why an action makes no sense."""
     if node.state == "dead" or node.ended is not None:
-        return f"its process has ended{f' ({node.cause})' if node.cause else ''}"
+        return f"its process has exited{f' ({node.cause})' if node.cause else ''}"
     return "it is not paused" if node.state == "alive" else f"it is {node.state}"

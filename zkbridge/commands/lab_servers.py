@@ -97,12 +97,12 @@ class LabServerCommands:
                 raise Refused(
                     "no-such-server",
                     f"The configuration has no server {ident[:20]!r}.",
-                    f"It has: {', '.join(now.specs)}.",
+                    f"Members: {', '.join(now.specs)}.",
                 )
             if now.voters == [ident]:
                 raise Refused(
                     "would-lose-quorum",
-                    f"Only server {ident} has a vote. Without it, all data would be lost.",
+                    f"Server {ident} is the only voting member. Removing it would lose all data.",
                     "Add another server first.",
                 )
             await do()
@@ -129,18 +129,18 @@ class LabServerCommands:
     async def _until_it_follows(self, name: str, spec: ServerSpec) -> None:
         loop = asyncio.get_running_loop()
         give_up = loop.time() + STARTING
-        found = JoiningServer(reason="it was not asked")
+        found = JoiningServer(reason="it has not been probed")
         while loop.time() < give_up:
             found = await self._members.hear(spec)
             if found.mode in (*FOLLOWS, "leader"):
                 return
             if self._ensemble().processes.get(name.removeprefix("server-")) in ("stopped", "killed", "exited"):
-                raise Refused("failed", f"{name} ended by itself.", f"The log says why: logs/{name}.log.")
+                raise Refused("failed", f"{name} exited unexpectedly.", f"See logs/{name}.log.")
             await asyncio.sleep(PAUSE)
         raise Refused(
             "failed",
-            f"{name} does not follow the leader after {STARTING:g} s: {found.reason}.",
-            f"The log may say why: logs/{name}.log.",
+            f"{name} is not following the leader after {STARTING:g} s: {found.reason}.",
+            f"See logs/{name}.log.",
         )
 
     async def _undone(self, name: str, refused: Refused | LabError) -> Refused:
@@ -152,5 +152,5 @@ class LabServerCommands:
         except LabError as error:
             words = f"Its process may still run ({error.problem.message})."
         else:
-            words = "Zooscope has undone this: it ended the process and deleted its files."
+            words = "Zooscope rolled back: it stopped the process and deleted its files."
         return Refused(problem.code, f"{problem.message} {words}", problem.hint)

@@ -38,5 +38,5 @@ async def _pass_on(phones: LabClient | None, method: str, params: Params) -> Mes
     takes, answers = TAKES[method]
     wanted = read_params(params, takes)
     if phones is None:
-        raise Refused("no-lab", "Phones can take part only in a lab.", "Start one with `make demo`.")
+        raise Refused("no-lab", "The classroom is available only in a lab.", "Start one with `make demo`.")
     return msgspec.convert(await phones.ask(method, **msgspec.to_builtins(wanted)), answers)

@@ -100,7 +100,7 @@ class WorkloadCommands:
                 f"{unfinished:,} of its tasks are not finished" if unfinished else "its tasks are still being created"
             )
             raise Refused(
-                "invalid-state", f"A workload is already running: {left}.", "Wait until it ends, or clear it away."
+                "invalid-state", f"A workload is already running: {left}.", "Wait for it to finish, or clear it."
             )
         if any(root is not None and root.num_children for root in (roots.tasks, roots.assign, roots.status)):
             await self._empty()
@@ -154,7 +154,7 @@ class WorkloadCommands:
             try:
                 pause = await self.step()
             except (Refused, ZooKeeperError, TimeoutError) as problem:
-                log.debug("no tasks are created: %s", problem)
+                log.debug("Cannot create tasks: %s", problem)
                 pause = AGAIN
             if pause is not None:
                 await asyncio.sleep(pause)
@@ -190,7 +190,7 @@ class WorkloadCommands:
         if not self._lab:
             raise Refused(
                 "no-lab",
-                "This cluster was not started by a lab, so it has no nodes that work on tasks.",
+                "Workloads can run only in a lab.",
                 f"Start a lab with '{COMMAND} demo'.",
             )
 
@@ -248,8 +248,8 @@ class WorkloadCommands:
                     deleted += sum([await self._tried([one]) for one in batch])
         raise Refused(
             "invalid-state",
-            f"The workload was not cleared away completely within {CLEARING:g} s. {deleted:,} znodes were deleted.",
-            "Clear it away again.",
+            f"Clearing the workload timed out after {CLEARING:g} s. {deleted:,} znodes were deleted.",
+            "Clear it again.",
         )
 
     async def _tried(self, operations: Sequence[Sent]) -> bool:
@@ -263,7 +263,7 @@ class WorkloadCommands:
         if at is not None:
             raise Refused(
                 "invalid-state",
-                "Somebody else has changed the workload, so nothing was done.",
+                "The workload was modified concurrently, so nothing was done.",
                 "Check the workload, then try again.",
             )
 
@@ -289,7 +289,7 @@ def check(wanted: Start) -> None:
     if bool(wanted.tasks) == bool(wanted.rate):
         raise Refused(
             "bad-request",
-            "Give either the number of tasks, or the number of tasks a second.",
+            "Specify either 'tasks' or 'rate'.",
             'For example {"tasks": 1000, "work": 20} or {"rate": 50, "seconds": 60}.',
         )
     bounds: Mapping[str, tuple[int, int, int]] = {
@@ -305,6 +305,6 @@ def check(wanted: Start) -> None:
     if total > MOST_TASKS:
         raise Refused(
             "too-many",
-            f"{wanted.rate} a second for {wanted.seconds} s are {total:,} tasks. A workload can have {MOST_TASKS:,}.",
-            "Ask for fewer a second, or for a shorter time.",
+            f"{wanted.rate} tasks per second for {wanted.seconds} s is {total:,} tasks. The limit is {MOST_TASKS:,}.",
+            "Reduce the rate or the duration.",
         )

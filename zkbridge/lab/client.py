@@ -105,7 +105,7 @@ class LabClient:
                 try:
                     reader, writer = await asyncio.open_unix_connection(self._endpoint)
                 except OSError:
-                    gone = Problem("no-lab", f"{self._who} cannot be reached now, so nothing was done.")
+                    gone = Problem("no-lab", f"{self._who} is unreachable, so nothing was done.")
                     raise LabError(gone) from None
                 try:
                     writer.write(msgspec.json.encode({"method": method, "params": params}) + b"\n")
@@ -116,8 +116,8 @@ class LabClient:
             raise LabError(
                 Problem(
                     "unknown",
-                    f"{self._who} did not answer.",
-                    "The action may still happen. Check the page, then try again.",
+                    f"{self._who} did not respond.",
+                    "The action may still complete. Check the Lab page before retrying.",
                 )
             ) from None
         if "problem" in answer:
@@ -192,7 +192,7 @@ class BridgeLab:
         self._guarded = lab.guarded
         self.seen = Path(lab.seen) if lab.seen else None
         self._tail, self._usage_meter = Tail(lab.records), UsageMeter()
-        self.phones = LabClient(lab.phones, who="The class")
+        self.phones = LabClient(lab.phones, who="The classroom")
         """Takes the calls of `zkbridge.protocol.phones`."""
         self._phones = lab.phones
 
@@ -240,7 +240,7 @@ class BridgeLab:
                 finally:
                     writer.close()
             except (OSError, ValueError) as error:  # the process may still be starting
-                logger.info("the phones of the class do not answer: %r", error)
+                logger.info("The classroom process is not responding: %r", error)
             changed(Classroom())
             await asyncio.sleep(PAUSE)
         await asyncio.Event().wait()

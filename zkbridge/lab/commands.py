@@ -40,7 +40,7 @@ class ServerEnrolment:
             lab.launch(lab_servers.program(number))
         except NoNetwork as error:
             await self._drop(name)
-            raise Refused("failed", f"{error} No server was started.", "Its log is relay.log.") from None
+            raise Refused("failed", f"{error} No server was started.", "See relay.log.") from None
         except Refused:
             await self._drop(name)
             raise
@@ -130,7 +130,7 @@ class Commands:
         """What was done, or {'problem': …}."""
         try:
             if method not in self.known:
-                raise Refused("no-such-method", f"The supervisor does not know {method[:40]!r}.")
+                raise Refused("no-such-method", f"Unknown supervisor method {method[:40]!r}.")
             return await self.known[method](params)
         except Refused as refused:
             return {"problem": msgspec.to_builtins(refused.problem)}
@@ -148,7 +148,7 @@ class Commands:
     async def _add_server(self, params: dict[str, Any]) -> dict[str, Any]:
         members = params.get("members", [])
         if not isinstance(members, list) or not all(isinstance(line, str) for line in members):
-            raise Refused("bad-request", "The parameter 'members' must be a list of text.")
+            raise Refused("bad-request", "The parameter 'members' must be a list of strings.")
         return dict(await self._enrolment.add(_text(params, "role"), members))
 
     async def _remove_server(self, params: dict[str, Any]) -> dict[str, Any]:
@@ -160,7 +160,7 @@ class Commands:
     async def _signal(self, params: dict[str, Any]) -> dict[str, Any]:
         name, number = _text(params, "name"), _text(params, "signal")
         if number not in SIGNALS:
-            raise Refused("bad-request", f"The supervisor does not send {number[:40]!r}.")
+            raise Refused("bad-request", f"Unsupported signal {number[:40]!r}.")
         lab, seconds, by = self._supervisor, _seconds(params), _text(params, "by")
         program = lab.find(name)
         if number == "CONT":
@@ -180,7 +180,7 @@ class Commands:
         try:
             how = msgspec.convert(params.get("how", {}), LinkState)
         except msgspec.ValidationError as error:
-            raise Refused("bad-request", f"The settings for the slow link are not valid: {error}.") from None
+            raise Refused("bad-request", f"Invalid settings for a slow link: {error}.") from None
         faults = self._supervisor.faults
         return {"fault": await faults.slow(*_link(params), _seconds(params), _text(params, "by"), how)}
 
@@ -195,14 +195,14 @@ class Commands:
 def _text(params: dict[str, Any], key: str) -> str:
     value = params.get(key, "")
     if not isinstance(value, str):
-        raise Refused("bad-request", f"The parameter {key!r} must be text.")
+        raise Refused("bad-request", f"The parameter {key!r} must be a string.")
     return value
 
 
 def _number(params: dict[str, Any], key: str, default: int) -> int:
     value = params.get(key, default)
     if not isinstance(value, int) or isinstance(value, bool) or value < 1:
-        raise Refused("bad-request", f"The parameter {key!r} must be a whole number from 1.")
+        raise Refused("bad-request", f"The parameter {key!r} must be a positive integer.")
     return value
 
 

@@ -120,7 +120,9 @@ class Faults:
             if not 0 <= getattr(state, name) <= most:
                 raise Refused("bad-request", f"The parameter '{name}' must be a number from 0 to {most}.")
         if not state.delays:
-            raise Refused("bad-request", "This would not slow anything down.", "Give latency, jitter, rate or loss.")
+            raise Refused(
+                "bad-request", "A slow link needs at least one nonzero setting.", "Set latency, jitter, rate or loss."
+            )
         state = msgspec.structs.replace(state, cut=False)
         return await self._link("link.slow", origin, target, both, seconds, by, state)
 
@@ -130,7 +132,7 @@ class Faults:
         ways = set(self.ways(origin, target, both))
         touched = [fault for fault in self._links() if ways & set(self._ways_of(fault))]
         if not touched:
-            raise Refused("invalid-state", f"The link from {origin} to {target} is not broken.")
+            raise Refused("invalid-state", f"The link from {origin} to {target} has no fault.")
         for fault in touched:
             self._close(fault, by)
             for rest in self._rest(fault, ways):
@@ -213,7 +215,7 @@ class Faults:
                 started += 1
         if troubles:
             first = troubles[0].problem
-            rest = f" {len(troubles) - 1} more could not be repaired." if len(troubles) > 1 else ""
+            rest = f" {len(troubles) - 1} more could not be healed." if len(troubles) > 1 else ""
             raise Refused(first.code, f"{first.message}{rest} Everything else was healed.", first.hint)
         return {"links": len(links), "resumed": woken, "started": started}
 
@@ -227,7 +229,7 @@ class Faults:
         ways = set(self._ways_of(fault))
         if not ways:
             text = f"There is no link from {origin} to {target}."
-            raise Refused("bad-request", text, "A link needs two servers or more.")
+            raise Refused("bad-request", text, "A link needs at least two servers.")
         for other in self._links():
             # The latest fault of a kind on a link replaces the earlier ones.
             if other.kind == kind and set(self._ways_of(other)) <= ways:
@@ -240,8 +242,8 @@ class Faults:
         if self.network is None:
             raise Refused(
                 "unsupported",
-                "This lab has no network of its own, so links cannot be cut.",
-                "This needs Linux, where processes can listen on any address in 127.0.0.0/8.",
+                "This lab does not support network faults.",
+                "They require Linux, where processes can listen on any address in 127.0.0.0/8.",
             )
         nodes, servers = self._keeper.names("node"), self.network.names
         for end in (origin, target):
@@ -250,13 +252,13 @@ class Faults:
                 raise Refused(
                     f"no-such-{kind}",
                     f"The lab has no running {kind} {end[:40]!r}.",
-                    "One end of a link is 'ensemble', 'server-2' or 'node-3'.",
+                    "An endpoint looks like 'ensemble', 'server-2' or 'node-3'.",
                 )
         if origin in nodes and target in nodes or origin == target != ENSEMBLE:
             raise Refused(
                 "bad-request",
                 f"There is no link between {origin} and {target}.",
-                "There are links between nodes and servers, and between servers.",
+                "Links connect a node to a server, or two servers.",
             )
 
     def _ends(self, end: str) -> list[str]:
@@ -296,7 +298,7 @@ class Faults:
         try:
             await self.network.set(states)
         except NoNetwork as error:
-            raise Refused("unknown", str(error), "Check the page Lab, and the log relay.log.") from None
+            raise Refused("unknown", str(error), "Check the Lab page and relay.log.") from None
 
     def _new(
         self,
@@ -358,7 +360,7 @@ class Faults:
             try:
                 await self._start(fault.who, TIME_LIMIT)
             except Refused as refused:
-                log.warning("%s could not be started in time: %s", fault.who, refused)
+                log.warning("Cannot restart %s on schedule: %s", fault.who, refused)
                 self._timers[fault.id] = asyncio.get_running_loop().call_later(AGAIN, self._over, fault)
 
     def _wake(self, fault: Fault, by: str) -> None:
@@ -367,7 +369,7 @@ class Faults:
         try:
             self._keeper.signal(fault.who, signal.SIGCONT)
         except Refused:
-            log.info("%s ended while it was paused", fault.who)
+            log.info("%s exited while paused", fault.who)
         self._close(fault, by)
 
     async def _start(self, name: str, by: str) -> None:
@@ -409,7 +411,7 @@ class Faults:
     def _done(self, task: asyncio.Task[Any]) -> None:
         self._undoing.discard(task)
         if not task.cancelled() and task.exception() is not None:
-            log.error("a fault could not be repaired: %s", task.exception())
+            log.error("Cannot heal a fault: %s", task.exception())
 
 
 async def _tried(work: Awaitable[object], troubles: list[Refused]) -> bool:

@@ -25,7 +25,7 @@ DEBIAN_JARS = (
 
 HOMEBREW = (Path("/opt/homebrew"), Path("/usr/local"), Path("/home/linuxbrew/.linuxbrew"))
 
-ELSEWHERE = "Install a Java runtime, unpack ZooKeeper 3.6 or newer and set ZOOKEEPER_HOME to its folder"
+ELSEWHERE = "Install a Java runtime, unpack ZooKeeper 3.6 or newer and set ZOOKEEPER_HOME to its directory"
 INSTALL = f"{ELSEWHERE}; on Debian: apt-get install default-jre-headless libzookeeper-java libservlet-api-java"
 
 
@@ -65,7 +65,7 @@ def _java(environ: Mapping[str, str]) -> str:
         java = Path(home, "bin", "java")
         if java.exists():
             return str(java)
-        raise JavaMissing(f"JAVA_HOME is {home!r}, but this folder has no bin/java.")
+        raise JavaMissing(f"JAVA_HOME is {home!r}, but this directory has no bin/java.")
     for prefix in HOMEBREW:
         java = prefix / "opt/openjdk/bin/java"
         if java.exists():
@@ -81,7 +81,7 @@ def _classpath(environ: Mapping[str, str]) -> str:
     if home:
         for folder in _homes(Path(home)):
             return str(folder / "*")
-        raise JavaMissing(f"ZOOKEEPER_HOME is {home!r}, but its folder lib has no zookeeper-*.jar.")
+        raise JavaMissing(f"ZOOKEEPER_HOME is {home!r}, but its lib directory has no zookeeper-*.jar.")
     if (DEBIAN / "zookeeper.jar").exists():
         if not (DEBIAN / "servlet-api.jar").exists():
             raise JavaMissing("ZooKeeper is installed, but servlet-api.jar is not.")

@@ -126,7 +126,7 @@ class Network:
                 async with asyncio.timeout(within):
                     answer = await self._ask()
             except TimeoutError:
-                raise NoNetwork(f"The lab's relay did not answer within {within:g} s.") from None
+                raise NoNetwork(f"The lab's relay did not respond within {within:g} s.") from None
         if answer["failures"]:
             raise NoNetwork(f"The lab's relay cannot listen: {'; '.join(answer['failures'][:3])}.")
 

@@ -31,7 +31,7 @@ class NodeMaker:
         many."""
         if variant not in VARIANTS:
             known = ", ".join(VARIANTS)
-            raise Refused("bad-request", f"There is no variant {variant[:40]!r} of nodes.", f"There are: {known}.")
+            raise Refused("bad-request", f"Unknown node variant {variant[:40]!r}.", f"Available: {known}.")
         own, group = ([], "") if variant == CHAIN.name else (["--variant", variant], VARIANTS[variant].election)
         self._check(running, count)
         programs = []
@@ -54,7 +54,7 @@ class NodeMaker:
         room = self.most - running
         if count > room:
             hint = "Stop one first." if room <= 0 else f"Add at most {room}, or stop some first."
-            raise Refused("too-many", f"{running} nodes are running, and the lab can have {self.most}.", hint)
+            raise Refused("too-many", f"{running} nodes are running, and the limit is {self.most}.", hint)
 
     def _hosts_of(self, number: int, network: Network | None) -> str:
         return network.hosts(number) if network is not None else self._hosts()

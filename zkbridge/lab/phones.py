@@ -263,7 +263,7 @@ class Candidate:
             try:
                 await session.step()
             except Exception:
-                logger.exception("the session of %s failed", self.name)
+                logger.exception("The session of phone %s failed", self.name)
             await asyncio.sleep(random.uniform(0, AGAIN))  # noqa: S311 - spreads phones, guards nothing
 
     # its place in the line
@@ -445,7 +445,7 @@ class Line:
             raise Refused("invalid-state", "The class is closed, so no more phones can join.", "Ask the lecturer.")
         if phone is None or phone.session is None:
             if phone is not None and now - phone.asked < ONCE:
-                raise Refused("too-many", "You have joined only a moment ago.", "Wait a second.")
+                raise Refused("too-many", "You are rejoining too quickly.", "Wait a second.")
             self._make_room(now)
         if phone is None:
             self._forget(now)
@@ -464,14 +464,14 @@ class Line:
             return
         first = min(taking, key=lambda one: max(one.heard, one.asked))
         if now - max(first.heard, first.asked) < QUIET:
-            raise Refused("too-many", f"{MOST} phones take part, and there is no room for more.")
+            raise Refused("too-many", f"The class is full ({MOST} phones).")
         self._begin(first.end("asleep"))
 
     def phone(self, login: str) -> Candidate:
         """Raise `Refused` if this login does not take part."""
         phone = self._known.get(login)
         if phone is None or phone.session is None:
-            raise Refused("invalid-state", "You do not take part now.")
+            raise Refused("invalid-state", "You have not joined the class.")
         return phone
 
     async def end(self) -> None:
@@ -694,7 +694,7 @@ class Answers:
             except Refused as refused:
                 answer = {"problem": refused.problem}
             except (msgspec.DecodeError, ValueError, KeyError) as error:
-                answer = {"problem": Problem("bad-request", f"This is no question to the phones: {error}.")}
+                answer = {"problem": Problem("bad-request", f"Invalid classroom request: {error}.")}
             writer.write(msgspec.json.encode(answer) + b"\n")
             await writer.drain()
         writer.close()
@@ -758,7 +758,7 @@ class Answers:
     async def _show(self, params: dict[str, Any]) -> Message:
         address = msgspec.convert(params, Show).url
         if address and not PAGE.fullmatch(address):
-            raise Refused("bad-request", "This is no address of a page: it begins with one '/'.")
+            raise Refused("bad-request", "The URL must be a path that starts with a single '/'.")
         self._line.shows = address
         self._line.changed()
         return Message()

@@ -39,9 +39,9 @@ class Poll(msgspec.Struct):
         """Returns the id of the question. Raise `Refused` if it is too long, or has too few or too many options."""
         text, options = asked.text.strip(), [option.strip() for option in asked.options]
         if not 0 < len(text) <= LONGEST:
-            raise Refused("bad-request", f"A question has 1 to {LONGEST} characters.")
+            raise Refused("bad-request", f"A question must have 1 to {LONGEST} characters.")
         if not 2 <= len(options) <= 6 or not all(0 < len(option) <= LONGEST_OPTION for option in options):
-            raise Refused("bad-request", f"A question has 2 to 6 answers, each with 1 to {LONGEST_OPTION} characters.")
+            raise Refused("bad-request", f"A question needs 2 to 6 options of 1 to {LONGEST_OPTION} characters each.")
         letters = dict(zip(ascii_lowercase, options, strict=False))
         self.question = Question(uuid.uuid4().hex[:12], text, letters, open=True, source=asked.source)
         self.answers = {}
@@ -52,9 +52,9 @@ class Poll(msgspec.Struct):
         if question is None or question.id != given.question or not question.open:
             raise Refused("invalid-state", "This question is closed.")
         if given.option not in question.options:
-            raise Refused("bad-request", "This question has no such answer.")
+            raise Refused("bad-request", "This question has no such option.")
         if given.by not in self.answers and len(self.answers) >= MOST_ANSWERS:
-            raise Refused("too-many", f"{MOST_ANSWERS} people have answered, and no more are counted.")
+            raise Refused("too-many", f"This question has reached the limit of {MOST_ANSWERS} votes.")
         self.answers[given.by] = given.option
 
     def answer_of(self, login: str) -> tuple[str, str]:
@@ -69,7 +69,7 @@ class Poll(msgspec.Struct):
         self.question = msgspec.structs.replace(self.question, open=False)
         if closed.correct:
             if closed.correct not in self.question.options:
-                raise Refused("bad-request", "This question has no such answer.")
+                raise Refused("bad-request", "This question has no such option.")
             why = closed.explanation.strip()[:LONGEST]
             self.question = msgspec.structs.replace(self.question, correct=closed.correct, explanation=why)
 

@@ -498,11 +498,9 @@ async def run(plan: Path, socket: Path, seen: Path) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description="The network between a lab's processes.")
-    parser.add_argument(
-        "--plan", required=True, type=Path, help="file that says where to listen and which links are cut"
-    )
-    parser.add_argument("--socket", required=True, type=Path, help="address at which it is told to read the plan again")
-    parser.add_argument("--seen", required=True, type=Path, help="address at which it tells what nodes ask")
+    parser.add_argument("--plan", required=True, type=Path, help="file with the listen addresses and link faults")
+    parser.add_argument("--socket", required=True, type=Path, help="socket that receives requests to reload the plan")
+    parser.add_argument("--seen", required=True, type=Path, help="socket on which it reports the nodes' requests")
     options = parser.parse_args()
     logging.basicConfig(format="%(asctime)s %(name)s %(levelname)s %(message)s")
     asyncio.run(run(options.plan, options.socket, options.seen))

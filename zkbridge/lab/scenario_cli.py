@@ -53,7 +53,7 @@ class Player:
             self._connection = await unix_connect(self._socket, max_size=1 << 22)
         except (OSError, InvalidHandshake) as error:  # InvalidHandshake: the bridge has just ended
             raise CannotPlay(
-                Problem("bridge-unavailable", f"Zooscope does not answer on {self._socket}: {error}.")
+                Problem("bridge-unavailable", f"Cannot connect to Zooscope at {self._socket}: {error}.")
             ) from None
         await self._connection.send(msgspec.json.encode(Subscribe(TOPIC)), text=True)
         return self
@@ -133,13 +133,13 @@ def _gone() -> CannotPlay:
     return CannotPlay(
         Problem(
             "bridge-unavailable",
-            "Zooscope was stopped while the scenario was running.",
-            "The log of the bridge may say why. When it runs again, it puts everything back.",
+            "Zooscope stopped during the scenario.",
+            "Check the bridge's log. The lab is reset when the bridge restarts.",
         )
     )
 
 
-_ENDS = {"passed": "PASSED", "failed": "FAILED", "cancelled": "CANCELLED"}
+_ENDS = {"passed": "PASSED", "failed": "FAILED", "cancelled": "CANCELED"}
 
 
 class RunPrinter:

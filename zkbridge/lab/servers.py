@@ -186,7 +186,7 @@ def _one_line(path: Path) -> str:
     """The path as a Java properties file takes it."""
     text = str(path)
     if any(ord(character) < 32 for character in text):
-        raise ValueError(f"The folder {text!r} has a control character in its name, so a lab cannot run there.")
+        raise ValueError(f"A lab cannot run in {text!r}: the path contains a control character.")
     return text.replace("\\", "\\\\")
 
 
@@ -225,19 +225,17 @@ class LabServers:
         """Plan and write one more server, which knows ``specs`` (``server.1=…``) and itself. Returns its number and its
         own text. Raise `Refused` if there are too many."""
         if role not in ("participant", "observer"):
-            raise Refused("bad-request", f"There is no role {role[:40]!r}.", "Roles: participant, observer.")
+            raise Refused("bad-request", f"Unknown role {role[:40]!r}.", "Roles: participant, observer.")
         if len(self._there) >= MOST:
             raise Refused(
                 "too-many",
-                f"The lab has {len(self._there)} servers, and cannot have more than {MOST}.",
+                f"The lab has {len(self._there)} servers, and the limit is {MOST}.",
                 "Remove one first.",
             )
         told = _read(specs)
         number = len(self.ensemble.ports) + 1
         if number > HIGHEST_SERVER:
-            raise Refused(
-                "too-many", f"{HIGHEST_SERVER} servers have been added, so there are no ids left.", "Start a new demo."
-            )
+            raise Refused("too-many", f"All {HIGHEST_SERVER} server IDs have been used.", "Start a new demo.")
         self.ensemble = self.ensemble.grown()
         spec = self.ensemble.spec(number, role)  # type: ignore[arg-type]
         self.ensemble.write_one(number, told | {number: spec})
@@ -261,6 +259,6 @@ def _read(specs: Iterable[str]) -> dict[int, str]:
     for line in specs:
         found = _SEAT.fullmatch(line)
         if found is None:
-            raise Refused("bad-request", f"This line does not describe a member of an ensemble: {line[:80]!r}.")
+            raise Refused("bad-request", f"Invalid server specification: {line[:80]!r}.")
         told[int(found[1])] = found[2]
     return told

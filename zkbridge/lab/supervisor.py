@@ -67,7 +67,7 @@ class LabSupervisor(Supervisor):
             question = msgspec.json.decode(await reader.readline(), type=Question)
             answer = await self._commands.do(question.method, question.params)
         except (msgspec.DecodeError, ValueError, OSError) as error:
-            answer = {"problem": Problem("bad-request", f"This is no question to the supervisor: {error}.")}
+            answer = {"problem": Problem("bad-request", f"Invalid supervisor request: {error}.")}
         except Exception as error:
             logger.exception("A command failed")
             answer = {"problem": Problem("failed", f"The lab's supervisor failed: {error}.")}
@@ -150,7 +150,7 @@ class LabSupervisor(Supervisor):
             try:
                 await self.network.add_nodes(number_of(program.name) for program in programs)
             except NoNetwork as error:
-                raise Refused("failed", f"{error} No node was started.", "Its log is relay.log.") from None
+                raise Refused("failed", f"{error} No node was started.", "See relay.log.") from None
 
     def _shut_out(self, name: str) -> None:
         if self.network is not None:

@@ -342,10 +342,10 @@ class Reader:
 
     def _request(self, xid: int, asked: Asked) -> None:
         if any(len(one.path) > LONGEST_PATH for one in (asked, *asked.parts)):
-            raise Unreadable("uses longer paths than Zooscope reads")
+            raise Unreadable("uses paths that are too long to trace")
         if xid >= 0:
             if xid in self._open:
-                raise Unreadable("gives two requests the same number")
+                raise Unreadable("sent two requests with the same xid")
             self._open[xid] = asked
             self._weight += _weight(asked)
             self._limit(self._weight, MOST_ASKED)
@@ -354,7 +354,7 @@ class Reader:
         elif len(self._early) < MOST_EARLY:
             self._early.append(asked)
         else:
-            raise Unreadable("does not wait for its session")
+            raise Unreadable("sent requests before its session was established")
         self._watch(sum(len(path) for paths in asked.lists for path in paths))
 
     def _reply(self, client: Session, reply: frames.Reply) -> None:
@@ -363,7 +363,7 @@ class Reader:
         elif reply.xid >= 0:
             asked = self._open.pop(reply.xid, None)
             if asked is None:
-                raise Unreadable("gets answers to what it did not ask")
+                raise Unreadable("received a response without a matching request")
             self._weight -= _weight(asked)
             client.answered(asked, reply.error, reply.body, self._clock())
             if asked.watch or asked.kind == frames.ADD_WATCH:
@@ -377,7 +377,7 @@ class Reader:
 
     def _limit(self, characters: int, most: int) -> None:
         if characters > most:
-            raise Unreadable("has more watches or requests than Zooscope remembers")
+            raise Unreadable("has too many watches or pending requests to trace")
 
 
 def _weight(asked: Asked) -> int:

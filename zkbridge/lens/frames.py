@@ -77,12 +77,12 @@ class Cutter:
                 self._held += data[at : at + taken]
                 at += taken
                 if self._held[:2] == b"\x16\x03":
-                    raise Encrypted("speaks TLS, so Zooscope cannot read along")
+                    raise Encrypted("uses TLS, so it cannot be traced")
                 if len(self._held) < 4:
                     return
                 (self._size,) = _INT.unpack(self._held)
                 if not 0 <= self._size <= _LONGEST:
-                    raise Unreadable("does not speak ZooKeeper's protocol")
+                    raise Unreadable("does not use the ZooKeeper protocol")
                 self._held, self._tail, self._missing = bytearray(), b"", self._size
             taken = min(self._missing, end - at)
             piece = data[at : at + taken]
@@ -149,7 +149,7 @@ class Reply(NamedTuple):
 def greeting(frame: Frame) -> Greeting:
     """Raise `Unreadable`."""
     if len(frame.body) < _GREETING.size or frame.size > 4_096:
-        raise Unreadable("does not speak ZooKeeper's protocol")
+        raise Unreadable("does not use the ZooKeeper protocol")
     _, _, timeout, session = _GREETING.unpack_from(frame.body)
     return Greeting(session, timeout)
 
@@ -157,7 +157,7 @@ def greeting(frame: Frame) -> Greeting:
 def granted(frame: Frame) -> Greeting:
     """The server's answer to that. ``session`` is 0 if the old one has expired."""
     if len(frame.body) < _GRANTED.size:
-        raise Unreadable("gets answers that are not ZooKeeper's")
+        raise Unreadable("received an invalid response")
     _, timeout, session = _GRANTED.unpack_from(frame.body)
     return Greeting(session, timeout)
 
@@ -220,7 +220,7 @@ def _strictly(read: Callable[[], T]) -> T:
     try:
         return read()
     except (struct.error, IndexError, Malformed):
-        raise Unreadable("sends frames that Zooscope cannot read") from None
+        raise Unreadable("sent a frame that cannot be parsed") from None
 
 
 def _asked(kind: int, frame: Frame) -> Asked:
@@ -238,12 +238,12 @@ def _asked(kind: int, frame: Frame) -> Asked:
     if kind in (PING, CLOSE) or kind in _OTHERS:
         return Asked(kind)
     if not frame.whole:
-        raise Unreadable("sends longer requests than Zooscope reads")
+        raise Unreadable("sent a request that is too large to trace")
     if kind in SET_WATCHES:
         return Asked(kind, lists=tuple(_lists(body, 16, SET_WATCHES[kind])))
     if kind in (MULTI, MULTI_READ):
         return Asked(kind, parts=tuple(_parts(body, 8)))
-    raise Unreadable(f"sends requests of type {kind}, which Zooscope does not know")
+    raise Unreadable(f"sent a request with the unknown opcode {kind}")
 
 
 def _create(kind: int, path: str, flags: int) -> Asked:
@@ -283,7 +283,7 @@ def _parts(body: bytes, at: int) -> Iterator[Asked]:
             yield Asked(kind, path)
             at += 1
         else:
-            raise Unreadable(f"sends requests of type {kind} together, which Zooscope does not know")
+            raise Unreadable(f"sent a multi request with the unknown opcode {kind}")
 
 
 def _after_data(body: bytes, at: int) -> int:

@@ -163,10 +163,10 @@ async def run(listener: socket.socket, servers: Sequence[tuple[str, int]], path:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description="An address for ZooKeeper clients, at which Zooscope reads along.")
+    parser = argparse.ArgumentParser(description="Tracing proxy for ZooKeeper clients.")
     parser.add_argument("--fd", required=True, type=int, help="descriptor of the listening socket")
     parser.add_argument("--zookeeper", required=True, help="host:port,host:port of the servers")
-    parser.add_argument("--socket", required=True, type=Path, help="where the bridge learns what was seen")
+    parser.add_argument("--socket", required=True, type=Path, help="Unix socket for reporting to the bridge")
     options = parser.parse_args()
     logging.basicConfig(format="%(asctime)s %(name)s %(levelname)s %(message)s")
     asyncio.run(run(socket.socket(fileno=options.fd), parse(options.zookeeper).servers, options.socket))

@@ -44,7 +44,7 @@ _OTHER = re.compile(
 )
 
 
-_UNSEEN = "Joined before it connected through Zooscope."
+_UNSEEN = "Joined the election before tracing began."
 
 
 class Place(NamedTuple):
@@ -73,11 +73,11 @@ class Judged(NamedTuple):
     """What the client should do instead, if it is wrong."""
 
 
-HERD = "Watches all children: each change wakes it."
+HERD = "Watches all children, which causes a herd effect."
 
-_ONE = "Watch only the one just ahead."
-_LOOK = "Look who is left whenever a watch fires."
-_NUMBERS = "Compare the last ten digits."
+_ONE = "Watch only the predecessor."
+_LOOK = "List the children again whenever a watch fires."
+_NUMBERS = "Sort by the ten-digit sequence number."
 
 
 def named(parent: Path, names: Collection[str]) -> bool | None:
@@ -122,8 +122,8 @@ def doubt(judged: Judged | None, old: Collection[Path]) -> Judged | None:
     """The same if these znodes may have been its own before it crashed, which nothing proves."""
     if judged is None or judged.verdict != "right" or not old:
         return judged
-    words = f"{judged.says} But {_names(old)} may be its own old znode: a client at its address had lost its connection"
-    return Judged("unknown", f"{words} before this one came.")
+    words = f"{judged.says} But {_names(old)} may be its own stale znode: a client at the same address disconnected"
+    return Judged("unknown", f"{words} before this one connected.")
 
 
 def judge(
@@ -163,8 +163,8 @@ def _judge(
 ) -> Judged | None:
     if seen.made.get(path) == "persistent":
         if not sure and not any(place.session for place in line.places):
-            return Judged("unknown", "Makes persistent znodes. That is right in a queue, and wrong in an election.")
-        words = "Made a persistent znode: when it dies, whoever waits for it waits for ever."
+            return Judged("unknown", "Creates persistent znodes, which is correct for a queue but not for an election.")
+        words = "Created a persistent znode: if the client crashes, its successor waits forever."
         return Judged("wrong", words, instead="Make it ephemeral.")
     parent = parent_of(path)
     watched = [one for one in client.data | client.children if parent_of(one) == parent]
@@ -173,8 +173,8 @@ def _judge(
     if left:
         if seen.open or client.heard - seen.moved < TIDYING:
             return None
-        words = f"Crashed, came back, and left its old znode {_names(left)} in line."
-        return Judged("wrong", words, instead="Look for it before you create another one.")
+        words = f"Reconnected or restarted, and left its stale znode {_names(left)} in the election."
+        return Judged("wrong", words, instead="Check for an existing znode before creating another.")
     ahead = _ahead(path, line)
     near = ahead if line.places[line.at[path]].shares else ahead[-1:]
     waits_for = next((place for place in reversed(near) if _watches(client, place.path)), None)
@@ -184,15 +184,15 @@ def _judge(
             PATIENCE if seen.calm else REST
         )
         return Judged("wrong", HERD, True, _ONE) if lasts else None
-    also = " It also watches all children, so each change wakes it." if all_children else ""
+    also = " It also watches all children, so it is notified of every change." if all_children else ""
     if not ahead:
         if line.at[path]:
-            return Judged("right", "Shares the lock with those before it.")
+            return Judged("right", "Shares the lock with its predecessors.")
         return _judge_first(client, seen, also, helped(path))
     if waits_for is not None:
-        words = f"Watches {name_of(waits_for.path)}, which is ahead of it."
+        words = f"Watches its predecessor, {name_of(waits_for.path)}."
         if not waits_for.session:
-            words += " That znode does not end with a session, so it may stay until somebody deletes it."
+            words += " That znode is not ephemeral, so it stays until it is deleted."
         return Judged("right", words + also)
     if (seen.open or client.heard - seen.moved < REST) and not _polls(seen):
         return None
@@ -202,20 +202,20 @@ def _judge(
 def _judge_first(client: SeenClient, seen: SeenLine, also: str, helped: bool) -> Judged | None:
     """Of who is first in line: whether it can know that. ``also``: what else it does."""
     if seen.looked and not seen.gone and seen.ahead <= 0:
-        return Judged("right", f"Is first in line, so it leads.{also}")
+        return Judged("right", f"Has the lowest sequence number, so it leads.{also}")
     if seen.open or client.heard - seen.moved < REST:
         return None
     if not seen.looked:
-        return Judged("unknown", "Is first in line, and has not looked who else is there.")
+        return Judged("unknown", "Is first in line but has not listed the candidates.")
     if seen.gone and seen.ahead <= 0:
-        words = f"Leads since {name_of(seen.gone)} went, and did not look again."
-        return Judged("unknown", f"{words} That is right if it had seen nobody else ahead.")
+        words = f"Took over when {name_of(seen.gone)} was deleted, without listing the candidates again."
+        return Judged("unknown", f"{words} That is correct if it had seen no other candidate ahead.")
     if helped or _is_patient(client, seen):
-        return Judged("unknown", "Is first in line, and has not looked yet itself.")
+        return Judged("unknown", "Is first in line but has not checked yet.")
     if seen.gone:
-        words = f"Learnt that {name_of(seen.gone)} went, and did not look who is left before it led"
-        return Judged("wrong", f"{words}, though it had seen others ahead.", True, _LOOK)
-    return Judged("wrong", "Watches nobody: it has not learnt that it is first in line.", True, "List who is there.")
+        words = f"Took over when {name_of(seen.gone)} was deleted, without listing the candidates again"
+        return Judged("wrong", f"{words}, although it had seen others ahead.", True, _LOOK)
+    return Judged("wrong", "Has no watch, so it does not know that it is first in line.", True, "List the candidates.")
 
 
 def _judge_resting(
@@ -234,41 +234,43 @@ def _judge_resting(
     polls = patient and _polls(seen)
     if seen.gone:
         if patient:
-            return Judged("unknown", f"Learnt that {name_of(seen.gone)} went, and has not looked yet who is left.")
-        words = f"Learnt that {name_of(seen.gone)} went, and did not look who is left before it led"
-        return Judged("wrong", f"{words}, though {first} is still ahead of it.", True, _LOOK)
+            return Judged(
+                "unknown", f"Was notified that {name_of(seen.gone)} was deleted, but has not listed the candidates yet."
+            )
+        words = f"Took over when {name_of(seen.gone)} was deleted, without listing the candidates again"
+        return Judged("wrong", f"{words}, although {first} is still ahead of it.", True, _LOOK)
     watched = [place.path for place in line.places if place.path != path and _watches(client, place.path)]
     if watched:
-        words = f"Watches {_names(watched)} and not {name_of(nearest)}, the one just ahead of it."
+        words = f"Watches {_names(watched)} instead of its predecessor, {name_of(nearest)}."
         if polls:
-            return Judged("unknown", f"{words} But it looks again and again.")
+            return Judged("unknown", f"{words} However, it also polls.")
         if patient and not seen.chosen:
-            return Judged("unknown", f"{words} But it has not chosen whom to watch since it looked.")
+            return Judged("unknown", f"{words} However, it has not set a watch since it last listed the candidates.")
         if _may_share(path, watched, ahead):
-            return Judged("unknown", f"{words} That is right if it shares a lock with those between them.")
+            return Judged("unknown", f"{words} That is correct if it shares a lock with the candidates in between.")
         if any(one in watched for one in _ahead_as_text(path, line)):
-            words = f"Compares names as text, not by number: {words[0].lower()}{words[1:]}"
+            words = f"Sorts names as text, not by sequence number: {words[0].lower()}{words[1:]}"
             return Judged("wrong", words, True, _NUMBERS)
         return Judged("wrong", words, True, _ONE)
     if polls:
-        words = f"Watches nobody, but looks again and again: it learns late that {name_of(nearest)} is gone."
+        words = f"Polls instead of watching, so it will be slow to notice when {name_of(nearest)} is deleted."
         return Judged("unknown", words)
     if helped(nearest):
-        words = f"Watches nobody. But another session from its address watches {name_of(nearest)}"
-        return Judged("unknown", f"{words}, and may belong to the same program.")
+        words = f"Has no watch, but another session from the same host watches {name_of(nearest)}"
+        return Judged("unknown", f"{words} and may belong to the same program.")
     if patient:
         return Judged(
-            "unknown", f"Watches nobody. If it does not look again, it never learns that {name_of(nearest)} is gone."
+            "unknown", f"Has no watch. Unless it polls, it will not notice when {name_of(nearest)} is deleted."
         )
     if not seen.looked and not sure:
-        return Judged("unknown", "Watches nobody, and never looked who is there. It may want no part in an election.")
+        return Judged("unknown", "Has no watch and never listed the candidates. It may not be running an election.")
     own = [one for one in (path, parent_of(path)) if _watches(client, one)]
-    words = f"Watches only {_names(own)}" if own else "Watches nobody"
-    words += f": it will never learn that {name_of(nearest)} is gone."
+    words = f"Watches only {_names(own)}" if own else "Has no watch"
+    words += f", so it will never notice when {name_of(nearest)} is deleted."
     if seen.looked and None in _ahead_as_text(path, line):
-        words += " It may compare names as text, not by number: then it is first."
+        words += " It may be sorting names as text, which would put it first."
         return Judged("wrong", words, True, _NUMBERS)
-    return Judged("wrong", f"{words} If it leads, that is wrong: {first} is first in line.", True, _ONE)
+    return Judged("wrong", f"{words} It must not act as the leader: {first} is first in line.", True, _ONE)
 
 
 def _is_patient(client: SeenClient, seen: SeenLine) -> bool:

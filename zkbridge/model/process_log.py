@@ -153,7 +153,7 @@ def slowness(record: Record) -> str:
 
 
 def format_slowdown(latency_ms: float, jitter_ms: float, rate_kb_per_second: float, loss_percent: float) -> str:
-    """Return a description such as '+200 ms ± 50, 64 kB/s, loses 10%'."""
+    """Return a description such as '+200 ms ± 50, 64 kB/s, 10% loss'."""
     parts = []
     if latency_ms or jitter_ms:
         jitter = f" ± {jitter_ms:g}" if jitter_ms else ""
@@ -161,5 +161,5 @@ def format_slowdown(latency_ms: float, jitter_ms: float, rate_kb_per_second: flo
     if rate_kb_per_second:
         parts.append(f"{rate_kb_per_second:g} kB/s")
     if loss_percent:
-        parts.append(f"loses {loss_percent:g}%")
+        parts.append(f"{loss_percent:g}% loss")
     return ", ".join(parts)

@@ -209,8 +209,8 @@ def cost(rule: Rule, serving: Collection[str], leader: str, cut: Collection[Pair
         return ""
     left = rule.counted(rest)
     return (
-        f"At most {left} of {rule.size} {rule.unit} would still hear each other, and a quorum needs "
-        f"{rule.needs}. No change would be possible until the link is healed."
+        f"At most {left} of {rule.size} {rule.unit} could still reach each other, and a quorum needs "
+        f"{rule.needs}. Writes would fail until the partition heals."
     )
 
 

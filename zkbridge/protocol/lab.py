@@ -37,7 +37,7 @@ class Fault(Message, frozen=True):
     user: str = ""
     """Who did it."""
     message: str = ""
-    """How slow a link is: '+200 ms ± 50, 64 kB/s, loses 10%'"""
+    """How slow a link is: '+200 ms ± 50, 64 kB/s, 10% loss'"""
 
 
 class Link(Message, frozen=True):

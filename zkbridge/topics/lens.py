@@ -30,9 +30,9 @@ MAX_CONCEALED_PATHS = 50_000
 LONGEST_LINE = 5_000
 """Znodes in a line that is still judged."""
 
-_NOWHERE = Judged("unknown", "Takes part in no election.")
-_OTHER = Judged("unknown", "Has sequential znodes, but nothing tells that they are an election.")
-_MAYBE_HERD = Judged("unknown", f"{verdict.HERD} In an election that is a mistake, but nothing tells that this is one.")
+_NOWHERE = Judged("unknown", "Is not in an election.")
+_OTHER = Judged("unknown", "Has sequential znodes, but they do not look like an election.")
+_MAYBE_HERD = Judged("unknown", f"{verdict.HERD} That is a mistake in an election, but this may not be one.")
 _NEW = Judged("unknown", "Has just connected.")
 _SOON = Judged("unknown", "Has just joined.")
 

@@ -18,7 +18,7 @@ import "./dialogs.css";
 /** What is about to happen, in words. Null when it cannot happen any more: the node is gone, or was stopped by someone else. */
 export function question(method: string, id: string, view: View, body?: object, told = ""): { title: string; words: string[]; button: string; grave: boolean } | null {
   if (method === "classroom.end")
-    return { title: "End the class?", words: ["The sessions of all phones are closed, and no more phones can join until you let them in again."], button: "End the class", grave: false };
+    return { title: "End the class?", words: ["This closes the sessions of all phones. No phone can join until you open the class again."], button: "End the class", grave: false };
   const action = actionOf(method);
   if (!action) return null;
   if (method === RESTART.method) return { title: "Restart all servers?", words: told ? [told] : restartWords(view), button: told ? "Restart them anyway" : "Begin", grave: told !== "" };
@@ -129,8 +129,8 @@ export class ShareDialog implements Dialog {
     const watch = html`Anyone who opens this address can watch ${view.status?.cluster ? html`<b>${visible(view.status.cluster)}</b>` : "the cluster"}, but cannot change anything.`;
     return html`
       ${this.here(view)}
-      <h2 id="dialog-title">${phones ? "Take part with your phone" : "Let others watch"}</h2>
-      <p>${phones ? "Scan this code, or open the address below it. Your phone gets a name, and becomes a node with a session of its own." : watch}</p>
+      <h2 id="dialog-title">${phones ? "Join with your phone" : "Let others watch"}</h2>
+      <p>${phones ? "Scan this code, or open the address below it. Your phone gets a name and becomes a node with its own session." : watch}</p>
       ${url
         ? html`${qr(url)} ${onlyHere(url)}
             <p class="url">${url}</p>`

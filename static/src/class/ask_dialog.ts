@@ -25,9 +25,9 @@ export class AskDialog extends FormDialog {
 
   protected fields(): TemplateResult {
     return html`<h2 id="dialog-title">Ask a question</h2>
-      ${field({ label: "Question", value: this.text, first: true, mono: false, placeholder: "Who leads next?", input: (text) => this.change(() => (this.text = text)) })}
+      ${field({ label: "Question", value: this.text, first: true, mono: false, placeholder: "Who is the next leader?", input: (text) => this.change(() => (this.text = text)) })}
       ${LETTERS.map((letter, i) =>
-        field({ label: `Answer ${letter}`, value: this.options[i]!, mono: false, hint: i === 3 ? "Two answers are enough. After it has happened, press the right one." : undefined, input: (text) => this.change(() => (this.options[i] = text)) }),
+        field({ label: `Option ${letter}`, value: this.options[i]!, mono: false, hint: i === 3 ? "Two options are enough. You mark the correct one after the vote." : undefined, input: (text) => this.change(() => (this.options[i] = text)) }),
       )}`;
   }
 

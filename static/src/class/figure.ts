@@ -103,9 +103,9 @@ function words({ leader, phones = {} }: Classroom, name: string, place?: number)
 /** True of all of them, or not said. */
 function otherWords({ phones = {}, question }: Classroom, others: readonly string[]): string {
   const standing = others.filter((name) => phones[name]!.state !== "gone");
-  if (!standing.length) return `and ${count(others.length)} more that went a moment ago`;
+  if (!standing.length) return `and ${count(others.length)} more that just left`;
   const chain = !question?.open && standing.every((name) => phones[name]!.watches);
-  return `and ${count(standing.length)} more in line${chain ? "; each watches the one just ahead" : ""}`;
+  return `and ${count(standing.length)} more in line${chain ? "; each watches its predecessor" : ""}`;
 }
 
 function large(value: Classroom, name: string, slot: number, { place, own, mark }: { place: number | undefined; own: boolean; mark: number | undefined }): SVGTemplateResult {

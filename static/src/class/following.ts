@@ -68,11 +68,11 @@ export class Following {
 export function followBar(view: View): TemplateResult | typeof nothing {
   const { leads, follows, shown } = view.following;
   const button = (words: string, want: "lead" | "follow", on: boolean) => html`<button type="button" class="btn-small" @click=${() => view.send({ want, on })}>${words}</button>`;
-  if (leads) return html`<p class="follow"><span>The class can follow you.</span>${button("Stop", "lead", false)}</p>`;
+  if (leads) return html`<p class="follow"><span>You are presenting to the class.</span>${button("Stop", "lead", false)}</p>`;
   const { phone } = view.mine;
   if (!shown && !phone) return nothing;
   return html`<p class="follow">
-    ${!shown ? nothing : follows ? html`<span>You follow the lecturer.</span>${button("Stop following", "follow", false)}` : button("Follow the lecturer", "follow", true)}
+    ${!shown ? nothing : follows ? html`<span>You are following the lecturer.</span>${button("Stop following", "follow", false)}` : button("Follow the lecturer", "follow", true)}
     ${phone ? html`<a class="btn-small" href=${at("/phone")}>Back to ${phone}</a>` : nothing}
   </p>`;
 }

@@ -36,7 +36,7 @@ const numeral = (n: number | undefined): Part[] => (n ? [{ text: " " }, { kind: 
 export function happened(value: Classroom, now: number): Happened {
   const { phones = {}, last } = value;
   const none = new Map<string, number>();
-  if (value.unreachable) return { sentence: say`No server answers the phones: nobody can lead now.`, marks: none, at: now, open: true };
+  if (value.unreachable) return { sentence: say`The phones cannot reach any server, so there is no leader.`, marks: none, at: now, open: true };
   const line = lineOf(value);
   const silent = line.filter((name) => phones[name]!.state === "silent" && phones[name]!.since > (last?.at ?? 0)).sort((a, b) => phones[b]!.since - phones[a]!.since);
   if (silent[0]) {
@@ -70,26 +70,26 @@ function waits({ phones = {}, leader, admission: door, last }: Classroom, line: 
   if (!line.length && door === "closed") return last ? say`The class is over. All sessions were closed.` : say`The class is closed.`;
   if (!line.length) return say`Scan the code, and your phone becomes a node.`;
   const others = line.filter((name) => phones[name]!.watches).length;
-  const watching = others > 1 && others === line.length - 1 ? ` Each of the other ${count(others)} phones watches the one just ahead.` : "";
-  return say`${leader ? say`${who(leader)} leads, because its znode has the lowest number.` : `${plural(line.length, "phone")} in line.`}${watching}`;
+  const watching = others > 1 && others === line.length - 1 ? ` Each of the other ${count(others)} phones watches its predecessor.` : "";
+  return say`${leader ? say`${who(leader)} leads, because its znode has the lowest sequence number.` : `${plural(line.length, "phone")} in line.`}${watching}`;
 }
 
 const DID: Record<NonNullable<Phone["reason"]>, string> = {
-  "": "went",
+  "": "left",
   left: "left",
   crashed: "crashed",
   asleep: "fell asleep",
   lost: "lost its session",
-  "dismissed": "was sent away",
+  "dismissed": "was dismissed",
 };
 
 function fellSilent({ leader, timeout = 0 }: Classroom, name: string, { reason: why = "" }: Phone): Part[] {
-  const until = name === leader ? "Until then, nobody else can lead." : "Until then, its znode stays.";
-  return say`${who(name)} ${DID[why]}${numeral(1)}. Its session expires about ${duration(timeout)} after its last ping. ${until}`;
+  const until = name === leader ? "Until then, no other phone can take over." : "Until then, its znode stays.";
+  return say`${who(name)} ${DID[why]}${numeral(1)}. Its session expires about ${duration(timeout)} after its last heartbeat. ${until}`;
 }
 
 function manySilent({ timeout = 0 }: Classroom, line: readonly string[], silent: number): Part[] {
-  return say`${count(silent)} of ${count(line.length)} phones are silent. Their sessions expire about ${duration(timeout)} after their last pings.`;
+  return say`${count(silent)} of ${count(line.length)} phones are silent. Their sessions expire about ${duration(timeout)} after their last heartbeats.`;
 }
 
 /** One phone went. Whom that woke has the second numeral. There are none after the figure has lost the phone that went. */
@@ -103,16 +103,16 @@ function went(value: Classroom, last: Departure, now: number): Pick<Happened, "s
     if (woken) marks.set(woken, 2);
   }
   const mark = (name: string) => numeral(marks.get(name));
-  const lived = last.silent_since === undefined ? "Its znode was deleted at once" : `Its session lived on for ${duration(last.at - last.silent_since)}; then its znode was deleted`;
+  const lived = last.silent_since === undefined ? "Its znode was deleted immediately" : `Its session expired ${duration(last.at - last.silent_since)} later and its znode was deleted`;
   const watches = woken && phones[woken]?.watches;
   const next = !woken
-    ? ", and nobody was woken."
+    ? ". No watch fired."
     : woken === leader
-      ? say`, ${who(woken)} was woken and leads${mark(woken)}.`
-      : say`, ${who(woken)} was woken${mark(woken)}${watches ? say` and now watches ${who(watches)}` : ""}.`;
+      ? say`. ${who(woken)} was notified and took over${mark(woken)}.`
+      : say`. ${who(woken)} was notified${mark(woken)}${watches ? say` and now watches ${who(watches)}` : ""}.`;
   const others = (last.remaining_count ?? 0) - 1;
-  const slept = woken && others > 0 ? ` The other ${others > 1 ? `${count(others)} were` : "one was"} not woken.` : "";
-  const again = back ? say` ${who(last.name)} is back, and ${ordinal(back)} in line.` : "";
+  const slept = woken && others > 0 ? ` The other ${others > 1 ? `${count(others)} were` : "one was"} not notified.` : "";
+  const again = back ? say` ${who(last.name)} has rejoined and is ${ordinal(back)} in line.` : "";
   return { sentence: say`${who(last.name)} ${DID[last.reason]}${mark(last.name)}. ${lived}${next}${slept}${again}`, marks };
 }
 
@@ -121,9 +121,9 @@ function wave({ wave, leader, phones = {} }: Classroom): Pick<Happened, "sentenc
   const { departed_count: gone, notified_count: woken, since, until } = wave!;
   const leads = leader && phones[leader]?.state === "in";
   const span = until - since < INSTANT ? "at about the same time" : `within ${duration(until - since)}`;
-  const others = woken ? ` This woke ${plural(woken, "other")}, ${woken > 1 ? "each " : ""}because the one just ahead went.` : "";
+  const others = woken ? ` ${plural(woken, "other")} ${woken > 1 ? "lost their predecessors and were" : "lost its predecessor and was"} notified.` : "";
   return {
-    sentence: say`${count(gone)} phones went ${span}.${others}${leads ? say` ${who(leader)} leads${numeral(1)}.` : ""}`,
+    sentence: say`${count(gone)} phones left ${span}.${others}${leads ? say` ${who(leader)} leads${numeral(1)}.` : ""}`,
     marks: leads ? new Map([[leader, 1]]) : new Map(),
   };
 }

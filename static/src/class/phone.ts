@@ -40,25 +40,25 @@ export function phonePage(view: PhoneView): TemplateResult {
   const leads = !offline && !asked && !value?.unreachable && !!mine?.leads;
   const right = mine && mine.place >= 0 && !leads && !asked && !offline ? `${count(mine.count)} in class` : name ? `you are ${name}` : "";
   return html`<div class="phone ${leads ? "leading" : ""}">
-    <header><a href=${at("/")} title="Watch the whole cluster">Zooscope</a><span>${right}</span></header>
-    <main>${offline ? html`<div role="alert">${title("No connection", `Your phone does not know its place now. ${offline}`)}</div>` : content(view, mine)}</main>
-    ${value?.follow_url ? html`<a class="phone-follow" href=${at("/classroom?follow")} @click=${view.follow}>See what the lecturer shows</a>` : nothing}
+    <header><a href=${at("/")} title="Open the dashboard">Zooscope</a><span>${right}</span></header>
+    <main>${offline ? html`<div role="alert">${title("No connection", `Your position is unknown. ${offline}`)}</div>` : content(view, mine)}</main>
+    ${value?.follow_url ? html`<a class="phone-follow" href=${at("/classroom?follow")} @click=${view.follow}>Follow the lecturer</a>` : nothing}
     ${problem ? html`<p class="phone-note" role="alert">${problem.message} ${problem.hint ?? ""}</p>` : nothing}
   </div>`;
 }
 
 function content(view: PhoneView, mine: Place | null): TemplateResult {
   const { value, name } = view;
-  if (!value) return title("One moment", "Your phone connects to the class.");
-  if (!value.admission) return title("There is no class now", "As soon as there is one, your phone takes part.");
+  if (!value) return title("Connecting…", "Your phone is connecting to the class.");
+  if (!value.admission) return title("No class in progress", "Your phone will join as soon as one starts.");
   const { question } = value;
   if (question?.open) return phoneQuestion({ question, answer: view.answer, choose: view.choose });
   if (value.unreachable && mine?.phone.state !== "gone")
-    return html`${title("No server answers", "Nobody can lead now. Your phone goes on as soon as a server answers.")}${question ? phoneResult({ question, answer: view.answer }) : nothing}`;
+    return html`${title("No server is reachable", "There is no leader. Your phone will reconnect automatically.")}${question ? phoneResult({ question, answer: view.answer }) : nothing}`;
   if (!mine) {
-    if (view.busy || view.takesPart) return title("One moment", "Your phone gets its session.");
-    return html`${title("You are not in line", value.admission === "closed" ? "The class is closed, so no more phones can join." : "Take part, and your phone becomes a node.")}
-      ${value.admission === "closed" && !name ? nothing : join(view, "Take part")}`;
+    if (view.busy || view.takesPart) return title("Joining…", "Your phone is opening a session.");
+    return html`${title("You are not in line", value.admission === "closed" ? "The class is closed, so no more phones can join." : "Join, and your phone becomes a node.")}
+      ${value.admission === "closed" && !name ? nothing : join(view, "Join")}`;
   }
   const result = question ? phoneResult({ question, answer: view.answer }) : nothing;
   if (mine.phone.state === "silent") return html`${silent(view, value, mine)}${result}`;
@@ -78,8 +78,8 @@ function waiting(view: PhoneView, value: Classroom, mine: Place): TemplateResult
     <p class="say">
       Your znode is <b>${znodeOf(phone)}</b>.
       ${phone.watches
-        ? html`You watch <b>${phone.watches}</b>${asleep ? html`, who is silent. If its session expires, you are woken.` : html`: if it goes, you are woken.`}`
-        : html`You look for the znode just ahead.`}
+        ? html`You watch your predecessor, <b>${phone.watches}</b>${asleep ? html`, which is silent. If its session expires, you are notified.` : html`. If it leaves, you are notified.`}`
+        : html`You are looking for your predecessor.`}
     </p>
     <p class="phone-news" role="status">${news(view, value, mine)}</p>
     ${picture(value, mine)}`;
@@ -91,22 +91,22 @@ function news(view: PhoneView, value: Classroom, { phone }: Place): unknown {
   const moved = last && last.number < phone.number && last.at > Math.max(phone.since, phone.fired_at ?? 0) && view.now - last.at < TOLD;
   // Its watch may be about to fire.
   const woken = moved && (phone.watches === last.name || last.notified?.includes(view.name));
-  if (moved && !woken) return html`<b>${last.name}</b> went, so you moved up. You were not woken.`;
+  if (moved && !woken) return html`<b>${last.name}</b> left, so you moved up. You were not notified.`;
   if (phone.fired_at !== undefined && view.now - phone.fired_at < TOLD)
-    return html`<b>Your watch fired.</b> ${whatWent(value, phone.fired_by ?? "")} So you looked who is just ahead now.`;
+    return html`<b>Your watch fired.</b> ${whatWent(value, phone.fired_by ?? "")} You looked up your new predecessor.`;
   if (view.now - phone.since > TOLD) return nothing;
   if (phone.reason === "asleep")
-    return html`Your phone did not answer, so its session expired. You have <b>a new session</b>, and a new znode at the end of the line.`;
+    return html`Your phone stopped responding, so its session expired. You have <b>a new session</b>, and a new znode at the end of the line.`;
   if (phone.reason === "lost") return html`Your old session or znode is gone. You have a new znode at the end of the line.`;
   return nothing;
 }
 
 /** How the znode went whose deletion woke this phone. */
 function whatWent({ last }: Classroom, who: string): string {
-  if (last?.name !== who) return `The znode of ${who} was deleted.`;
-  if (last.reason === "left") return `${who} left, and its znode was deleted at once.`;
+  if (last?.name !== who) return `${who}'s znode was deleted.`;
+  if (last.reason === "left") return `${who} left, and its znode was deleted immediately.`;
   if (last.silent_since !== undefined) return `${who} was silent for ${duration(last.at - last.silent_since)}. Then its session expired, and its znode was deleted.`;
-  return `The session of ${who} ended, and its znode was deleted.`;
+  return `${who}'s session ended, and its znode was deleted.`;
 }
 
 function leading(value: Classroom, { phone }: Place, name: string): TemplateResult {
@@ -117,40 +117,40 @@ function leading(value: Classroom, { phone }: Place, name: string): TemplateResu
     <h1>You lead</h1>
     <p class="say" role="status">
       ${phone.fired_at !== undefined
-        ? html`${whatWent(value, phone.fired_by ?? "")} Your watch fired, and yours is now the lowest number. ${others > 1 ? html`Of ${count(others)} phones <b>only yours was woken</b>.` : nothing}`
-        : html`Your znode <b>${znodeOf(phone)}</b> has the lowest number. Nobody had to vote.`}
+        ? html`${whatWent(value, phone.fired_by ?? "")} Your watch fired, and you now have the lowest sequence number. ${others > 1 ? html`Of ${count(others)} phones, <b>only yours was notified</b>.` : nothing}`
+        : html`Your znode <b>${znodeOf(phone)}</b> has the lowest sequence number. No vote was needed.`}
     </p>`;
 }
 
 function silent(view: PhoneView, value: Classroom, { phone, behind }: Place): TemplateResult {
   const left = Math.max(0, Math.ceil((phone.since + (value.timeout ?? 0) - view.now) / 1000));
-  const next = behind ? html` Then the watch of <b>${behind}</b> fires.` : nothing;
-  return html`${title("You are silent", html`ZooKeeper hears nothing from you. ${left ? html`In about <b>${left} s</b>` : "Any moment now"} your session expires, and your znode <b>${znodeOf(phone)}</b> is deleted.${next}`)}
-    ${join(view, "Wake up", "In time, you keep your session and your place")}`;
+  const next = behind ? html` Then <b>${behind}</b> is notified.` : nothing;
+  return html`${title("You are silent", html`Your heartbeats have stopped. ${left ? html`In about <b>${left} s</b>` : "Any moment now"} your session expires, and your znode <b>${znodeOf(phone)}</b> is deleted.${next}`)}
+    ${join(view, "Wake up", "Do it in time to keep your session and position")}`;
 }
 
 function gone(view: PhoneView, value: Classroom, { phone }: Place): TemplateResult {
   const { last } = value;
   const woken = last?.name === view.name ? (last.notified ?? []) : [];
-  const told = woken.length ? html` This woke <b>${woken.join(", ")}</b>, and nobody else.` : nothing;
-  const again = join(view, "Take part again", "With a new znode, at the end of the line");
+  const told = woken.length ? html` Only <b>${woken.join(", ")}</b> ${woken.length > 1 ? "were" : "was"} notified.` : nothing;
+  const again = join(view, "Rejoin", "With a new znode, at the end of the line");
   switch (phone.reason) {
     case "left":
-      return html`${title("You left", html`You closed your session, so ZooKeeper deleted your znode <b>${znodeOf(phone)}</b> at once.${told}`)}${again}`;
+      return html`${title("You left", html`You closed your session, so ZooKeeper deleted your znode <b>${znodeOf(phone)}</b> immediately.${told}`)}${again}`;
     case "crashed":
-      return html`${title("Your session expired", html`ZooKeeper heard nothing from you for ${(value.timeout ?? 0) / 1000} s, so it deleted your znode <b>${znodeOf(phone)}</b>.${told}`)}${again}`;
+      return html`${title("Your session expired", html`ZooKeeper received no heartbeat for ${(value.timeout ?? 0) / 1000} s, so it deleted your znode <b>${znodeOf(phone)}</b>.${told}`)}${again}`;
     case "dismissed":
       return html`${title("The class is over", "All sessions were closed.")}${value.admission === "open" ? again : nothing}`;
     default:
-      return title("You are back", "Your old session has expired. Your phone gets a new one.");
+      return title("You are back", "Your old session has expired. Your phone is opening a new one.");
   }
 }
 
 /** They say nothing of the others: the class may be asked who leads next, and when. */
 function buttons(view: PhoneView): TemplateResult {
   return html`<div class="phone-acts">
-    ${button(view, "leave", "Leave", "Close the session: your znode goes at once")}
-    ${button(view, "crash", "Crash", "Fall silent")}
+    ${button(view, "leave", "Leave", "Close the session and delete your znode")}
+    ${button(view, "crash", "Crash", "Stop sending heartbeats")}
   </div>`;
 }
 

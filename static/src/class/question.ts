@@ -14,9 +14,9 @@ const answersOf = ({ answers = {} }: Question): number => Object.values(answers)
 function standing(question: Question): unknown {
   const { open, correct: right, explanation: why = "", participant_count: people = 0, answers = {}, source: by } = question;
   const all = answersOf(question);
-  if (right) return `${all ? `${count(answers[right] ?? 0)} of ${count(all)} knew. ` : ""}${why}`;
+  if (right) return `${all ? `${count(answers[right] ?? 0)} of ${count(all)} answered correctly. ` : ""}${why}`;
   if (open) return html`<span class="nw">${count(all)} of ${count(people)} have answered.</span>`;
-  return by === "scenario" ? "Now watch what happens." : "Now it happens.";
+  return by === "scenario" ? "Now watch what happens." : "Voting is closed.";
 }
 
 /** The question that people can answer now, whatever moment their page shows. */
@@ -81,14 +81,14 @@ export function questionPanel(view: View, small = false): TemplateResult | typeo
   </section>`;
 }
 
-const optionText = ({ correct: right }: Question, id: string, words: string): TemplateResult => html`<i>${id}</i><span>${words}${right === id ? html`<span class="sr"> (right)</span>` : nothing}</span>`;
+const optionText = ({ correct: right }: Question, id: string, words: string): TemplateResult => html`<i>${id}</i><span>${words}${right === id ? html`<span class="sr"> (correct)</span>` : nothing}</span>`;
 
 function option(view: View, question: Question, id: string, words: string, lectures: boolean): TemplateResult {
   const chosen = view.mine.question === question.id && view.mine.answer === id;
   const text = optionText(question, id, words);
   // What has happened, only the lecturer knows: a scenario says it itself.
   const solves = lectures && !question.open && !question.correct && question.source !== "scenario";
-  if (solves) return html`<button type="button" title="This was right" @click=${() => view.send({ want: "class", act: "question/close", body: { correct: id } })}>${text}</button>`;
+  if (solves) return html`<button type="button" title="Mark as correct" @click=${() => view.send({ want: "class", act: "question/close", body: { correct: id } })}>${text}</button>`;
   if (!question.open || lectures) return html`<span class="option">${text}</span>`;
   return html`<button type="button" aria-pressed=${chosen} @click=${() => view.send({ want: "answer", question: question.id, option: id })}>${text}</button>`;
 }
@@ -99,10 +99,10 @@ function leading(view: View, { open, correct: right, source: by }: Question): Te
   const act = (what: "question/close" | "question/skip") => () => view.send({ want: "class", act: what });
   const off = view.liveness.held;
   return html`<div class="asked-acts">
-    ${open ? html`<button type="button" class="asked-go" ?disabled=${off} title="No more answers. ${by === "scenario" ? "The scenario goes on" : ""}" @click=${act("question/close")}>${icon("i-play")}Go</button>` : nothing}
-    ${!open && !right && by !== "scenario" ? html`<span>Press what was right.</span>` : nothing}
+    ${open ? html`<button type="button" class="asked-go" ?disabled=${off} title="Close voting${by === "scenario" ? " and continue the scenario" : ""}" @click=${act("question/close")}>${icon("i-play")}Go</button>` : nothing}
+    ${!open && !right && by !== "scenario" ? html`<span>Select the correct answer.</span>` : nothing}
     ${right && by === "scenario"
-      ? html`<button type="button" class="asked-go" ?disabled=${off} title="The scenario goes on" @click=${act("question/skip")}>${icon("i-play")}Go on</button>`
+      ? html`<button type="button" class="asked-go" ?disabled=${off} title="Continue the scenario" @click=${act("question/skip")}>${icon("i-play")}Continue</button>`
       : html`<button type="button" class="btn-quiet" ?disabled=${off} @click=${act("question/skip")}>${right ? "Close" : "Skip question"}</button>`}
   </div>`;
 }
@@ -126,7 +126,7 @@ export function phoneQuestion({ question, answer, choose }: Answering): Template
     </div>
     <div class="phone-answered">
       <progress max=${Math.max(1, people)} value=${all} aria-hidden="true"></progress>
-      ${count(all)} of ${count(people)} have answered. ${answer ? "You can change yours until it happens." : nothing}
+      ${count(all)} of ${count(people)} have answered. ${answer ? "You can change your answer until voting closes." : nothing}
     </div>`;
 }
 

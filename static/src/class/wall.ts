@@ -19,7 +19,7 @@ const drawn = ({ kind, text }: Part): unknown => (kind === "numeral" ? html`<spa
 
 export function wallPage(view: View): TemplateResult {
   const value = view.classroom;
-  if (!value?.admission) return html`<div class="wall"><p class="wall-story">${value ? "There is no class now." : "One moment."}</p></div>`;
+  if (!value?.admission) return html`<div class="wall"><p class="wall-story">${value ? "No class in progress." : "Loading…"}</p></div>`;
   const { sentence, marks } = happened(value, view.now);
   const empty = isOver(value) || !Object.values(value.phones ?? {}).some((phone) => isDrawn(phone, view.now));
   const asked = value.question?.open === true;
@@ -41,12 +41,12 @@ function invitation(view: View, value: Classroom, code: unknown): TemplateResult
   const there = plural(lineOf(value).length, "phone");
   const open = value.admission === "open";
   if (isOver(value)) return html`<aside class="wall-join">${lectures ? html`<div class="wall-acts">${letIn(view, value)}</div>` : nothing}</aside>`;
-  return html`<aside class="wall-join" aria-label="Take part">
+  return html`<aside class="wall-join" aria-label="Join the class">
     ${code}
     <div>
-      <h2>${open ? "Take part" : "The class is closed"}</h2>
+      <h2>${open ? "Join the class" : "The class is closed"}</h2>
       <p>${open ? "Your phone becomes a node." : "No more phones can join."} ${there} in line.</p>
-      ${open && !lectures && !view.past && !view.mine.phone ? html`<a class="btn-quiet" href=${at("/phone")}>Take part with this device</a>` : nothing}
+      ${open && !lectures && !view.past && !view.mine.phone ? html`<a class="btn-quiet" href=${at("/phone")}>Join on this device</a>` : nothing}
     </div>
     ${view.following.leads ? nothing : followBar(view)} ${lectures ? lecturer(view, value) : nothing}
   </aside>`;
@@ -56,7 +56,7 @@ const act = (view: View, what: "open" | "close" | "end") => () => view.send({ wa
 
 function letIn(view: View, { admission: door }: Classroom): TemplateResult {
   const open = door === "open";
-  return html`<button type="button" class="btn-quiet" ?disabled=${view.liveness.held} @click=${act(view, open ? "close" : "open")}>${open ? "Let no more in" : "Let phones in"}</button>`;
+  return html`<button type="button" class="btn-quiet" ?disabled=${view.liveness.held} @click=${act(view, open ? "close" : "open")}>${open ? "Close the class" : "Open the class"}</button>`;
 }
 
 /** Each button keeps its place, whatever it says. */
@@ -65,7 +65,7 @@ function lecturer(view: View, value: Classroom): TemplateResult {
   const off = view.liveness.held;
   return html`<div class="wall-acts">
     <button type="button" class="btn-quiet" ?disabled=${off || value.question?.open === true} @click=${() => view.send({ want: "dialog", which: "question" })}>Ask a question</button>
-    <button type="button" class="btn-quiet" ?disabled=${off} title="Phones and laptops can show what this page shows" @click=${() => view.send({ want: "lead", on: !leads })}>${leads ? "Let nobody follow" : "Let the class follow"}</button>
+    <button type="button" class="btn-quiet" ?disabled=${off} title="Let students follow this view on their own devices" @click=${() => view.send({ want: "lead", on: !leads })}>${leads ? "Stop presenting" : "Start presenting"}</button>
     ${letIn(view, value)}
     <button type="button" class="btn-quiet" ?disabled=${off} @click=${act(view, "end")}>${icon("i-out")}End the class</button>
   </div>`;

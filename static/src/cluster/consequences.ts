@@ -102,7 +102,7 @@ const SCENARIO_ACTIONS: readonly Action[] = [
 ];
 
 export const LINK_ACTIONS: readonly Action[] = [
-  { method: "link.cut", label: "Cut", icon: "i-cut", cost: "undo", asks: false },
+  { method: "link.cut", label: "Partition", icon: "i-cut", cost: "undo", asks: false },
   { method: "link.slow", label: "Slow", icon: "i-slow", cost: "undo", asks: false },
   { method: "link.heal", label: "Heal", icon: "i-heal", cost: "undo", asks: false },
 ];

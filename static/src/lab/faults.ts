@@ -36,12 +36,12 @@ function undoButton(view: View, fault: Fault): TemplateResult | typeof nothing {
 
 /** What came of it, and what it does not bring back. */
 export function healedWords(value: Record<string, unknown>, lab: Lab | null): [title: string, words: string] {
-  const parts = ([["links", "fault of links", "faults of links"], ["resumed", "process resumed", "processes resumed"], ["started", "server started", "servers started"]] as const)
+  const parts = ([["links", "network fault", "network faults"], ["resumed", "process resumed", "processes resumed"], ["started", "server started", "servers started"]] as const)
     .map(([name, one, many]) => [Number(value[name] ?? 0), one, many] as const)
     .filter(([count]) => count > 0)
     .map(([count, one, many]) => plural(count, one, many));
   const ended = Object.keys(lab?.ended ?? {});
-  return [parts.length ? `Healed: ${parts.join(", ")}.` : "There were no faults.", ended.length ? `${shortList(ended)} ${ended.length === 1 ? "has" : "have"} ended. Start ${ended.length === 1 ? "it" : "them"} again under Processes.` : ""];
+  return [parts.length ? `Healed: ${parts.join(", ")}.` : "There were no faults.", ended.length ? `${shortList(ended)} ${ended.length === 1 ? "has" : "have"} exited. Restart ${ended.length === 1 ? "it" : "them"} under Processes.` : ""];
 }
 
 /** 'node-1', 'node-1 and node-2', 'node-1, node-2 and 3 more'. */
@@ -56,7 +56,7 @@ export function healButton(view: View, faults: number, idle: boolean): TemplateR
   const busy = view.busy.has(`${HEAL.method} `);
   return html`<button
     class="heal"
-    title="Repairs all links, resumes all paused processes and starts all servers. It does not restart nodes that have ended."
+    title="Heals all links, resumes all paused processes and starts all servers. Exited nodes are not restarted."
     ?disabled=${view.liveness.held || !faults}
     aria-busy=${busy}
     @click=${() => busy || view.send({ want: "act", method: HEAL.method, id: "" })}
@@ -74,12 +74,12 @@ const ICONS: Record<Fault["kind"], string> = {
 export function faultsSection(view: View): TemplateResult {
   const faults = faultsOf(view.lab);
   const ended = Object.keys(view.lab?.ended ?? {});
-  return html`<section class="lab-part" aria-label="Current faults">
+  return html`<section class="lab-part" aria-label="Active faults">
     <h2>${faults.length ? plural(faults.length, "fault") : "No faults"}</h2>
     ${faults.length
       ? html`<ul class="fault-list">${repeat(faults, (fault) => fault.id, (fault) => row(view, fault))}</ul>`
-      : view.may.has("link.cut") ? html`<p class="lab-quiet">Cut a link below, or select a node or a server and pause it. Each fault ends by itself after a while.</p>` : nothing}
-    ${ended.length ? html`<p class="lab-quiet">${shortList(ended)} ${ended.length === 1 ? "has" : "have"} ended.${view.may.has("node.start") ? ` Start ${ended.length === 1 ? "it" : "them"} again under Processes.` : nothing}</p>` : nothing}
+      : view.may.has("link.cut") ? html`<p class="lab-quiet">To inject a fault, partition a link below, or select a node or server and pause it. These faults heal automatically.</p>` : nothing}
+    ${ended.length ? html`<p class="lab-quiet">${shortList(ended)} ${ended.length === 1 ? "has" : "have"} exited.${view.may.has("node.start") ? ` Restart ${ended.length === 1 ? "it" : "them"} under Processes.` : nothing}</p>` : nothing}
   </section>`;
 }
 
@@ -90,7 +90,7 @@ function row(view: View, fault: Fault): TemplateResult {
     ${icon(ICONS[fault.kind])}
     <p><b>${faultWords(fault)}</b><span>${fault.user ? html`by ${visible(fault.user)}, ` : nothing}${ago(view.now - fault.since)}</span></p>
     <div class="rest">
-      <span>${rest || "until you undo it"}</span>
+      <span>${rest || "no time limit"}</span>
       ${fault.until === undefined ? nothing : html`<s aria-hidden="true" style=${styles({ "--rest": `${(part * 100).toFixed(1)}%` })}></s>`}
     </div>
     ${undoButton(view, fault)}

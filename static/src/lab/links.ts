@@ -52,12 +52,12 @@ export function stateBetween(lab: Lab | null, from: string, others: readonly str
 }
 
 const STATE_WORDS: Record<LinkState, string> = {
-  open: "open",
-  cut: "cut",
+  open: "healthy",
+  cut: "partitioned",
   slow: "slow",
-  "cut-there": "cut, outward",
-  "cut-back": "cut, inward",
-  partly: "partly cut",
+  "cut-there": "outbound blocked",
+  "cut-back": "inbound blocked",
+  partly: "partly blocked",
 };
 
 /** What goes on, in a sentence without its end. */
@@ -66,7 +66,7 @@ export function faultWords(fault: Fault): string {
   const link = kind.startsWith("link.") ? (both ? `${endWords(who)} and ${toWords(who, to)}` : `${endWords(who)} to ${toWords(who, to)}`) : "";
   switch (kind) {
     case "link.cut":
-      return both ? `No packets pass between ${link}` : `No packets pass from ${link}`;
+      return both ? `Network partition between ${link}` : `One-way partition from ${link}`;
     case "link.slow":
       return `${both ? "Between" : "From"} ${link}: ${visible(fault.message ?? "slow")}`;
     case "node.pause":
@@ -75,7 +75,7 @@ export function faultWords(fault: Fault): string {
     case "server.stop":
       return `${endWords(who)} is stopped`;
     case "server.kill":
-      return `${endWords(who)} is killed`;
+      return `${endWords(who)} was killed`;
     case "server.exit":
       return `${endWords(who)} stopped unexpectedly`;
   }
@@ -85,8 +85,8 @@ export function faultWords(fault: Fault): string {
 export function faultBrief(fault: Fault): string {
   const { kind, subject: who, to = "", both = true } = fault;
   if (!kind.startsWith("link.")) return faultWords(fault);
-  const word = kind === "link.cut" ? "cut" : "slow";
-  return to === ENSEMBLE || who === ENSEMBLE ? `${endWords(who === ENSEMBLE ? to : who)} ${word === "cut" ? (both ? "cut off" : "cut one way") : "slow"}` : `${endWords(who)} ${both ? "↔" : "→"} ${endWords(to)} ${word}`;
+  const word = kind === "link.cut" ? "partitioned" : "slow";
+  return to === ENSEMBLE || who === ENSEMBLE ? `${endWords(who === ENSEMBLE ? to : who)} ${word}${kind === "link.cut" && !both ? " one way" : ""}` : `${endWords(who)} ${both ? "↔" : "→"} ${endWords(to)} ${word}`;
 }
 
 /** What undoing it is called. */
@@ -124,9 +124,9 @@ export function costOfCut(lab: Lab | null, { from, to }: CutBody): string {
 export function cutQuestion({ from, to, both = true, seconds = 60 }: CutBody, told: string): { title: string; words: string[]; button: string; grave: boolean } {
   const [origin, other] = [toWords(to, from), toWords(from, to)];
   return {
-    title: both ? `Cut the link between ${origin} and ${other}?` : `Cut the link from ${origin} to ${other}?`,
-    words: [told, `No session can expire during this time. The link is repaired after ${duration(seconds * 1000)}, or when you heal it.`],
-    button: "Cut it anyway",
+    title: both ? `Partition the link between ${origin} and ${other}?` : `Partition the link from ${origin} to ${other}?`,
+    words: [told, `Sessions cannot expire without a quorum. The partition ends after ${duration(seconds * 1000)}, or when you heal it.`],
+    button: "Partition anyway",
     grave: true,
   };
 }
@@ -138,8 +138,8 @@ const LASTS: readonly [seconds: number, words: string][] = [[10, "10 s"], [30, "
 export const FIELDS = [
   { name: "latency", words: "Latency", unit: "ms", most: 60_000 },
   { name: "jitter", words: "Jitter, ±", unit: "ms", most: 60_000 },
-  { name: "rate", words: "At most", unit: "kB/s", most: 1_000_000 },
-  { name: "loss", words: "Loses", unit: "%", most: 90 },
+  { name: "rate", words: "Bandwidth", unit: "kB/s", most: 1_000_000 },
+  { name: "loss", words: "Packet loss", unit: "%", most: 90 },
 ] as const;
 
 type How = Record<(typeof FIELDS)[number]["name"], number>;
@@ -191,7 +191,7 @@ function othersOf(view: View, { from, to }: Choice): string[] {
 export function linkForm(view: View): TemplateResult {
   const { choice } = form;
   if (!choice && !view.may.has("link.cut")) return html``;
-  if (!choice) return html`<aside class="link-form"><p class="lab-quiet">Select a link to cut, slow down or heal it.</p></aside>`;
+  if (!choice) return html`<aside class="link-form"><p class="lab-quiet">Select a link to partition, slow down or heal it.</p></aside>`;
   if (!there(view, choice)) return html`<aside class="link-form"><p class="lab-quiet">The link between ${endWords(choice.from)} and ${toWords(choice.from, choice.to)} no longer exists. Select another one.</p></aside>`;
   const state = stateBetween(view.lab, choice.from, othersOf(view, choice));
   const from = endWords(choice.from);
@@ -199,18 +199,18 @@ export function linkForm(view: View): TemplateResult {
   const way = (value: Choice["way"], words: string) => html`<label><input type="radio" name="way" .checked=${choice.way === value} @change=${() => set(view, () => (form.choice = { ...choice, way: value }))} /> ${words}</label>`;
   return html`<aside class="link-form" aria-label="Selected link">
     <h3>${from} <span aria-hidden="true">↔</span> ${other}</h3>
-    <div class="link-now" data-state=${state}><p>It is ${STATE_WORDS[state]}.</p>${state === "open" ? nothing : heal(view, choice)}</div>
+    <div class="link-now" data-state=${state}><p>State: ${STATE_WORDS[state]}</p>${state === "open" ? nothing : heal(view, choice)}</div>
     ${choice.from.startsWith("node-") || choice.to === ENSEMBLE ? target(view, choice) : nothing}
     <fieldset>
-      <legend>Which way</legend>
-      ${way("both", "both ways")} ${way("there", `only from ${from}`)} ${way("back", `only to ${from}`)}
+      <legend>Direction</legend>
+      ${way("both", "both directions")} ${way("there", `only from ${from}`)} ${way("back", `only to ${from}`)}
     </fieldset>
-    <label class="field"><span>For</span><select @change=${(event: Event) => set(view, () => (form.seconds = Number((event.target as HTMLSelectElement).value)))}>
+    <label class="field"><span>Duration</span><select @change=${(event: Event) => set(view, () => (form.seconds = Number((event.target as HTMLSelectElement).value)))}>
       ${LASTS.map(([seconds, words]) => html`<option value=${seconds} ?selected=${seconds === form.seconds}>${words}</option>`)}
     </select></label>
-    ${act(view, 0, "No packets pass. Connections stay open but hang.")}
+    ${act(view, 0, "Blocks all traffic. Connections stay open but hang.")}
     <div class="slow-fields">${FIELDS.map((field) => number(view, field))}</div>
-    ${act(view, 1, "All packets are delayed. Lost packets are sent again.")}
+    ${act(view, 1, "Delays all traffic. Lost packets are retransmitted.")}
   </aside>`;
 }
 
@@ -261,7 +261,7 @@ function act(view: View, which: 0 | 1, words: string): TemplateResult | typeof n
   const idle = which === 1 && (fault !== "" || !Object.values(form.how).some(Boolean));
   return html`<div class="do" aria-disabled=${idle}>
     <button class="btn-line" ?disabled=${idle || view.liveness.held} aria-busy=${busy} @click=${() => busy || view.send({ want: "act", method: action.method, id, body: bodyOf(action.method, choice) })}>${icon(action.icon)}${action.label}${cost ? "…" : nothing}</button>
-    <span>${fault || (idle ? "Say how." : cost || words)}</span>
+    <span>${fault || (idle ? "Enter at least one value." : cost || words)}</span>
   </div>`;
 }
 
@@ -287,7 +287,7 @@ export function linksSection(view: View): TemplateResult {
           </div>
           ${linkForm(view)}
         </div>`
-      : html`<p class="lab-quiet">Links can only be cut on Linux.</p>`}
+      : html`<p class="lab-quiet">Network faults require Linux and Java 9 or later.</p>`}
   </section>`;
 }
 
@@ -347,7 +347,7 @@ export function linkActions(view: View, end: string): TemplateResult | typeof no
   if (!permitted.length || !peers.length) return nothing;
   const state = stateBetween(view.lab, end, peers);
   return html`<div class="act" data-cost="undo">
-    <h3>${severityMeter(1)}${end.startsWith("server-") ? "Its links with the other servers" : "Its link with the ensemble"}</h3>
+    <h3>${severityMeter(1)}${end.startsWith("server-") ? "Links to the other servers" : "Link to the ensemble"}</h3>
     ${permitted.map((action) => row(view, end, action, state))}
   </div>`;
 }
@@ -367,8 +367,8 @@ function row(view: View, end: string, action: Action, state: LinkState): Templat
 }
 
 function says(end: string, method: string, state: LinkState): [words: string, off: boolean] {
-  if (method === "link.heal") return state === "open" ? ["The link works.", true] : ["Repairs the link. Waiting packets are delivered.", false];
-  if (method === "link.slow") return [`${LATENCY} ms more delay in each direction, for a minute.`, false];
-  if (state === "cut") return ["It is cut.", true];
-  return [end.startsWith("server-") ? "For a minute it cannot reach the other servers. Clients can still reach it." : "For a minute no packets pass. Its session may expire.", false];
+  if (method === "link.heal") return state === "open" ? ["The link is healthy.", true] : ["Heals the link and delivers delayed packets.", false];
+  if (method === "link.slow") return [`Adds ${LATENCY} ms of latency in each direction for one minute.`, false];
+  if (state === "cut") return ["Already partitioned.", true];
+  return [end.startsWith("server-") ? "Isolates it from the other servers for one minute. Clients can still reach it." : "Blocks all traffic for one minute. Its session may expire.", false];
 }

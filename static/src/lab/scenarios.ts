@@ -61,17 +61,17 @@ const STATES: Record<ScenarioRun["state"], { glyph: string; word: string }> = {
   "resetting": { glyph: "i-undo", word: "resetting" },
   passed: { glyph: "i-check", word: "passed" },
   failed: { glyph: "i-x", word: "failed" },
-  cancelled: { glyph: "i-stop", word: "cancelled" },
+  cancelled: { glyph: "i-stop", word: "canceled" },
 };
 
 const MARKS: Record<NonNullable<Step["state"]>, { glyph: string; word: string }> = {
-  running: { glyph: "i-right", word: "now" },
+  running: { glyph: "i-right", word: "running" },
   done: { glyph: "i-check", word: "done" },
-  failed: { glyph: "i-x", word: "not done" },
+  failed: { glyph: "i-x", word: "failed" },
 };
 
 function playView(view: View, play: ScenarioRun): TemplateResult {
-  const { glyph, word } = waits(view, play) ? { glyph: "i-pause", word: "waits for the lecturer" } : STATES[play.state];
+  const { glyph, word } = waits(view, play) ? { glyph: "i-pause", word: "waiting for the lecturer" } : STATES[play.state];
   const going = underWay(play);
   const steps = play.steps ?? [];
   return html`<article class="play" data-state=${play.state} aria-labelledby="play-title">
@@ -82,7 +82,7 @@ function playView(view: View, play: ScenarioRun): TemplateResult {
     </header>
     ${play.message ? html`<p class="play-words">${visible(play.message)}</p>` : nothing}
     ${steps.length ? html`<ol class="play-steps">${steps.map((step, place) => stepView(view, play, step, place))}</ol>` : nothing}
-    <footer>Begun at ${timeOfDay(play.started_at)} by ${visible(play.user)}.</footer>
+    <footer>Started at ${timeOfDay(play.started_at)} by ${visible(play.user)}.</footer>
   </article>`;
 }
 
@@ -127,8 +127,8 @@ function stepView(view: View, play: ScenarioRun, step: Step, place: number): Tem
 function factView(fact: Check): TemplateResult {
   const same = fact.expected === fact.actual;
   return html`<li data-holds=${fact.passed}>
-    ${icon(fact.passed ? "i-check" : "i-x")}<span class="sr">${fact.passed ? "As expected: " : "Not as expected: "}</span>
-    <span>${visible(fact.description)}: <b>${visible(fact.actual)}</b>${same ? nothing : html` <small>${fact.passed ? "expected" : "and not"} ${visible(fact.expected)}</small>`}</span>
+    ${icon(fact.passed ? "i-check" : "i-x")}<span class="sr">${fact.passed ? "Passed: " : "Failed: "}</span>
+    <span>${visible(fact.description)}: <b>${visible(fact.actual)}</b>${same ? nothing : html` <small>(expected ${visible(fact.expected)})</small>`}</span>
   </li>`;
 }
 
@@ -146,7 +146,7 @@ export function scenariosSection(view: View): TemplateResult | typeof nothing {
   if (!value || !value.order.length) return nothing;
   return html`<section class="lab-part scenarios" id="scenarios" tabindex="-1" aria-labelledby="scenarios-title">
     <h2 id="scenarios-title">Scenarios</h2>
-    <p class="lab-quiet">Each scenario causes a fault, checks what ZooKeeper does, and then resets everything.</p>
+    <p class="lab-quiet">Each scenario runs an experiment, checks how ZooKeeper responds, and then resets the lab.</p>
     ${view.may.has("scenario.run") ? holdSwitch(view) : nothing}
     <div class="scenarios-room">
       ${value.current ? playView(view, value.current) : nothing}
@@ -173,8 +173,8 @@ function commands(scenario: Scenario): TemplateResult | typeof nothing {
   const [paged, told] = scenario.commands ?? [];
   if (!paged || !told) return nothing;
   return html`<dl class="scenario-commands">
-    <div><dt>To watch on the page:</dt><dd><code>${visible(paged)}</code></dd></div>
-    <div><dt>To read in the terminal:</dt><dd><code>${visible(told)}</code></dd></div>
+    <div><dt>With the dashboard:</dt><dd><code>${visible(paged)}</code></dd></div>
+    <div><dt>In the terminal only:</dt><dd><code>${visible(told)}</code></dd></div>
   </dl>`;
 }
 
@@ -208,7 +208,7 @@ function runButton(view: View, value: Scenarios, scenario: Scenario, running: bo
     aria-busy=${busy}
     @click=${run}
   >
-    ${icon("i-play")}${running ? "Runs" : words}
+    ${icon("i-play")}${running ? "Running" : words}
   </button>`;
 }
 
@@ -216,7 +216,7 @@ function runButton(view: View, value: Scenarios, scenario: Scenario, running: bo
 function slowlyButton(view: View, play: ScenarioRun): TemplateResult | typeof nothing {
   const { highlight_at: brief } = play;
   if (brief === undefined || !view.recording || view.past || play.state === "running") return nothing;
-  return html`<button class="btn-quiet" @click=${() => view.send({ want: "moment", at: brief - BEFORE, slowly: true })}>${icon("i-play")}Go through it slowly</button>`;
+  return html`<button class="btn-quiet" @click=${() => view.send({ want: "moment", at: brief - BEFORE, slowly: true })}>${icon("i-play")}Replay in slow motion</button>`;
 }
 
 // The line about the current scenario beside the stage.

@@ -21,8 +21,8 @@ export function workloadSection(view: View): TemplateResult | typeof nothing {
   const there = workload !== null && workload.state !== "";
   if (!may && !there) return nothing;
   return html`<section class="workload" aria-labelledby="workload-title">
-    <h2 id="workload-title">Tasks for the nodes</h2>
-    <p class="workload-why">The leader assigns tasks from /tasks to its workers, below /assign. Results appear under /status. Each step is one transaction, so no task is lost or done twice, even when nodes fail.</p>
+    <h2 id="workload-title">Master-worker workload</h2>
+    <p class="workload-why">The leader acts as the master: it moves tasks from /tasks to its workers under /assign. Results appear under /status. Each move is one transaction, so every task gets exactly one result, even when nodes fail.</p>
     ${may ? order(view, workload) : nothing}
     ${there ? progress(view, workload) : nothing}
   </section>`;
@@ -41,13 +41,13 @@ function order(view: View, workload: Workload | null): TemplateResult {
   const nodes = Object.values(view.stage?.nodes ?? {}).filter((node) => node.state !== "dead" && node.state !== "unheld").length;
   return html`<form class="workload-order" @submit=${(event: Event) => start(event, view)}>
     <fieldset class="workload-by" ?disabled=${under}>
-      <legend class="sr">How many</legend>
-      ${way(view, "tasks", "Fixed number", ordered)} ${way(view, "rate", "Tasks per second", ordered)}
+      <legend class="sr">Workload type</legend>
+      ${way(view, "tasks", "Fixed number", ordered)} ${way(view, "rate", "Fixed rate", ordered)}
     </fieldset>
     ${(ordered ? !ordered.target_rate : form.by === "tasks")
       ? number(view, "tasks", "Tasks", "", ordered?.tasks)
-      : html`${number(view, "rate", "Tasks a second", "", ordered?.target_rate)}${ordered ? number(view, "tasks", "Tasks", "", ordered.tasks) : number(view, "seconds", "For", "s")}`}
-    ${number(view, "work", "Each takes", "ms", ordered && (ordered.work ?? 0))}
+      : html`${number(view, "rate", "Tasks per second", "", ordered?.target_rate)}${ordered ? number(view, "tasks", "Tasks", "", ordered.tasks) : number(view, "seconds", "Duration", "s")}`}
+    ${number(view, "work", "Time per task", "ms", ordered && (ordered.work ?? 0))}
     <div class="workload-does">
       <button type="submit" class="btn-line workload-go" ?disabled=${under || cut || fault !== "" || busy("start")} aria-busy=${busy("start")}>${icon("i-play")}Start</button>
       <button type="button" class="btn-line" ?disabled=${state !== "creating" || cut || busy("stop")} @click=${() => view.send({ want: "workload", act: "stop" })}>${icon("i-stop")}Stop</button>
@@ -58,11 +58,11 @@ function order(view: View, workload: Workload | null): TemplateResult {
 }
 
 function said(under: boolean, state: string, nodes: number): string {
-  if (state === "creating") return "Stop creating tasks. Existing tasks are still finished.";
-  if (under) return "No more tasks are created. Existing tasks are still finished.";
-  if (nodes === 0) return "There are no nodes to do the tasks. Add some first.";
-  if (nodes === 1) return "The only node is the leader. Add another one to do the tasks.";
-  return `${plural(nodes - 1, "worker")} will do them.`;
+  if (state === "creating") return "If you stop, existing tasks are still completed.";
+  if (under) return "No more tasks will be created. Existing tasks are being completed.";
+  if (nodes === 0) return "There are no nodes to run the tasks. Add some first.";
+  if (nodes === 1) return "The only node is the leader. Add another one as a worker.";
+  return `${plural(nodes - 1, "worker")} will run the tasks.`;
 }
 
 function way(view: View, by: "tasks" | "rate", words: string, ordered?: Workload): TemplateResult {
@@ -100,8 +100,8 @@ function clear(view: View, workload: Workload | null, off: boolean): TemplateRes
     form.clearing = false;
     view.send({ want: "redraw" });
   };
-  return html`<button type="button" class="btn-line workload-clear" data-grave=${form.clearing} ?disabled=${off} @click=${press}>${icon("i-x")}${form.clearing ? `Clear away ${plural(unfinished, "unfinished task")}` : "Clear away"}</button>
-    ${form.clearing ? html`<button type="button" @click=${keep}>Keep them</button>` : nothing}`;
+  return html`<button type="button" class="btn-line workload-clear" data-grave=${form.clearing} ?disabled=${off} @click=${press}>${icon("i-x")}${form.clearing ? `Clear ${plural(unfinished, "unfinished task")}` : "Clear"}</button>
+    ${form.clearing ? html`<button type="button" @click=${keep}>Cancel</button>` : nothing}`;
 }
 
 function start(event: Event, view: View): void {
@@ -125,7 +125,7 @@ function faultOf(): string {
   const fault = names.map(bad).find(Boolean) ?? "";
   const all = Number(form.rate) * Number(form.seconds);
   if (fault || form.by === "tasks" || all <= MOST) return fault;
-  return `That would be ${count(all)} tasks. A workload can have ${count(MOST)}.`;
+  return `That would be ${count(all)} tasks. The limit is ${count(MOST)}.`;
 }
 
 // ── the progress ───────────────────────────────────────────────────────────
@@ -136,16 +136,16 @@ function progress(view: View, workload: Workload): TemplateResult {
   const share = (count: number): number => Math.round((Math.min(count, all) / all) * 1000) / 10;
   const oldest = workload.oldest !== undefined && waiting > 0 ? age(view.now - workload.oldest) : "";
   return html`<div class="workload-state">
-    <p class="workload-now"><b>${count(done)}</b> of ${count(tasks)} done${workload.state === "done" ? (workload.stopped ? ", stopped" : ", all of them") : html`, <b>${rateWords(rate)}</b>`}</p>
-    <svg class="workload-bar" viewBox="0 0 100 6" preserveAspectRatio="none" role="img" aria-label="${done} done, ${assigned} with workers, ${waiting} waiting, of ${tasks}">
+    <p class="workload-now"><b>${count(done)}</b> of ${count(tasks)} done${workload.state === "done" ? (workload.stopped ? ", stopped" : ", complete") : html`, <b>${rateWords(rate)}</b>`}</p>
+    <svg class="workload-bar" viewBox="0 0 100 6" preserveAspectRatio="none" role="img" aria-label="${done} done, ${assigned} assigned, ${waiting} waiting, of ${tasks}">
       <rect class="ground" width="100" height="6"></rect>
       <rect class="done" width=${share(done)} height="6"></rect>
       <rect class="assigned" x=${share(done)} width=${share(assigned)} height="6"></rect>
       <rect class="waiting" x=${share(done + assigned)} width=${share(waiting)} height="6"></rect>
     </svg>
     <dl class="workload-facts">
-      ${fact("Waiting", count(waiting), oldest ? `the oldest for ${oldest}` : "", "waiting")}
-      ${fact("With workers", count(assigned), "", "assigned")}
+      ${fact("Waiting", count(waiting), oldest ? `oldest: ${oldest}` : "", "waiting")}
+      ${fact("Assigned", count(assigned), "", "assigned")}
       ${fact("Done", count(done), "", "done")}
       ${fact("Reassigned", count(again), again ? "after a worker failed" : "")}
     </dl>
@@ -167,8 +167,8 @@ const WRONG = { lost: "is lost", double: "is assigned twice", twice: "has two re
 /** The continuous check, in words. */
 function checked(workload: Workload): TemplateResult {
   const { checked = 0, violation_count: violated = 0, violations = [] } = workload;
-  if (!violated) return html`<p class="workload-check" data-well="true">${icon("i-check")}<span>${plural(checked, "task")} checked. None is lost or done twice.</span></p>`;
-  return html`<p class="workload-check" data-well="false" role="alert">${icon("i-warn")}<span><b>${plural(violated, "task")} lost or done twice.</b> ${violations.slice(0, 5).map((one) => html`Task ${one.task} ${WRONG[one.kind]}. `)}</span></p>`;
+  if (!violated) return html`<p class="workload-check" data-well="true">${icon("i-check")}<span>${plural(checked, "task")} checked. None was lost or duplicated.</span></p>`;
+  return html`<p class="workload-check" data-well="false" role="alert">${icon("i-warn")}<span><b>${plural(violated, "task")} lost or duplicated.</b> ${violations.slice(0, 5).map((one) => html`Task ${one.task} ${WRONG[one.kind]}. `)}</span></p>`;
 }
 
 /** Results a second over the last minute, its highest second in words. */
@@ -189,7 +189,7 @@ function workers(view: View, workload: Workload): TemplateResult | typeof nothin
   if (!all.length) return workload.state === "done" ? nothing : html`<p class="workload-none">There are no workers. Tasks are waiting.</p>`;
   const most = Math.max(24, ...all.map(([, one]) => one.queue ?? 0));
   return html`<table class="workload-workers">
-    <thead><tr><th scope="col">Worker</th><th scope="col">Before it</th><th scope="col">Done</th><th scope="col">Rate</th></tr></thead>
+    <thead><tr><th scope="col">Worker</th><th scope="col">Queue</th><th scope="col">Done</th><th scope="col">Rate</th></tr></thead>
     <tbody>${all.slice(0, SHOWN).map(([entry, one]) => row(view, entry, one, most))}</tbody>
   </table>
   ${all.length > SHOWN ? html`<p class="workload-none">and ${all.length - SHOWN} more</p>` : nothing}`;

@@ -28,10 +28,10 @@ export function lensOf(view: View): Tracing | null {
 export function clientsView(view: View): TemplateResult {
   if (view.past) return onlyNow(view);
   const lens = lensOf(view);
-  if (!lens) return html`<p class="clients-note">Reading.</p>`;
-  if (!lens.address) return html`<p class="clients-note">Start Zooscope with <code>zooscope trace</code> to see what a client does.</p>`;
+  if (!lens) return html`<p class="clients-note">Loading…</p>`;
+  if (!lens.address) return html`<p class="clients-note">Start Zooscope with <code>zooscope trace</code> to trace clients.</p>`;
   return html`<div class="clients">
-    <p class="clients-note">Connect a client of your own to <code class="clients-address">${lens.address}</code>. Zooscope passes everything on, and says here what the client does.</p>
+    <p class="clients-note">Connect your client to <code class="clients-address">${lens.address}</code>. The tracing proxy forwards its traffic and shows its requests and watches here.</p>
     ${lens.clients.length ? html`<ul>${repeat(lens.clients, (one) => one.session || one.address, (one) => client(view, one))}</ul>` : html`<p class="clients-note">No client has connected yet.</p>`}
     ${lens.omitted_count ? html`<p class="clients-note">${plural(lens.omitted_count, "earlier client")} not shown.</p>` : nothing}
   </div>`;
@@ -44,7 +44,7 @@ function client(view: View, one: TracedClient): TemplateResult {
   const znode = one.znodes.find((path) => parentOf(path) === one.group);
   const session = one.session ? `session ${one.session}` : "";
   const name = one.name || (znode ? nameOf(znode) : session.replace("s", "S") || "A client");
-  const gone = one.ended ? "its session has ended" : one.disconnected_at ? `no connection since ${ago(view.now - one.disconnected_at)}` : "";
+  const gone = one.ended ? "session ended" : one.disconnected_at ? `disconnected ${ago(view.now - one.disconnected_at)}` : "";
   const facts = [one.position && one.group ? `${ordinal(one.position)} in ${visible(one.group)}` : "", one.address ?? "", znode && !one.name ? session : "", one.timeout ? `timeout ${duration(one.timeout)}` : "", gone];
   return html`<li data-verdict=${one.verdict} data-gone=${gone !== ""}>
     <details>
@@ -52,8 +52,8 @@ function client(view: View, one: TracedClient): TemplateResult {
         ${icon(SIGNS[one.verdict])}<span><b>${visible(name)}</b> <span class="clients-says">${gone ? "Last verdict: " : nothing}${visible(one.message)}</span><small>${facts.filter(Boolean).join(" · ")}</small></span>
       </summary>
       <div class="clients-detail">
-        ${paths(view, "Its znodes", one.znodes)} ${paths(view, "Woken by", one.watches, one.children)}
-        <section><h3>What it did</h3><ol>${(one.steps ?? []).map((step) => html`<li>${did(step)}</li>`)}</ol></section>
+        ${paths(view, "Znodes", one.znodes)} ${paths(view, "Watches", one.watches, one.children)}
+        <section><h3>Requests and events</h3><ol>${(one.steps ?? []).map((step) => html`<li>${did(step)}</li>`)}</ol></section>
       </div>
     </details>
   </li>`;
@@ -62,10 +62,10 @@ function client(view: View, one: TracedClient): TemplateResult {
 function paths(view: View, words: string, all: readonly string[], children: readonly string[] = []): TemplateResult {
   const show = (path: string) => view.send({ want: "select", what: { kind: "znode", path } });
   return html`<section><h3>${words}</h3>
-    ${all.length ? html`<ul>${all.map((path) => html`<li><button type="button" class="li" @click=${() => show(path)}>${znodePath(path)}</button>${children.includes(path) ? ", and children that are created or deleted there" : nothing}</li>`)}</ul>` : html`<p>None</p>`}
+    ${all.length ? html`<ul>${all.map((path) => html`<li><button type="button" class="li" @click=${() => show(path)}>${znodePath(path)}</button>${children.includes(path) ? " (children)" : nothing}</li>`)}</ul>` : html`<p>None</p>`}
   </section>`;
 }
 
 function did({ at, operation: what, path = "", watch, error: failed }: ClientStep): TemplateResult {
-  return html`<time>${timeOfDay(at, 3)}</time> <b>${what}</b> ${path ? znodePath(path) : nothing}${watch ? " and watch" : nothing}${failed ? html` <em>${failed}</em>` : nothing}`;
+  return html`<time>${timeOfDay(at, 3)}</time> <b>${what}</b> ${path ? znodePath(path) : nothing}${watch ? " with watch" : nothing}${failed ? html` <em>${failed}</em>` : nothing}`;
 }

@@ -368,7 +368,7 @@ export function sessionsPage(view: FullView): TemplateResult {
 
 function tabs(view: View, list: SessionList): TemplateResult {
   const tab = (name: SessionList["tab"], words: string) => html`<button type="button" aria-pressed=${list.tab === name} @click=${() => list.show(name)}>${words}</button>`;
-  return html`<div class="segments ss-seg" role="group" aria-label="What is shown">${tab("sessions", "Sessions")}${tab("writes", "Who writes")}${view.may.has("watches.read") ? tab("watches", "Who watches what") : nothing}${lensOf(view)?.address ? tab("clients", "Your own clients") : nothing}</div>`;
+  return html`<div class="segments ss-seg" role="group" aria-label="What is shown">${tab("sessions", "Sessions")}${tab("writes", "Who writes")}${view.may.has("watches.read") ? tab("watches", "Who watches what") : nothing}${lensOf(view)?.address ? tab("clients", "Client tracing") : nothing}</div>`;
 }
 
 function tools(view: FullView, list: SessionList): TemplateResult {

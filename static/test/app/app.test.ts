@@ -74,7 +74,7 @@ beforeEach(() => {
 it("does not show who is next in line while a question is open", () => {
   app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "operator", may: MAY, lab: true });
   snapshot("stage", { ...stage([node(0), node(1)]), next: "node-2" }, 2);
-  const question = { id: "q", text: "Who leads next?", options: { a: "node-2" } };
+  const question = { id: "q", text: "Who is the next leader?", options: { a: "node-2" } };
   snapshot("classroom", { admission: "open", question: { ...question, open: true } });
   expect(app.view().stage!.next).toBe("");
   snapshot("classroom", { admission: "open", question }, 2);
@@ -196,7 +196,7 @@ describe("App", () => {
   });
 
   describe("a cut that costs the quorum", () => {
-    const COST = "At most 1 of 3 servers would still hear each other, and a quorum needs 2.";
+    const COST = "At most 1 of 3 servers could still reach each other, and a quorum needs 2.";
     const body = { from: "server-1", to: "ensemble", both: true, seconds: 30 };
     beforeEach(() => {
       app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "operator", lab: true, may: [...MAY, "link.cut"] });
@@ -209,7 +209,7 @@ describe("App", () => {
       app.send({ want: "act", method: "link.cut", id: "server-1>ensemble", body });
       expect(znodes.dialog).toMatchObject({ kind: "confirm", method: "link.cut", id: "server-1>ensemble", body, told: COST });
       expect(posts).toHaveLength(1);
-      expect(question("link.cut", "server-1>ensemble", app.view(), body, COST)).toMatchObject({ title: "Cut the link between server 1 and the other servers?", grave: true });
+      expect(question("link.cut", "server-1>ensemble", app.view(), body, COST)).toMatchObject({ title: "Partition the link between server 1 and the other servers?", grave: true });
       submit();
       expect(posts).toHaveLength(2);
     });
@@ -230,7 +230,7 @@ describe("App", () => {
     snapshot("lab", { faults: {}, links: {}, processes: {}, ended: { "node-2": { at: 1, how: "killed" } } });
     answer = () => Promise.resolve(new Response(JSON.stringify({ result: "ok", links: 2, resumed: 1, started: 0 })));
     app.send({ want: "act", method: "lab.heal", id: "" });
-    await vi.waitFor(() => expect(toasts.shown[0]).toMatchObject({ title: "Healed: 2 faults of links, 1 process resumed.", text: "node-2 has ended. Start it again under Processes." }));
+    await vi.waitFor(() => expect(toasts.shown[0]).toMatchObject({ title: "Healed: 2 network faults, 1 process resumed.", text: "node-2 has exited. Restart it under Processes." }));
   });
 
   it("does nothing that is not permitted", () => {

@@ -30,7 +30,7 @@ describe("the page of a phone", () => {
   it("says who you are, your place, whom you watch and who watches you", () => {
     const page = drawn(FOUR);
     expect(text(page.querySelector("h1"))).toBe("You are maple, 3rd in line");
-    expect(text(page.querySelector(".say"))).toBe("Your znode is c_…017. You watch otter: if it goes, you are woken.");
+    expect(text(page.querySelector(".say"))).toBe("Your znode is c_…017. You watch your predecessor, otter. If it leaves, you are notified.");
     expect(text(page.querySelector("header span"))).toBe("4 in class");
     expect([...page.querySelectorAll(".phone-line text")].map(text)).toEqual(["you watch", "2nd", "otter", "3rd", "you", "4th", "heron"]);
     expect([...page.querySelectorAll("button b")].map(text)).toEqual(["Leave", "Crash"]);
@@ -41,31 +41,31 @@ describe("the page of a phone", () => {
     const page = drawn(having({ fired_at: NOW, fired_by: "otter", watches: "", number: 1 }, { leader: "maple", last: { ...last, notified: [...last.notified] } }));
     expect(page.querySelector(".leading h1")?.textContent).toBe("You lead");
     expect(text(page.querySelector(".say"))).toBe(
-      "otter was silent for 4.1 s. Then its session expired, and its znode was deleted. Your watch fired, and yours is now the lowest number. Of 3 phones only yours was woken.",
+      "otter was silent for 4.1 s. Then its session expired, and its znode was deleted. Your watch fired, and you now have the lowest sequence number. Of 3 phones, only yours was notified.",
     );
-    expect([...page.querySelectorAll("button span")].map(text)).toEqual(["Close the session: your znode goes at once", "Fall silent"]);
+    expect([...page.querySelectorAll("button span")].map(text)).toEqual(["Close the session and delete your znode", "Stop sending heartbeats"]);
     // One that crashed keeps its znode for a while, but does not lead.
     expect(drawn(having({ state: "silent", since: NOW, reason: "crashed" }, { leader: "maple" })).querySelector(".leading")).toBeNull();
   });
 
   it("tells a phone that slept why it stands at the end", () => {
-    expect(text(drawn(having({ reason: "asleep", since: NOW - 5_000, number: 40 })).querySelector(".phone-news"))).toMatch(/did not answer, so its session expired.*a new session/);
+    expect(text(drawn(having({ reason: "asleep", since: NOW - 5_000, number: 40 })).querySelector(".phone-news"))).toMatch(/stopped responding, so its session expired.*a new session/);
     expect(text(drawn(having({ state: "silent", since: NOW - 1_500, reason: "crashed" })))).toContain("In about 3 s your session expires");
   });
 
   it("tells a phone that moved up without being woken, and not the one that is about to be", () => {
     const last = { name: "fern", number: 9, at: NOW - 1_000, reason: "crashed" } as const;
     const news = (name: string): string => text(drawn({ ...FOUR, leader: "", last }, { name }).querySelector(".phone-news"));
-    expect(news("maple")).toBe("fern went, so you moved up. You were not woken.");
+    expect(news("maple")).toBe("fern left, so you moved up. You were not notified.");
     expect(news("otter")).toBe("");
   });
 
   it("shows nothing but the question while one is asked", () => {
-    const question = { id: "q1", text: "Who leads next?", options: { a: "The newest", b: "The next lowest number" }, participant_count: 4, open: true };
+    const question = { id: "q1", text: "Who is the next leader?", options: { a: "The newest", b: "The next lowest number" }, participant_count: 4, open: true };
     const choose = vi.fn();
     const page = drawn({ ...FOUR, leader: "maple", question }, { answer: "b", choose });
     expect(page.querySelector(".leading")).toBeNull();
-    expect(text(page.querySelector("h1"))).toBe("Who leads next?");
+    expect(text(page.querySelector("h1"))).toBe("Who is the next leader?");
     page.querySelector("button")!.click();
     expect(choose).toHaveBeenCalledWith("a");
     expect(text(drawn({ ...FOUR, question: { ...question, open: false, correct: "b", explanation: "It watched the leader." } }, { answer: "b" }).querySelector(".phone-result"))).toBe("You were right. It watched the leader.");
@@ -74,15 +74,15 @@ describe("the page of a phone", () => {
   });
 
   it("says what it does not know", () => {
-    expect(text(drawn(null))).toContain("connects to the class");
-    expect(text(drawn({}))).toContain("There is no class now");
+    expect(text(drawn(null))).toContain("is connecting to the class");
+    expect(text(drawn({}))).toContain("No class in progress");
     for (const leader of ["maple", "fern"]) {
       const cut = drawn(having({}, { leader, unreachable: true }));
-      expect(text(cut.querySelector("main"))).toMatch(/^No server answers ?Nobody can lead now\./);
+      expect(text(cut.querySelector("main"))).toMatch(/^No server is reachable ?There is no leader\./);
       expect(cut.querySelectorAll(".leading, button")).toHaveLength(0);
     }
     const page = drawn(having({}, { leader: "maple" }), { offline: "Nothing comes from Zooscope." });
-    expect(text(page)).toMatch(/you are maple ?No connection ?Your phone does not know its place now\. Nothing comes from Zooscope\.$/);
+    expect(text(page)).toMatch(/you are maple ?No connection ?Your position is unknown\. Nothing comes from Zooscope\.$/);
     expect(page.querySelectorAll(".leading, button")).toHaveLength(0);
   });
 });

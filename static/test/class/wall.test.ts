@@ -26,7 +26,7 @@ const told = (value: Classroom, now = NOW): string => happened(value, now).sente
 
 it("shows no leader and promises nothing while no server answers", () => {
   const value: Classroom = { admission: "open", timeout: 4_000, phones: { fern: { state: "silent", since: 1, number: 1, reason: "asleep" } }, leader: "fern" };
-  expect(told(value)).toContain("Its session expires about 4 s after its last ping.");
+  expect(told(value)).toContain("Its session expires about 4 s after its last heartbeat.");
   const place = document.createElement("div");
   const crowns = (classroom: Classroom): number => {
     render(wallPage({ ...sampleView({}), page: "class", classroom }), place);
@@ -34,14 +34,14 @@ it("shows no leader and promises nothing while no server answers", () => {
   };
   expect(crowns(value)).toBe(1);
   expect(crowns({ ...value, unreachable: true })).toBe(0);
-  expect(place.querySelector(".wall-story")?.textContent).toBe("No server answers the phones: nobody can lead now.");
+  expect(place.querySelector(".wall-story")?.textContent).toBe("The phones cannot reach any server, so there is no leader.");
 });
 
 describe("what happened in a class", () => {
   const value = classroom(NOW, 200, null);
 
   it("names who went, how long the session lived on, whom that woke, and how many slept", () => {
-    expect(told(value)).toBe("fern crashed 1. Its session lived on for 4.1 s; then its znode was deleted, otter was woken and leads 2. The other 199 were not woken.");
+    expect(told(value)).toBe("fern crashed 1. Its session expired 4.1 s later and its znode was deleted. otter was notified and took over 2. The other 199 were not notified.");
     expect([...happened(value, NOW).marks]).toEqual([["fern", 1], ["otter", 2]]);
     const later = happened(value, NOW + 10_000);
     expect([told(value, NOW + 10_000).split(".")[0], later.marks.size], "the figure has no fern any more").toEqual(["fern crashed", 0]);
@@ -51,7 +51,7 @@ describe("what happened in a class", () => {
     const back: Phone = { state: "in", since: NOW, number: 300 };
     const again = { ...value, phones: { ...value.phones, fern: back } };
     expect(happened(again, NOW).marks.has("fern")).toBe(false);
-    expect(told(again)).toMatch(/fern is back, and 201st in line\.$/);
+    expect(told(again)).toMatch(/fern has rejoined and is 201st in line\.$/);
   });
 
   it("says that a class is over until the next one begins", () => {
@@ -64,19 +64,19 @@ describe("what happened in a class", () => {
 
   it("tells of a leader that is silent, whose znode still stands", () => {
     const silent: Phone = { ...value.phones!["otter"]!, state: "silent", since: NOW, reason: "crashed" };
-    expect(told({ ...value, phones: { ...value.phones, otter: silent } })).toBe("otter crashed 1. Its session expires about 4 s after its last ping. Until then, nobody else can lead.");
+    expect(told({ ...value, phones: { ...value.phones, otter: silent } })).toBe("otter crashed 1. Its session expires about 4 s after its last heartbeat. Until then, no other phone can take over.");
   });
 
   it("tells of many at once as one event", () => {
-    expect(told({ ...value, wave: { departed_count: 61, notified_count: 30, since: NOW - 2_100, until: NOW } })).toBe("61 phones went within 2.1 s. This woke 30 others, each because the one just ahead went. otter leads 1.");
-    expect(told({ ...value, wave: { departed_count: 5, notified_count: 1, since: NOW, until: NOW } })).toContain("5 phones went at about the same time. This woke 1 other, because the one just ahead went.");
+    expect(told({ ...value, wave: { departed_count: 61, notified_count: 30, since: NOW - 2_100, until: NOW } })).toBe("61 phones left within 2.1 s. 30 others lost their predecessors and were notified. otter leads 1.");
+    expect(told({ ...value, wave: { departed_count: 5, notified_count: 1, since: NOW, until: NOW } })).toContain("5 phones left at about the same time. 1 other lost its predecessor and was notified.");
   });
 
   it("says nothing of watches that are not known", () => {
     const phones: Record<string, Phone> = { fern: { state: "in", since: NOW, number: 0 }, otter: { state: "in", since: NOW, number: 1 }, maple: { state: "in", since: NOW, number: 2 } };
-    expect(told({ admission: "open", phones, leader: "fern" })).toBe("fern leads, because its znode has the lowest number.");
+    expect(told({ admission: "open", phones, leader: "fern" })).toBe("fern leads, because its znode has the lowest sequence number.");
     const watching = { ...phones, otter: { ...phones["otter"]!, watches: "fern" }, maple: { ...phones["maple"]!, watches: "otter" } };
-    expect(told({ admission: "open", phones: watching, leader: "fern" })).toContain("Each of the other 2 phones watches the one just ahead.");
+    expect(told({ admission: "open", phones: watching, leader: "fern" })).toContain("Each of the other 2 phones watches its predecessor.");
   });
 });
 
@@ -101,7 +101,7 @@ describe("the wall", () => {
 
   it("says of graves alone that they went, and not that they watch", () => {
     const phones = Object.fromEntries(["fern", "otter", "maple"].map((name, number) => [name, { state: "gone", since: NOW, number } satisfies Phone]));
-    expect(text(figure({ admission: "closed", phones }, NOW, { narrow: false, own: "", marks: new Map() }))).toContain("and 1 more that went a moment ago");
+    expect(text(figure({ admission: "closed", phones }, NOW, { narrow: false, own: "", marks: new Map() }))).toContain("and 1 more that just left");
   });
 
   it("keeps each button of the lecturer in its place, and asks before the class ends", () => {
@@ -109,10 +109,10 @@ describe("the wall", () => {
     const place = document.createElement("div");
     const buttons = (): string[] => [...place.querySelectorAll(".wall-acts button")].map((one) => one.textContent?.trim() ?? "");
     render(wallPage(view), place);
-    expect(buttons()).toEqual(["Ask a question", "Let the class follow", "Let no more in", "End the class"]);
+    expect(buttons()).toEqual(["Ask a question", "Start presenting", "Close the class", "End the class"]);
     view.following.leads = true;
     render(wallPage({ ...view, classroom: { ...view.classroom, admission: "closed" } }), place);
-    expect(buttons()).toEqual(["Ask a question", "Let nobody follow", "Let phones in", "End the class"]);
+    expect(buttons()).toEqual(["Ask a question", "Stop presenting", "Open the class", "End the class"]);
     expect(question("classroom.end", "", view)?.title).toBe("End the class?");
   });
 
@@ -120,14 +120,14 @@ describe("the wall", () => {
     const gone: Phone = { state: "gone", since: NOW, number: 1, reason: "dismissed" };
     const classroom: Classroom = { admission: "closed", phones: { fern: gone }, last: { name: "fern", number: 1, at: NOW, reason: "dismissed" } };
     const view = { ...sampleView({}), page: "class" as const, classroom, may: new Set(["scenario.run"]) };
-    expect(text(wallPage(view))).toBe("Classroom The class is over. All sessions were closed. Let phones in");
+    expect(text(wallPage(view))).toBe("Classroom The class is over. All sessions were closed. Open the class");
     expect(text(wallPage({ ...view, may: new Set() }))).toBe("Classroom The class is over. All sessions were closed.");
   });
 
   it("invites nobody to take part in the past", () => {
     const view = { ...sampleView({}), page: "class" as const, classroom: classroom(NOW, 7, null), may: new Set<string>() };
     view.mine.phone = "";
-    expect(text(wallPage(view))).toContain("Take part with this device");
+    expect(text(wallPage(view))).toContain("Join on this device");
     expect(text(wallPage({ ...view, past: { playing: false, live: null } }))).not.toContain("with this device");
   });
 
@@ -192,7 +192,7 @@ describe("the wall", () => {
     const question = { id: "q", text: "Now node-2 leads. It will be killed. When does another node lead?", options: { a: "at once" } };
     expect(questionText({ ...question, open: true })).toBe(question.text);
     expect(questionText(question)).toBe("When does another node lead?");
-    expect(questionText({ ...question, text: "Who leads next? Think of the numbers." })).toBe("Who leads next? Think of the numbers.");
+    expect(questionText({ ...question, text: "Who is the next leader? Think of the numbers." })).toBe("Who is the next leader? Think of the numbers.");
   });
 
   it("offers nothing to skip while a scenario shows the answer", () => {
@@ -202,7 +202,7 @@ describe("the wall", () => {
       render(questionPanel({ ...sampleView({}), may: new Set(["scenario.run"]), classroom: { admission: "open", question } }, true), place);
       return [...place.querySelectorAll("button")].map((one) => one.textContent ?? "");
     };
-    expect([buttons({ open: true }), buttons({}), buttons({ correct: "a" })]).toEqual([["Go", "Skip question"], [], ["Go on"]]);
+    expect([buttons({ open: true }), buttons({}), buttons({ correct: "a" })]).toEqual([["Go", "Skip question"], [], ["Continue"]]);
   });
 
   it("asks on pages of the past too, and shows a question of the past as it was", () => {

@@ -51,7 +51,7 @@ describe("the story", () => {
 
   it("tells of a scenario's short main moment from its beginning, though it was told after it", () => {
     const marks = [1_500, 1_560].map((at, i) => ({ n: i + 1, at, on: "node" as const, ref: "node-2" }));
-    const play: ScenarioRun = { run: "run", name: "zombie", title: "The zombie leader", state: "holding", user: "ann", started_at: 0, highlight_at: 1_490 };
+    const play: ScenarioRun = { run: "run", name: "zombie", title: "Split brain and fencing tokens", state: "holding", user: "ann", started_at: 0, highlight_at: 1_490 };
     const then: Story = { chapters: { "run-1": { id: "run-1", at: 500, end: 900, parts: [] } }, order: ["run-1"] };
     const later = ["run-2", "run-3"].map((id) => ({ id, at: 1_480, end: 1_560, parts: [], marks }));
     const newest: Story = { chapters: { ...then.chapters, "run-2": later[0]!, "run-3": later[1]! }, order: ["run-1", "run-2", "run-3"] };
@@ -132,7 +132,7 @@ describe("the story", () => {
     it("tells of a class what its own page tells, with numerals at the phones", () => {
       const classroom: Classroom = { admission: "open", timeout: 4_000, leader: "ember", phones: { ember: { state: "silent", since: 9_000, number: 0, reason: "crashed" }, basil: { state: "in", since: 1_000, number: 1 } } };
       const shown = withItsStory(view({ classroom, stage: stageOf("/class") }));
-      expect(drawn(shown).querySelector(".headline")!.textContent!.replace(/\s+/g, " ")).toBe("ember crashed 1. Its session expires about 4 s after its last ping. Until then, nobody else can lead.");
+      expect(drawn(shown).querySelector(".headline")!.textContent!.replace(/\s+/g, " ")).toBe("ember crashed 1. Its session expires about 4 s after its last heartbeat. Until then, no other phone can take over.");
       expect(shown.story!.chapters["class"]!.marks).toMatchObject([{ n: 1, ref: "0xa", path: "/class/c_0" }]);
     });
   });

@@ -21,7 +21,7 @@ it("takes it once it is right, and tells of the next one that is wrong", () => {
   own.type(loss, "91");
   own.type(latency, "50");
   expect(own.how.latency).toBe(50);
-  expect(own.fault).toBe("Loses: a number from 0 to 90 %.");
+  expect(own.fault).toBe("Packet loss: a number from 0 to 90 %.");
   own.type(loss, "90");
   expect(own.fault).toBe("");
 });
@@ -32,7 +32,7 @@ it("keeps what is being typed while the page is drawn anew", () => {
   const draw = () => render(linkForm(view), root);
   form.choose("server-1", "server-2");
   draw();
-  const field = [...root.querySelectorAll("label.field")].find((label) => label.textContent?.startsWith("Loses"))!.querySelector("input")!;
+  const field = [...root.querySelectorAll("label.field")].find((label) => label.textContent?.startsWith("Packet loss"))!.querySelector("input")!;
   field.value = "1";
   field.dispatchEvent(new Event("input"));
   draw();
@@ -45,7 +45,7 @@ it("sends what was typed", () => {
 
 it.each([
   ["link.slow", "server-1>ensemble", "Slow server 1 and the other servers"],
-  ["link.cut", "node-3>server-2", "Cut node-3 and server 2"],
+  ["link.cut", "node-3>server-2", "Partition node-3 and server 2"],
   ["link.heal", "node-3>ensemble", "Heal node-3 and all servers"],
   ["server.stop", "2", "Stop server 2"],
   ["node.kill", "node-3", "Kill node-3"],

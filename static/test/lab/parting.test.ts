@@ -18,11 +18,11 @@ describe("a cut", () => {
 
   it("is asked about by the ends that it has", () => {
     expect(cutQuestion({ from: "server-1", to: "ensemble", seconds: 300 }, "It costs.")).toMatchObject({
-      title: "Cut the link between server 1 and the other servers?",
-      words: ["It costs.", "No session can expire during this time. The link is repaired after 5 min, or when you heal it."],
+      title: "Partition the link between server 1 and the other servers?",
+      words: ["It costs.", "Sessions cannot expire without a quorum. The partition ends after 5 min, or when you heal it."],
     });
-    expect(cutQuestion({ from: "ensemble", to: "server-1", both: false }, "").title).toBe("Cut the link from the other servers to server 1?");
-    expect(cutQuestion({ from: "server-1", to: "server-2", both: false }, "").title).toBe("Cut the link from server 1 to server 2?");
+    expect(cutQuestion({ from: "ensemble", to: "server-1", both: false }, "").title).toBe("Partition the link from the other servers to server 1?");
+    expect(cutQuestion({ from: "server-1", to: "server-2", both: false }, "").title).toBe("Partition the link from server 1 to server 2?");
   });
 });
 

@@ -37,8 +37,8 @@ const button = (root: HTMLElement, name: string) => [...root.querySelectorAll("b
 describe("the scenarios", () => {
   it("are listed in their order, with what each shows", () => {
     const root = drawn(viewOf(SCENARIOS["none"]!()));
-    expect([...root.querySelectorAll(".scenario-list h3")].map(text)).toEqual(["A single point of failure", "Quorum arithmetic", "Kill the leader", "Herd against chain", "The zombie leader"]);
-    expect(text(root.querySelector(".scenario-list li:nth-child(3) p"))).toContain("how many clients wake up?");
+    expect([...root.querySelectorAll(".scenario-list h3")].map(text)).toEqual(["Single point of failure", "Quorum and consensus", "Kill the leader", "The herd effect", "Split brain and fencing tokens"]);
+    expect(text(root.querySelector(".scenario-list li:nth-child(3) p"))).toContain("how many clients are notified?");
     expect(root.querySelector(".play")).toBeNull();
   });
 
@@ -47,7 +47,7 @@ describe("the scenarios", () => {
     const root = drawn(view);
     button(root, "Run: Kill the leader").click();
     expect(view.sent).toEqual([{ want: "act", method: "scenario.run", id: "kill-leader", body: { hold: true, slow: true } }]);
-    expect(button(root, "Run: A single point of failure").disabled).toBe(true);
+    expect(button(root, "Run: Single point of failure").disabled).toBe(true);
     expect(text(root.querySelector(".scenario-hindered"))).toContain("this lab has 3 servers");
   });
 
@@ -67,9 +67,9 @@ describe("the scenarios", () => {
     const steps = [...root.querySelectorAll(".play-steps > li")];
     expect(steps.map((step) => (step as HTMLElement).dataset["state"])).toEqual(["done", "done", "done", "running"]);
     expect(steps[3]?.getAttribute("aria-current")).toBe("step");
-    expect(text(steps[3] ?? null)).toContain("now: Wait until its session ends9.3 s");
-    expect(text(steps[1]?.querySelector(".play-facts") ?? null)).toContain("As expected: Time from the close to the new leader: 10 ms expected under 500 ms");
-    expect(button(root, "Run: Herd against chain").disabled, "one at a time").toBe(true);
+    expect(text(steps[3] ?? null)).toContain("running: Wait for its session to expire9.3 s");
+    expect(text(steps[1]?.querySelector(".play-facts") ?? null)).toContain("Passed: Failover time after the graceful stop: 10 ms (expected under 500 ms)");
+    expect(button(root, "Run: The herd effect").disabled, "one at a time").toBe(true);
     expect(button(root, "Run: Kill the leader").getAttribute("aria-busy")).toBe("true");
     button(root, "Cancel").click();
     expect(view.sent).toEqual([{ want: "act", method: "scenario.cancel", id: "kill-leader" }]);
@@ -78,9 +78,9 @@ describe("the scenarios", () => {
   it("leads to a moment that was too short to be seen", () => {
     const value = SCENARIOS["holding"]!();
     const view = viewOf({ ...value, current: { ...value.current!, highlight_at: NOW - 5_000 } }, { recording: recorded(NOW) });
-    button(drawn(view, scenarioLine), "Go through it slowly").click();
+    button(drawn(view, scenarioLine), "Replay in slow motion").click();
     expect(view.sent).toEqual([{ want: "moment", at: NOW - 5_100, slowly: true }]);
-    expect(button(drawn({ ...view, recording: null }, scenarioLine), "Go through it slowly")).toBeUndefined();
+    expect(button(drawn({ ...view, recording: null }, scenarioLine), "Replay in slow motion")).toBeUndefined();
   });
 
   it("cannot be cancelled while all is put back, nor while the page is cut off", () => {
@@ -93,12 +93,12 @@ describe("the scenarios", () => {
   it("say how a run ended, in a word and a shape", () => {
     const failed = drawn(viewOf(SCENARIOS["failed"]!()));
     expect(text(failed.querySelector(".play-state"))).toBe("failed5.2 s");
-    expect(text(failed.querySelector(".play-words"))).toBe("Not as expected: Clients woken by the kill: 2 instead of 1.");
-    expect(text(failed.querySelector('.play-facts [data-holds="false"]'))).toBe("Not as expected: Clients woken by the kill: 2 and not 1");
+    expect(text(failed.querySelector(".play-words"))).toBe("Check failed: Clients notified after the kill: expected 1, got 2.");
+    expect(text(failed.querySelector('.play-facts [data-holds="false"]'))).toBe("Failed: Clients notified after the kill: 2 (expected 1)");
     expect(text(failed.querySelector(".scenario-list li:nth-child(3) .scenario-last"))).toBe("failed");
     expect(text(drawn(viewOf(SCENARIOS["passed"]!())).querySelector(".play-state"))).toBe("passed5.2 s");
     const cancelled = drawn(viewOf(SCENARIOS["cancelled"]!()));
-    expect(text(cancelled.querySelector('.play-steps > [data-state="failed"]'))).toContain("not done: Wait until its session ends");
+    expect(text(cancelled.querySelector('.play-steps > [data-state="failed"]'))).toContain("failed: Wait for its session to expire");
     expect(cancelled.querySelector(".play button")).toBeNull();
   });
 
@@ -106,12 +106,12 @@ describe("the scenarios", () => {
     const table = drawn(viewOf(SCENARIOS["table"]!())).querySelector("table") as HTMLTableElement;
     expect([...table.querySelectorAll("thead th")].map(text)).toEqual(["", "waiting", "woken", "woken for nothing", "woken within", "new leader after"]);
     expect([...table.querySelectorAll("tbody th")].map(text)).toEqual(["chain", "herd"]);
-    expect(table.closest("[tabindex]")?.getAttribute("aria-label")).toBe("The same kill");
+    expect(table.closest("[tabindex]")?.getAttribute("aria-label")).toBe("Cost of one failover");
   });
 
   it("put a table in the place of the figure where they are about it", () => {
     const running = SCENARIOS["running"]!();
-    const table = { title: "Which event each watch gets", columns: ["watch", "create", "set"], rows: [["getData", "(cannot be set)", "changed"]], step: 0 };
+    const table = { title: "Events by watch type and operation", columns: ["watch", "create", "set"], rows: [["getData", "(cannot be set)", "changed"]], step: 0 };
     const view = (shown: boolean) => viewOf({ ...running, current: { ...running.current!, tables: [{ ...table, shown }] } });
     expect(lessonTables(view(false))).toBeNull();
     expect([...drawn(view(true), lessonTables).querySelectorAll("tbody :is(th, td)")].map(text)).toEqual(["getData", "(cannot be set)", "changed"]);
@@ -160,9 +160,9 @@ describe("an end that is left standing", () => {
     const view = viewOf(SCENARIOS["holding"]!());
     const root = drawn(view);
     expect(text(root.querySelector(".play-state"))).toBe("end state keptreset in 9:42");
-    expect(text(root.querySelector(".play-words"))).toBe("7 facts checked, all as expected.");
+    expect(text(root.querySelector(".play-words"))).toBe("7 checks passed.");
     expect(button(root, "Cancel")).toBeUndefined();
-    expect(button(root, "Run: Herd against chain").disabled).toBe(true);
+    expect(button(root, "Run: The herd effect").disabled).toBe(true);
     button(root, "Reset").click();
     expect(view.sent).toEqual([{ want: "act", method: "scenario.reset", id: "kill-leader" }]);
   });
@@ -170,7 +170,7 @@ describe("an end that is left standing", () => {
   it("can be put back from the line of each page, and by a key", () => {
     const view = viewOf(SCENARIOS["holding"]!());
     const line = drawn(view, scenarioLine);
-    expect(text(line.querySelector("p"))).toBe("Kill the leaderend state kept, 9:427 facts checked, all as expected. Reset All steps");
+    expect(text(line.querySelector("p"))).toBe("Kill the leaderend state kept, 9:427 checks passed. Reset All steps");
     button(line, "Reset").click();
     expect(view.sent).toEqual([intentOf("b", view)]);
     expect(intentOf("b", viewOf(SCENARIOS["running"]!())), "nothing stands").toBeNull();
@@ -188,7 +188,7 @@ describe("the line beside the figure", () => {
   it("tells the present step, and leads to all of them", () => {
     const view = viewOf(SCENARIOS["running"]!());
     const root = drawn(view, scenarioLine);
-    expect(text(root.querySelector("p"))).toBe("Kill the leaderstep 4Wait until its session endsAll steps");
+    expect(text(root.querySelector("p"))).toBe("Kill the leaderstep 4Wait for its session to expireAll steps");
     root.querySelector("button")?.click();
     expect(view.sent).toEqual([{ want: "go", to: "lab" }]);
   });
@@ -199,11 +199,11 @@ describe("the line beside the figure", () => {
     expect(drawn(view, faultNotice).textContent).toBe("");
     expect(drawn({ ...view, store: viewOf(SCENARIOS["holding"]!()).store }, faultNotice).textContent, "its end is kept").toBe("");
     expect(drawn({ ...view, store: viewOf(SCENARIOS["none"]!()).store }, faultNotice).textContent).toContain("Heal everything");
-    const question = { id: "q", text: "Who leads next?", options: { a: "node-1", b: "node-2" }, source: "scenario" as const };
+    const question = { id: "q", text: "Who is the next leader?", options: { a: "node-1", b: "node-2" }, source: "scenario" as const };
     for (const waits of [{ open: true }, { correct: "b" }]) {
       const asked = { ...view, classroom: { admission: "open" as const, question: { ...question, ...waits } } };
       expect(drawn(asked, scenarioLine).textContent).toBe("");
-      expect(text(drawn(asked).querySelector(".play-state b"))).toBe("waits for the lecturer");
+      expect(text(drawn(asked).querySelector(".play-state b"))).toBe("waiting for the lecturer");
     }
     expect(text(drawn({ ...view, classroom: { admission: "open", question } }, scenarioLine))).toContain("step 4");
   });
@@ -211,7 +211,7 @@ describe("the line beside the figure", () => {
   it("stays for a moment after the end, then goes", () => {
     const value = SCENARIOS["passed"]!();
     const ended = value.current!.ended_at!;
-    expect(text(drawn(viewOf(value, { now: ended + 1_000 }), scenarioLine))).toContain("passed7 facts checked");
+    expect(text(drawn(viewOf(value, { now: ended + 1_000 }), scenarioLine))).toContain("passed7 checks passed");
     expect(text(drawn(viewOf(value, { now: ended + 60_000 }), scenarioLine))).toBe("");
     expect(text(drawn(viewOf(SCENARIOS["none"]!()), scenarioLine))).toBe("");
   });

@@ -50,9 +50,9 @@ const fault = (more: Partial<Fault>): Fault => ({ id: "f1", kind: "link.cut", su
 
 describe("a fault", () => {
   it.each([
-    [fault({}), "No packets pass between node-1 and all servers", "node-1 cut off"],
-    [fault({ both: false, subject: "ensemble", to: "node-1" }), "No packets pass from all servers to node-1", "node-1 cut one way"],
-    [fault({ subject: "server-1", to: "server-2", both: false }), "No packets pass from server 1 to server 2", "server 1 → server 2 cut"],
+    [fault({}), "Network partition between node-1 and all servers", "node-1 partitioned"],
+    [fault({ both: false, subject: "ensemble", to: "node-1" }), "One-way partition from all servers to node-1", "node-1 partitioned one way"],
+    [fault({ subject: "server-1", to: "server-2", both: false }), "One-way partition from server 1 to server 2", "server 1 → server 2 partitioned"],
     [fault({ kind: "link.slow", message: "+200 ms" }), "Between node-1 and all servers: +200 ms", "node-1 slow"],
     [fault({ kind: "server.pause", subject: "server-2", to: "" }), "server 2 is paused", "server 2 is paused"],
     [fault({ kind: "server.exit", subject: "server-2", to: "" }), "server 2 stopped unexpectedly", "server 2 stopped unexpectedly"],

@@ -45,7 +45,7 @@ describe("the workload on the lab's page", () => {
     type(element, 0, "400");
     type(element, 1, "5");
     element = drawn(view);
-    expect(text(element.querySelector(".workload-said"))).toBe("4 workers will do them.");
+    expect(text(element.querySelector(".workload-said"))).toBe("4 workers will run the tasks.");
     element.querySelector("form")!.dispatchEvent(new Event("submit", { cancelable: true }));
     expect(view.send).toHaveBeenLastCalledWith({ want: "workload", act: "start", body: { tasks: 400, work: 5 } });
   });
@@ -57,7 +57,7 @@ describe("the workload on the lab's page", () => {
     type(element, 0, "500");
     type(element, 1, "600");
     element = drawn(view);
-    expect(text(element.querySelector(".workload-said"))).toBe("That would be 300,000 tasks. A workload can have 100,000.");
+    expect(text(element.querySelector(".workload-said"))).toBe("That would be 300,000 tasks. The limit is 100,000.");
     type(element, 0, "50");
     type(element, 1, "60");
     element = drawn(view);
@@ -73,18 +73,18 @@ describe("the workload on the lab's page", () => {
     expect(button(element, "Start").disabled).toBe(true);
     button(element, "Stop").click();
     expect(view.send).toHaveBeenLastCalledWith({ want: "workload", act: "stop" });
-    button(element, "Clear away").click();
+    button(element, "Clear").click();
     expect(view.send).toHaveBeenLastCalledWith({ want: "redraw" });
     element = drawn(view);
-    button(element, "Clear away 449 unfinished tasks").click();
+    button(element, "Clear 449 unfinished tasks").click();
     expect(view.send).toHaveBeenLastCalledWith({ want: "workload", act: "clear" });
   });
 
   it("says what the check found", () => {
     const right = drawn(having(workload(sample("five").stage)));
-    expect(text(right.querySelector(".workload-check"))).toBe("2,310 tasks checked. None is lost or done twice.");
+    expect(text(right.querySelector(".workload-check"))).toBe("2,310 tasks checked. None was lost or duplicated.");
     const wrong = drawn(having(workload(sample("five").stage, { violation_count: 1, violations: [{ task: 7, kind: "lost", at: 1 }] })));
-    expect(text(wrong.querySelector(".workload-check[role=alert]"))).toBe("1 task lost or done twice. Task 7 is lost.");
+    expect(text(wrong.querySelector(".workload-check[role=alert]"))).toBe("1 task lost or duplicated. Task 7 is lost.");
   });
 
   it("writes names from the tree as text", () => {

@@ -14,9 +14,8 @@ from tests.integration.commands import Command
 from tests.integration.ensemble import SCALE, wait_for
 from zkbridge.lab import description
 from zkbridge.lab.client import LabClient
-from zkbridge.lab.faults import LIMIT
 from zkbridge.launcher.process_log import Tail
-from zkbridge.model.process_log import Record
+from zkbridge.model.process_log import TIME_LIMIT, Record
 from zkbridge.zookeeper.srvr import mode_of
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]
@@ -116,7 +115,9 @@ def test_faults_end_in_time_though_bridge_and_web_are_frozen(three: Lab) -> None
         for who in ("node-3", "node-2", "server-1"):
             wait_for(f"{who} is put right", lambda who=who: three.said(who, "healed", since), 10)  # type: ignore[misc]
         ended = three.said("node-2", "healed", since)[0]
-        assert ended.by == LIMIT and 1_900 <= ended.at - three.said("node-2", "fault", since)[0].at <= 2_500 * SCALE
+        assert (
+            ended.by == TIME_LIMIT and 1_900 <= ended.at - three.said("node-2", "fault", since)[0].at <= 2_500 * SCALE
+        )
         wait_for("the server serves again", lambda: all(three.modes()))
     finally:
         for pid in frozen:

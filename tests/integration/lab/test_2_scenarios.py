@@ -128,57 +128,61 @@ LOSSES = ("node.stop", "node.kill", "node.pause", "server.stop", "server.kill", 
 
 TOLD = {
     "quorum": (
-        r"With 2 of 3 servers lost \(1\) \(2\), a write was refused\. 2 are needed\.",
-        r"3 servers can lose 1, 4 servers can lose 1, and 5 servers can lose 2\.",
+        r"With 2 of 3 servers down \(1\) \(2\), a write was rejected\. Consensus needs a quorum of 2\.",
+        r"An ensemble of 3 tolerates 1 failure, an ensemble of 4 tolerates 1, and an ensemble of 5 tolerates 2\.",
     ),
     "two-leaders": (
-        rf"Server \d was killed \(1\)\. Server \d led the ensemble \(2\) in epoch \d+, after {TOOK}\.",
-        rf"After the end of server \d, server \d led the ensemble \(1\), but {NODE} still led .* again \(2\)\.",
+        rf"Server \d was killed \(1\)\. After {TOOK}, server \d was elected \(2\) in epoch \d+\.",
+        rf"Server \d replaced server \d as the ZAB leader \(1\), but {NODE} still led .* reconnect \(2\)\.",
     ),
     "kinds": (
-        r"A child of the ephemeral znode was refused\. A child of the persistent one was created\.",
+        r"A child of the ephemeral znode was rejected\. A child of the persistent one was created\.",
         r"Add cversion and children, and divide by 2: .* The server created /scenario/n_\d+\.",
     ),
     "watch-matrix": (
-        r"A watch that was set with getChildren fires on: create child, delete child, delete\.",
-        r"The client set its watch again .* For \d+ of 50 pairs .* two events, .* It always read the last value\.",
+        r"A watch set with getChildren fires on: create child, delete child, delete\.",
+        r"The client set its watch again .* two events for \d+ of 50 pairs .* It always read the latest value\.",
     ),
     "chain": (
-        rf"{NODE} joined as number 6 in line \(1\)\. It watches only {NODE} \(2\)\.",
-        r"With 8 nodes in line, the servers' own lists showed that each was watched by at most 1 other node\.",
+        rf"{NODE} joined at position 6 \(1\)\. It watches only its predecessor, {NODE} \(2\)\.",
+        r"The servers confirmed that each of the 8 candidates was watched by at most 1 other node\.",
     ),
     "kill-leader": (
-        rf"{NODE} was killed \(1\), so its session ends only after 4 s .* Until then, {NODE} has to wait\.",
-        rf"{TOOK} after the kill \(1\), {NODE} led \(2\)\. When the leader closed its session, .* only {TOOK}\.",
+        rf"{NODE} was killed \(1\)\. Its session expires only after 4 s without a heartbeat, so {NODE} has to wait\.",
+        rf"{TOOK} after the kill \(1\), {NODE} took over \(2\)\. After a graceful stop, .* only {TOOK}\.",
     ),
     "herd-chain": (
-        rf"In the chain, the end of {NODE} \(1\) woke up 1 node \(2\)\. .*",
-        rf"In the herd, the end of {NODE} \(1\) woke up 4 nodes \(2\)\. In the chain, it was 1\.",
+        rf"In the chain, killing {NODE} \(1\) woke up 1 node \(2\)\. .*",
+        rf"In the herd, killing {NODE} \(1\) woke up 4 nodes \(2\)\. "
+        r"This is the herd effect: the chain needed only 1\.",
     ),
     "middle": (
-        rf"{TOOK} after the kill, the session of {NODE} ended \(1\), and the watch of {NODE} fired \(2\)\.",
-        rf"After the end of {NODE}, {NODE} watched {NODE} \(1\)\. There was no election, and {NODE} led as before\.",
+        rf"{TOOK} after the kill, {NODE}'s session expired \(1\) and {NODE}'s watch fired \(2\)\.",
+        rf"With {NODE} gone, {NODE} watched its new predecessor, {NODE} \(1\)\. "
+        rf"There was no election, and {NODE} stayed the leader\.",
     ),
     "zombie": (
-        rf"{NODE} continued \(1\), and wrote as if it still led\. The storage refused this \(2\), .* token is lower .*",
-        rf"The storage refused the write of {NODE} \(1\)\. So it noticed that it no longer led, .*",
+        rf"{NODE} resumed \(1\) and wrote as if it were still the leader\. "
+        r"The storage rejected the write \(2\), because its fencing token is lower .*",
+        rf"The fencing token stopped {NODE}'s write \(1\)\. It stepped down and rejoined at position \d+\.",
     ),
     "slow-link": (
-        rf"The link of {NODE} was cut for {TOOK} \(1\)\. Its session stayed open, and {NODE} led\.",
-        rf"Only {TOOK} after the repair, {NODE} learnt that its session had ended \(1\)\. It got a new session, .*",
+        rf"{NODE} was partitioned for {TOOK} \(1\)\. Its session survived, and {NODE} was the leader\.",
+        rf"{TOOK} after the partition healed, {NODE} finally learned that its session had expired \(1\)\. "
+        r"It rejoined with a new session, .*",
     ),
     "registry": (
-        rf"{NODE} was killed \(1\), but clients are given its address, http\S+, until .* is registered too \(2\), .*",
-        rf"{NODE} was killed \(1\), and clients were given its dead address for {TOOK} more, .* ended \(2\)\.",
+        rf"{NODE} was killed \(1\), but clients still find its address, http\S+, .* registered at http\S+ \(2\)\.",
+        rf"{NODE} was killed \(1\), and its stale address stayed in the registry for {TOOK}, .* expired \(2\)\.",
     ),
 }
 """The headline at the main moment, and at the end. The second one stays when everything has been put back, so it tells
 what was."""
 
 TABLES = {
-    "quorum": ["How many servers can be lost"],
-    "kinds": ["Kinds of znode", "The next number below /scenario: (cversion + children) / 2"],
-    "watch-matrix": ["Which event each watch gets"],
+    "quorum": ["Fault tolerance by ensemble size"],
+    "kinds": ["Znode types", "Next sequence number under /scenario: (cversion + children) / 2"],
+    "watch-matrix": ["Events by watch type and operation"],
 }
 """What the class sees in place of the figure."""
 
@@ -238,18 +242,18 @@ async def test_without_an_heir_it_fails_and_says_why(demo: Command, player: Play
     killing: list[asyncio.Task[None]] = []
 
     def kill_the_heir(play: ScenarioRun) -> None:
-        heir = next(fact.expected for fact in play.checks if fact.description == "Who leads while the countdown runs")
+        heir = next(fact.expected for fact in play.checks if fact.description == "Leader until the session expires")
         line = [record for record in play.steps if record.description.startswith("Kill")]
         assert heir in line[-1].description, "the leader's name stands in the step"
         killing.append(asyncio.create_task(_kill_next(lab, demo, heir)))
 
     before = await asyncio.to_thread(standing, demo)
-    ended = await player.play("kill-leader", at("Wait until its session ends", kill_the_heir))
+    ended = await player.play("kill-leader", at("Wait for its session to expire", kill_the_heir))
     await asyncio.gather(*killing)
     assert ended.state == "failed", ended
     # Either session may end first; the one behind them is woken by the last.
-    silent = r"node-\d+ leads, but its watch on /election/c_\d{10} did not fire, though node-\d+ was next in line"
-    another = r"Not as expected: Who leads after the kill: node-\d+ instead of node-\d+"
+    silent = r"node-\d+ is the leader, but its watch on /election/c_\d{10} did not fire, and node-\d+ was next in line"
+    another = r"Check failed: Leader after the kill: expected node-\d+, got node-\d+"
     assert re.match(f"{silent}|{another}", ended.message), ended.message
     assert await asyncio.to_thread(standing, demo) == before, "what failed is put back too"
 
@@ -265,9 +269,9 @@ async def _kill_next(lab: LabClient, demo: Command, leader: str) -> None:
 async def test_one_that_is_cancelled_puts_everything_back(demo: Command, player: Player) -> None:
     before = await asyncio.to_thread(standing, demo)
     cancelling: list[asyncio.Task[None]] = []
-    tell = at("Wait until the herd", lambda _: cancelling.append(asyncio.create_task(player.cancel())))
+    tell = at("Wait for the herd", lambda _: cancelling.append(asyncio.create_task(player.cancel())))
     ended = await player.play("herd-chain", tell)
-    assert (ended.state, ended.message) == ("cancelled", "It was cancelled.")
+    assert (ended.state, ended.message) == ("cancelled", "The scenario was canceled.")
     assert [step.state for step in ended.steps[-2:]] == ["failed", "done"]
     assert await asyncio.to_thread(standing, demo) == before
 
@@ -276,15 +280,13 @@ async def test_one_that_is_cancelled_puts_everything_back(demo: Command, player:
 async def test_what_a_killed_bridge_left_is_put_back_by_the_next(demo: Command, player: Player) -> None:
     """Where there is no quorum: the bridge that comes next cannot even connect until it has started the servers."""
     before = await asyncio.to_thread(standing, demo)
-    with pytest.raises(CannotPlay, match="When it runs again, it puts everything back"):
+    with pytest.raises(CannotPlay, match="The lab is reset when the bridge restarts"):
         tell = at("Start 2 servers again", lambda _: os.kill(demo.running()["bridge"], signal.SIGKILL))
         ended = await player.play("quorum", tell)
         pytest.fail(f"it ended by itself: {ended.message}")
     ended = await past_run(demo)
     assert (ended.name, ended.state) == ("quorum", "failed")
-    assert ended.message == (
-        "Zooscope was stopped while the scenario was running. After its restart, it put everything back."
-    )
+    assert ended.message == ("Zooscope stopped during the scenario and reset the lab after restarting.")
     assert await asyncio.to_thread(standing, demo) == before
 
 
@@ -358,7 +360,7 @@ async def test_only_one_runs_and_none_while_something_is_broken(demo: Command, p
         assert (await player.play("chain", tell)).state == "cancelled"
         await asyncio.gather(*running)
         assert [refusal.problem.code for refusal in refusals] == ["invalid-state"]
-        assert "The scenario 'Build the chain' is running." in str(refusals[0])
+        assert "The scenario 'Watch your predecessor' is running." in str(refusals[0])
     lab = LabClient(description.read(demo.path).endpoint)
     node = next(name for name in demo.running() if name.startswith("node-"))
     await lab.signal(node, "STOP")
@@ -386,7 +388,7 @@ async def test_an_end_that_is_left_standing_is_as_it_was_until_it_is_put_back(de
 
     def tell(play: ScenarioRun) -> None:
         if play.state == "holding" and not looking:
-            assert play.message.endswith("all as expected.") and play.until is not None
+            assert play.message.endswith("checks passed.") and play.until is not None
             looking.append(asyncio.create_task(look()))
 
     ended = await player.play("middle", tell, hold=True)
@@ -402,7 +404,7 @@ async def test_what_is_left_standing_by_a_killed_bridge_is_put_back_by_the_next(
         if play.state == "holding":
             os.kill(demo.running()["bridge"], signal.SIGKILL)
 
-    with pytest.raises(CannotPlay, match="When it runs again, it puts everything back"):
+    with pytest.raises(CannotPlay, match="The lab is reset when the bridge restarts"):
         await player.play("kinds", tell, hold=True)
     ended = await past_run(demo)
     assert (ended.name, ended.state) == ("kinds", "failed")
@@ -435,7 +437,7 @@ def test_control_c_cancels_the_command(demo: Command, player: Player) -> None:
     command = Command(demo.home, "scenario", "chain", ZOOSCOPE_TIMEOUT_SCALE=str(SCALE))
     command.wait_for_words("1. Start a node")
     assert command.finish(signal.SIGINT, 40) == 1
-    assert "Canceling and resetting the lab" in command.said and "CANCELLED" in command.said, command.said
+    assert "Canceling and resetting the lab" in command.said and "CANCELED" in command.said, command.said
     assert standing(demo) == before
 
 
@@ -450,8 +452,8 @@ def test_the_command_starts_a_lab_that_fits_and_leaves_nothing(tmp_path: Path) -
     single._reader.join()
     assert single.process.returncode == 0, single.said
     assert "Starting a temporary lab with 1 server and 5 nodes" in single.said and "PASSED" in single.said
-    assert "With the only server down, a write was refused." in single.said
-    assert "5 of 5 nodes were back with the same session, and a write was accepted." in single.said
+    assert "With the only server down, a write was rejected." in single.said
+    assert "5 of 5 nodes had reconnected with the same session, and a write was accepted." in single.said
     assert list(single.home.glob("scenario-*")) == []
 
 

@@ -61,10 +61,10 @@ async def test_a_right_client_passes_and_a_wrong_one_is_told_what_it_did(demo: C
         play = await played(operator)
         assert play["state"] == "passed", [play["message"], *play.get("checks", [])]
         assert play["group"] == "/own/chain", "the figure shows this election"
-        assert play["steps"][-2]["result"].endswith(" is first in line, so it leads."), "the last result is of the end"
+        assert play["steps"][-2]["result"].endswith(" has the lowest sequence number, so it leads.")
     with client(address, "herd"):
         wait_for("it is known", lambda: joined("/own/herd"))
         play = await played(operator)
     found = {fact["description"]: fact["actual"] for fact in play["checks"]}
     assert play["state"] == "failed"
-    assert found["When one in the middle went"] == "was woken", found
+    assert found["When an unrelated candidate left"] == "was notified", found

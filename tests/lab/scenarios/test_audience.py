@@ -15,7 +15,7 @@ from zkbridge.protocol.phones import Answer, Ask, Classroom, Close, Phone, Quest
 from zkbridge.protocol.scenarios import ScenarioQuestion, ScenarioRun
 from zkbridge.protocol.topics import Topic
 
-ASKED = ScenarioQuestion("Who leads next?", ["node-5", "node-2"], 0.0, 1)
+ASKED = ScenarioQuestion("Who is the next leader?", ["node-5", "node-2"], 0.0, 1)
 
 
 class Room:

@@ -181,10 +181,10 @@ async def breaks(script: Script) -> None:
 async def test_it_passes_is_told_and_puts_back() -> None:
     bench = Bench(breaks)
     play = await bench.played()
-    assert (play.state, play.message, play.user) == ("passed", "1 fact checked, all as expected.", "ann")
+    assert (play.state, play.message, play.user) == ("passed", "1 check passed.", "ann")
     assert [(step.description, step.state) for step in play.steps] == [
         ("Break things", "done"),
-        ("Put everything back", "done"),
+        ("Reset the lab", "done"),
     ]
     assert bench.lab.down == set() and bench.lab.nodes == 3
     assert bench.lab.asked == ["server.kill 2", "node.kill node-3", "server.start 2", "node.add"]
@@ -201,7 +201,7 @@ async def test_a_fact_that_does_not_hold_fails_it() -> None:
             script.fact("NoAnswerInTime", "soon", "5 s", False)
 
     play = await Bench(wrong).played()
-    assert (play.state, play.message) == ("failed", "Not as expected: Woken: 2 instead of 1 and 1 more.")
+    assert (play.state, play.message) == ("failed", "Check failed: Woken: expected 1, got 2 (1 more failed).")
     assert [fact.passed for fact in play.checks] == [False, True, False]
 
 
@@ -210,7 +210,7 @@ async def test_one_that_checks_nothing_has_not_passed() -> None:
         async with script.step("Do nothing"):
             pass
 
-    assert (await Bench(idle).played()).message == "It checked nothing."
+    assert (await Bench(idle).played()).message == "The scenario ran no checks."
 
 
 async def test_what_does_not_come_about_fails_it_and_is_put_back() -> None:
@@ -237,7 +237,7 @@ async def test_a_refusal_and_a_bug_fail_it_in_words() -> None:
     async def broken(script: Script) -> None:
         raise ZeroDivisionError
 
-    assert "itself failed (ZeroDivisionError)" in (await Bench(broken).played()).message
+    assert "Internal error in the scenario (ZeroDivisionError)" in (await Bench(broken).played()).message
 
 
 async def test_what_cannot_be_put_back_is_said_and_nothing_is_passed(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -246,10 +246,7 @@ async def test_what_cannot_be_put_back_is_said_and_nothing_is_passed(monkeypatch
     bench.lab.refuses = "server.start"
     play = await bench.played()
     assert play.state == "failed"
-    assert (
-        "Some things could not be put back: This did not happen within" in play.message
-        and "all servers serve" in play.message
-    )
+    assert "The reset was incomplete: Timed out after" in play.message and "all servers are up" in play.message
     assert bench.lab.nodes == 3, "the rest is put back all the same"
 
 
@@ -264,7 +261,7 @@ async def test_cancelled_it_is_put_back() -> None:
     await asyncio.sleep(0.02)
     await bench.engine.cancel(Call(2, "scenario.cancel", {"name": "one"}))
     play = await bench.end()
-    assert (play.state, play.message) == ("cancelled", "It was cancelled.")
+    assert (play.state, play.message) == ("cancelled", "The scenario was canceled.")
     assert bench.lab.down == set() and bench.lab.nodes == 3
     with pytest.raises(Refused, match="No scenario is running"):
         await bench.engine.cancel(Call(3, "scenario.cancel"))
@@ -286,9 +283,9 @@ async def test_cancelling_twice_does_not_stop_the_way_back() -> None:
 async def test_refusals_say_why() -> None:
     bench = Bench(breaks)
     for params, words in (
-        ({"name": "two"}, "There is no scenario 'two'"),
-        ({}, "are not valid"),
-        ({"name": "one", "x": 1}, "are not valid"),
+        ({"name": "two"}, "Unknown scenario 'two'"),
+        ({}, "Invalid parameters"),
+        ({"name": "one", "x": 1}, "Invalid parameters"),
     ):
         with pytest.raises(Refused, match=words):
             await bench.engine.run(Call(1, "scenario.run", params))
@@ -299,9 +296,9 @@ async def test_refusals_say_why() -> None:
         await bench.engine.cancel(Call(1, "scenario.cancel", {"name": "two"}))
     await bench.end()
     for change, words in (
-        ({"down": {"1"}}, "Server 1 does not serve"),
+        ({"down": {"1"}}, "Server 1 is not serving requests"),
         ({"nodes": 1}, "1 node is alive"),
-        ({"state": "stale"}, "no live connection"),
+        ({"state": "stale"}, "not connected to the ensemble"),
         ({"faults": {"f": Fault("f", "link.cut", "node-1", 0.0, "link.heal")}}, "link.cut of node-1"),
         ({"workload": "finishing"}, "workload is running"),
         ({"servers": set()}, "The state of the servers is not known"),
@@ -312,12 +309,12 @@ async def test_refusals_say_why() -> None:
         with pytest.raises(Refused, match=words):
             await bench.run()
         assert bench.lab.asked == []
-    with pytest.raises(Refused, match="not started by a lab"):
+    with pytest.raises(Refused, match="only in a lab"):
         await Bench(breaks, lab=False).run()
 
 
 async def test_nothing_is_played_where_something_is_hidden() -> None:
-    with pytest.raises(Refused, match="some znodes are hidden"):
+    with pytest.raises(Refused, match="znodes that are hidden"):
         await Bench(breaks, hidden=True).run()
 
 
@@ -329,7 +326,7 @@ async def test_what_hinders_is_told_as_time_passes() -> None:
     assert bench.told[-1].available["one"].blocked_reason == "", "it looks once a second"
     bench.engine._looked -= LOOKS
     bench.engine.tick()
-    assert "Server 3 does not serve" in bench.told[-1].available["one"].blocked_reason
+    assert "Server 3 is not serving requests" in bench.told[-1].available["one"].blocked_reason
 
 
 async def test_records_are_those_of_the_run() -> None:
@@ -364,7 +361,7 @@ async def test_the_world_acts_as_somebody_and_passes_refusals_on() -> None:
     assert await world.refusal("node.add") == "failed"
     with pytest.raises(Denied, match="It did not work"):
         await world.act("node.add")
-    with pytest.raises(NotSo, match="no longer in the figure"):
+    with pytest.raises(NotSo, match="no longer in the diagram"):
         world.node("node-9")
 
 
@@ -414,7 +411,7 @@ async def test_a_run_of_another_bridge_that_lives_is_left_alone() -> None:
     other.engine.read_all()
     other.engine.tick()
     assert not other.engine.running
-    with pytest.raises(Refused, match="is not over"):
+    with pytest.raises(Refused, match="has not been reset yet"):
         await other.run()
     await forget(first)
 
@@ -422,7 +419,7 @@ async def test_a_run_of_another_bridge_that_lives_is_left_alone() -> None:
 async def test_what_cannot_be_recorded_is_not_begun() -> None:
     bench = Bench(breaks)
     bench.full = True
-    with pytest.raises(Refused, match="cannot be recorded, so nothing was done: No space"):
+    with pytest.raises(Refused, match="not started because it cannot be recorded: No space"):
         await bench.run()
     assert bench.lab.asked == [] and not bench.engine.running
     bench.full = False
@@ -437,8 +434,8 @@ async def test_a_bridge_that_was_killed_in_mid_run_is_made_good_by_the_next() ->
     assert first.lab.down == {"2"} and first.lab.nodes == 2
     following = Bench(breaks, first.lab, first.records)
     assert not following.engine.running, "not before all of the past is read"
-    assert "is not over" in following.told[-1].available["one"].blocked_reason
-    with pytest.raises(Refused, match="first puts back"):
+    assert "has not been reset yet" in following.told[-1].available["one"].blocked_reason
+    with pytest.raises(Refused, match="has not been reset yet"):
         await following.run()
     following.engine.read_all()
     following.engine.tick()
@@ -447,7 +444,7 @@ async def test_a_bridge_that_was_killed_in_mid_run_is_made_good_by_the_next() ->
     assert first.lab.down == set() and first.lab.nodes == 3 and first.lab.beside == set()
     assert (play.run, play.name, play.title, play.user) == (first.records[0].run, "one", "One", "ann")
     assert play.state == "failed" and play.started_at == first.records[0].at
-    assert play.message.startswith("Zooscope was stopped while the scenario was running")
+    assert play.message.startswith("Zooscope stopped during the scenario")
     assert [one.message for one in following.told[-1].past] == [play.message]
     third = Bench(breaks, first.lab, first.records)
     third.engine.read_all()

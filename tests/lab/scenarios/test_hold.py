@@ -42,7 +42,7 @@ async def held() -> Bench:
 async def test_its_end_stands_until_it_is_put_back() -> None:
     bench = await held()
     play = now(bench)
-    assert play.message == "1 fact checked, all as expected." and play.ended_at is None
+    assert play.message == "1 check passed." and play.ended_at is None
     assert play.until == pytest.approx(time.time() * 1000 + LIMIT * 1000, abs=5_000)
     assert [step.description for step in play.steps] == ["Break things"]
     await asyncio.sleep(0.05)
@@ -67,7 +67,7 @@ async def test_cancelled_it_is_put_back_and_what_it_found_stays_found() -> None:
     for _ in range(2):
         await bench.engine.cancel(CANCEL)
     ended = await bench.end()
-    assert (ended.state, ended.message) == ("passed", "1 fact checked, all as expected.")
+    assert (ended.state, ended.message) == ("passed", "1 check passed.")
     assert bench.lab.down == set() and bench.lab.nodes == 3
 
 
@@ -78,7 +78,7 @@ async def test_one_that_failed_holds_too_and_stays_failed() -> None:
 
     bench = Bench(wrong)
     await bench.run(hold=True)
-    assert (await until(bench, "holding")).message == "Not as expected: Woken: 2 instead of 1."
+    assert (await until(bench, "holding")).message == "Check failed: Woken: expected 1, got 2."
     await bench.engine.put_back(PUT_BACK)
     assert (await bench.end()).state == "failed"
 
@@ -102,7 +102,7 @@ async def test_cancelled_as_soon_as_it_began_it_is_put_back_and_told() -> None:
 
 async def test_no_other_begins_while_it_holds() -> None:
     bench = await held()
-    with pytest.raises(Refused, match="The scenario 'One' has not put everything back yet"):
+    with pytest.raises(Refused, match="The scenario 'One' has not been reset yet"):
         await bench.run()
     with pytest.raises(Refused, match="Another scenario is running: 'One'"):
         await bench.engine.put_back(Call(3, "scenario.reset", {"name": "two"}))
@@ -116,7 +116,7 @@ async def test_what_does_not_hold_is_not_put_back_by_that() -> None:
     with pytest.raises(Refused, match="No scenario is running"):
         await bench.engine.put_back(PUT_BACK)
     await bench.run(hold=True)
-    with pytest.raises(Refused, match="has not ended yet"):
+    with pytest.raises(Refused, match="is still running"):
         await bench.engine.put_back(PUT_BACK)
     await bench.engine.cancel(CANCEL)
     await bench.end()
@@ -196,4 +196,4 @@ async def test_cancelled_in_a_pause_it_is_put_back_at_once(monkeypatch: pytest.M
     await bench.engine.cancel(CANCEL)
     ended = await bench.end()
     assert ended.state == "cancelled"
-    assert [step.description for step in ended.steps] == ["Step 0", "Put everything back"]
+    assert [step.description for step in ended.steps] == ["Step 0", "Reset the lab"]

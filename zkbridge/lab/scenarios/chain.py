@@ -27,42 +27,44 @@ async def play(script: Script) -> None:
         last = line(world, least=1).nodes[-1]
         async with script.step("Start a node") as told:
             new = str((await world.act("node.add"))["id"])
-            node = await world.until(f"{new} is in its place", lambda new=new: _placed(world, new), PATIENCE)  # type: ignore[misc]
+            node = await world.until(f"{new} joins the election", lambda new=new: _placed(world, new), PATIENCE)  # type: ignore[misc]
             said = (
                 await world.until(
-                    f"{new} says which node it watches",
+                    f"{new} reports which znode it watches",
                     lambda new=new: world.said("watching", new),  # type: ignore[misc]
                     SOON,
                 )
             )[-1]
             told.words = (
-                f"<{new}> joined as number {node.place} in line [member_joined {node.znode}]. It watches only "
-                f"{' and '.join(map('<{}>'.format, node.watches))} [watch_set {new}]."
+                f"<{new}> joined at position {node.place} [member_joined {node.znode}]. It watches only its "
+                f"predecessor, {' and '.join(map('<{}>'.format, node.watches))} [watch_set {new}]."
             )
         watched = " and ".join(node.watches)
         answer = None if number else watched
-        script.fact(f"Whom {new} watches, according to the figure", last.name, watched, answer=answer)
-        script.fact(f"Whom {new} watches, according to itself", last.znode, said.path)
+        script.fact(f"Node that {new} watches, in the diagram", last.name, watched, answer=answer)
+        script.fact(f"Znode that {new} reports watching", last.znode, said.path)
     whole = line(world, least=JOIN + 1)
-    script.fact("Nodes in line", len(before.nodes) + JOIN, len(whole.nodes))
-    async with script.step("Ask every server for its list of watches") as told:
+    script.fact("Candidates", len(before.nodes) + JOIN, len(whole.nodes))
+    async with script.step("List the watches on every server") as told:
         held = await _watches(world)
         mine = {node.session: node.name for node in whole.nodes}
         rows = []
         for node in whole.nodes:
             drawn = sorted(other.name for other in whole.nodes if node.id in other.watches)
             watching = sorted(mine[session] for session in held.get(node.znode, ()) if session in mine)
-            rows.append([node.znode, node.name, " and ".join(drawn) or "nobody", " and ".join(watching) or "nobody"])
+            rows.append([node.znode, node.name, " and ".join(drawn) or "none", " and ".join(watching) or "none"])
         most = max(len(held.get(node.znode, set()) & mine.keys()) for node in whole.nodes)
         told.words = (
-            f"With {len(whole.nodes)} nodes in line, the servers' own lists showed that each was watched by at most "
+            f"The servers confirmed that each of the {len(whole.nodes)} candidates was watched by at most "
             f"{count(most, 'other node')}."
         )
     script.table(
-        "Who watches whom", ["znode", "of", "arrow in the figure from", "watched by, according to the servers"], rows
+        "Watches on each candidate", ["Znode", "Owner", "Watcher in the diagram", "Watcher on the servers"], rows
     )
-    script.fact("Arrows that the servers' lists confirm", len(rows), sum(row[2] == row[3] for row in rows))
-    script.fact("Arrows", f"{len(whole.nodes) - 1}, one for each node except the leader", _arrows(whole))
+    script.fact("Watches confirmed by the servers", len(rows), sum(row[2] == row[3] for row in rows))
+    script.fact(
+        "Watches on a predecessor", f"{len(whole.nodes) - 1}, one for each node except the leader", _arrows(whole)
+    )
 
 
 def _placed(world: World, ident: str) -> Node | None:
@@ -82,12 +84,12 @@ async def _watches(world: World) -> dict[str, set[str]]:
     try:
         for member in world.around.members():
             if member.admin_port is None:
-                raise NotSo(f"The AdminServer address of server {member.id} is not known.")
+                raise NotSo(f"The AdminServer address of server {member.id} is unknown.")
             told = await admin.tell(member.host, member.admin_port, "watches_by_path", ByPath)
             for path, sessions in told.path_to_session_ids.items():
                 held.setdefault(path, set()).update(map(hexadecimal, sessions))
     except NotTold as error:
-        raise NotSo(f"The servers do not list their watches: {error}.") from None
+        raise NotSo(f"Cannot list the servers' watches: {error}.") from None
     finally:
         await admin.close()
     return held
@@ -95,15 +97,16 @@ async def _watches(world: World) -> dict[str, set[str]]:
 
 SCENARIO = Scenario(
     "chain",
-    "Build the chain",
-    "Three nodes join, one after another. Whom does each of them watch? The figure, the nodes themselves and the "
-    "servers' lists of watches tell it.",
+    "Watch your predecessor",
+    "Three nodes join the election, one at a time. Which znode does each one watch? The servers' own watch lists "
+    "confirm the answer.",
     play,
     questions=(
         Question(
-            "{leader} leads, and {last} is the last in line. A new node joins. Whom does the new node watch?",
-            ("{leader}", "{last}", "all nodes ahead of it"),
-            "It can lead only when the node just ahead of it is gone, so it needs to know only that.",
+            "{leader} is the leader, and {last} is last in line. A new node joins. Which node does the new one watch?",
+            ("{leader}", "{last}", "every node ahead of it"),
+            "A node cannot become the leader before its predecessor is gone, so that is the only znode it needs to "
+            "watch.",
         ),
     ),
     nodes=1,

@@ -170,39 +170,39 @@ class Engine:
         if not self._lab:
             raise Refused(
                 "no-lab",
-                "This cluster was not started by a lab, so scenarios cannot run on it.",
-                f"'{COMMAND} scenario' starts a lab for them.",
+                "Scenarios can run only in a lab.",
+                f"Run '{COMMAND} scenario' to start a temporary lab.",
             )
         scenario = self._scenarios.get(asked.name)
         if scenario is None:
             known = ", ".join(self._scenarios)
-            raise Refused("bad-request", f"There is no scenario {asked.name[:60]!r}.", f"There are: {known}.")
+            raise Refused("bad-request", f"Unknown scenario {asked.name[:60]!r}.", f"Available: {known}.")
         if self._hidden:
             raise Refused(
                 "not-permitted",
-                "Scenarios show the whole tree, but some znodes are hidden on this cluster.",
-                "Run it where nothing is hidden: see docs/operations/clusters.md.",
+                "Scenarios would reveal znodes that are hidden on this cluster.",
+                "Use a lab without hidden znodes.",
             )
         if self.running:
             assert self._play is not None
             if self._play.state == "holding":
-                words = f"The scenario '{self._play.title}' has not put everything back yet."
-                raise Refused("invalid-state", words, "Put everything back first.")
+                words = f"The scenario '{self._play.title}' has not been reset yet."
+                raise Refused("invalid-state", words, "Reset it first.")
             words = f"The scenario '{self._play.title}' is running."
-            raise Refused("invalid-state", words, "Wait until it ends, or cancel it.")
+            raise Refused("invalid-state", words, "Wait for it to finish, or cancel it.")
         conditions = self._conditions()
         hindered = self._hindered(scenario, conditions)
         if hindered:
-            hint = "" if scenario.fits(conditions.servers) else f"Type this there: {' or '.join(scenario.commands)}"
+            hint = "" if scenario.fits(conditions.servers) else f"Run: {' or '.join(scenario.commands)}"
             raise Refused("invalid-state", f"'{scenario.title}' cannot run now. {hindered}", hint)
-        by = call.by or "somebody"
+        by = call.by or "an unknown user"
         world = World(self._around, f"scenario {scenario.name}, for {by}")
         play = ScenarioRun(uuid.uuid4().hex[:12], scenario.name, scenario.title, "running", by, world.began)
         before = lab_state(world)
         lock = self._around.lock()
         if lock is None:
             raise Refused(
-                "invalid-state", "Another bridge of this lab is running a scenario.", "Wait until it has ended."
+                "invalid-state", "Another bridge of this lab is running a scenario.", "Wait for it to finish."
             )
         earlier, self._play = self._play, play
         record = Record(world.began, WHO, "playing", action=scenario.name, by=by, run=play.run, before=before)
@@ -211,7 +211,9 @@ class Engine:
         except OSError as error:
             self._play = earlier
             lock.close()
-            raise Refused("failed", f"This run cannot be recorded, so nothing was done: {error.strerror}.") from error
+            raise Refused(
+                "failed", f"The scenario was not started because it cannot be recorded: {error.strerror}."
+            ) from error
         self._world, self._cancelled, self._hold, self._lock = world, False, Hold(), lock
         script = Script(world, play, self._keep, scenario.questions, slow=asked.slow)
         self._task = asyncio.create_task(self._perform(scenario, script, before, asked.hold))
@@ -236,7 +238,11 @@ class Engine:
         """End the hold. A second call does no harm, because two people may press the button at the same time."""
         play = self._under_way(_read(call, PutBack).name)
         if play.state == "running":
-            raise Refused("invalid-state", f"The scenario '{play.title}' has not ended yet.", "Wait, or cancel it.")
+            raise Refused(
+                "invalid-state",
+                f"The scenario '{play.title}' is still running.",
+                "Wait for it to finish, or cancel it.",
+            )
         self._hold.let_go()
         return Begun(play.run)
 
@@ -268,9 +274,9 @@ class Engine:
         world = World(self._around, f"scenario {left.action}, for {left.by}", left.at)
         title = scenario.title if scenario is not None else left.action
         play = ScenarioRun(left.run, left.action, title, "resetting", left.by, left.at)
-        logger.warning("an earlier bridge did not finish the scenario %s: putting everything back", left.action)
+        logger.warning("Scenario %s was interrupted by a bridge restart; resetting the lab", left.action)
         self._left, self._world, self._play, self._lock = None, world, play, lock
-        words = "Zooscope was stopped while the scenario was running. After its restart, it put everything back."
+        words = "Zooscope stopped during the scenario and reset the lab after restarting."
         script = Script(world, play, self._keep)
         self._task = asyncio.create_task(self._finish(script, left.before or LabState(), "failed", words))
         self._refresh()
@@ -286,7 +292,7 @@ class Engine:
             raise
         if troubles:
             state = "failed" if state == "passed" else state
-            words = " ".join([words, "Some things could not be put back:", *troubles])
+            words = " ".join([words, "The reset was incomplete:", *troubles])
         script.end(state=state, message=words, ended_at=script.world.now)
         done = script.play
         assert done.ended_at is not None and done.state in ("passed", "failed", "cancelled")
@@ -299,7 +305,7 @@ class Engine:
         try:
             self._around.write(Record(done.ended_at, WHO, "played", action=done.name, run=done.run))
         except OSError:
-            logger.exception("the end of a scenario cannot be recorded; the next bridge may put things back again")
+            logger.exception("Cannot record the end of the scenario; the next bridge may reset the lab again")
         if self._lock is not None:
             self._lock.close()
         self._refresh()
@@ -309,33 +315,35 @@ class Engine:
             await scenario.play(script)
             await script.pause()
         except asyncio.CancelledError:
-            return "cancelled", "It was cancelled."
+            return "cancelled", "The scenario was canceled."
         except NotSo as error:
             return "failed", str(error)
         except Exception as error:
-            logger.exception("scenario %s broke", scenario.name)
-            return "failed", f"The scenario itself failed ({type(error).__name__}). Zooscope's log has the details."
+            logger.exception("Scenario %s raised an exception", scenario.name)
+            return "failed", f"Internal error in the scenario ({type(error).__name__}). See Zooscope's log for details."
         wrong = [fact for fact in script.play.checks if not fact.passed]
         if wrong:
             first = wrong[0]
-            more = f" and {len(wrong) - 1} more" if len(wrong) > 1 else ""
+            more = f" ({len(wrong) - 1} more failed)" if len(wrong) > 1 else ""
             return (
                 "failed",
-                f"Not as expected: {first.description}: {first.actual} instead of {first.expected}{more}.",
+                f"Check failed: {first.description}: expected {first.expected}, got {first.actual}{more}.",
             )
         if not script.play.checks:
-            return "failed", "It checked nothing."
-        return "passed", f"{count(len(script.play.checks), 'fact')} checked, all as expected."
+            return "failed", "The scenario ran no checks."
+        return "passed", f"{count(len(script.play.checks), 'check')} passed."
 
     async def _back(self, script: Script, before: LabState) -> list[str]:
-        async with script.step("Put everything back") as told:
+        async with script.step("Reset the lab") as told:
             try:
                 troubles = await put_back(script.world, before)
             except Exception as error:
-                logger.exception("a scenario could not be undone")
-                troubles = [f"{type(error).__name__}. Zooscope's log has the details."]
+                logger.exception("Cannot reset the lab after a scenario")
+                troubles = [f"{type(error).__name__}. See Zooscope's log for details."]
             told.words = (
-                "Some things could not be put back." if troubles else "Servers, nodes and tree are as they were before."
+                "The reset was incomplete."
+                if troubles
+                else ("Servers, nodes and znodes are back in their initial state.")
             )
         return troubles
 
@@ -355,18 +363,18 @@ class Engine:
             return "The state of the servers is not known yet."
         if not scenario.fits(conditions.servers):
             return (
-                f"It needs {scenario.needs}, and this lab has {count(conditions.servers, 'server')}. Start it "
-                "from a terminal: there it gets a lab of its own."
+                f"Requires {scenario.needs}, but this lab has {count(conditions.servers, 'server')}. Run it from a "
+                "terminal to get a separate lab."
             )
         if self.running:
             return ""
         if self._left is not None:
-            return f"The scenario {self._left.action!r} is not over. Zooscope first puts back what it changes."
+            return f"The scenario {self._left.action!r} has not been reset yet."
         if not conditions.live:
-            return "Zooscope has no live connection to the ensemble."
+            return "Zooscope is not connected to the ensemble."
         if conditions.nodes < scenario.nodes:
             has = f"{count(conditions.nodes, 'node')} {'is' if conditions.nodes == 1 else 'are'} alive"
-            return f"It needs {scenario.needs}, and {has}. Add more nodes."
+            return f"Requires {scenario.needs}, but {has}. Add more nodes."
         return conditions.broken
 
 
@@ -383,7 +391,7 @@ def _read(call: Call, kind: type[Any]) -> Any:
     try:
         return msgspec.convert(call.params, kind)
     except msgspec.ValidationError as error:
-        raise Refused("bad-request", f"The parameters are not valid: {error}.") from None
+        raise Refused("bad-request", f"Invalid parameters: {error}.") from None
 
 
 # All scenarios of the course, in its order. The one for a person's own client is beside them.

@@ -15,14 +15,14 @@ async def play(script: Script) -> None:
         before = line(world, least=2)
         (server,) = world.ensemble().servers
         await world.create(ROOT)
-        told.words = f"All {len(before.nodes)} nodes are connected to <server {server}>, and they can write."
+        told.words = f"All {len(before.nodes)} nodes are connected to <server {server}>, and writes succeed."
     await script.ask(nodes=len(before.nodes))
     async with script.step(f"Kill server {server}, the only server") as told:
         await world.act("server.kill", id=server, force=True)
-        ends = await world.until("its process has ended", lambda: world.said("exited", f"server-{server}"), SOON)
+        ends = await world.until("the server process exits", lambda: world.said("exited", f"server-{server}"), SOON)
         exited = ends[-1]
         await world.until(
-            "all nodes say that they are suspended",
+            "all nodes report that they are suspended",
             lambda: {record.who for record in world.said("suspended")} >= {node.id for node in before.nodes},
             PATIENCE,
         )
@@ -31,20 +31,20 @@ async def play(script: Script) -> None:
             "connections [client_suspended *]."
         )
     async with script.step("Try to write") as told:
-        await world.until("the page says that it is not live", lambda: world.status().state not in SERVED, PATIENCE)
-        await world.until("the page says that no server serves", lambda: world.ensemble().quorum.up == 0, PATIENCE)
+        await world.until("Zooscope loses its connection", lambda: world.status().state not in SERVED, PATIENCE)
+        await world.until("all servers are down", lambda: world.ensemble().quorum.up == 0, PATIENCE)
         refused = await world.refusal("znode.set", path=ROOT, data="eA==", version=-1)
         told.words = f"With the only server down [process_killed server-{server}], a write was {_told(refused)}."
-    script.fact("Nodes that are suspended", len(before.nodes), len({record.who for record in world.said("suspended")}))
-    script.fact("A write", "refused", "refused" if refused in NO_WRITES else refused or "accepted")
-    script.fact("Servers that serve", 0, world.ensemble().quorum.up)
+    script.fact("Suspended nodes", len(before.nodes), len({record.who for record in world.said("suspended")}))
+    script.fact("Write during the outage", "rejected", "rejected" if refused in NO_WRITES else refused or "accepted")
+    script.fact("Servers up", 0, world.ensemble().quorum.up)
     script.fact("Elections", 0, len(world.said("elected")))
-    async with script.step(f"Start server {server} again") as told:
+    async with script.step(f"Restart server {server}") as told:
         back = world.now
         await world.act("server.start", id=server)
-        await world.until("the page is live", lambda: world.status().state == "live", PATIENCE * 2)
+        await world.until("Zooscope reconnects", lambda: world.status().state == "live", PATIENCE * 2)
         await world.until(
-            "all nodes are connected",
+            "all nodes reconnect",
             lambda: {record.who for record in world.said("connected", since=exited.at)} >= {n.id for n in before.nodes},
             PATIENCE,
         )
@@ -53,31 +53,31 @@ async def play(script: Script) -> None:
         ids = {node.id: node.session for node in before.nodes}
         same = [node for node in world.nodes("alive") if ids.get(node.id) == node.session]
         told.words = (
-            f"<Server {server}> was started again [process_started server-{server}]. After {took}, {len(same)} of "
-            f"{len(ids)} nodes were back with the same session [client_reconnected *], and a write was {_told(taken)}."
+            f"<Server {server}> restarted [process_started server-{server}]. After {took}, {len(same)} of {len(ids)} "
+            f"nodes had reconnected with the same session [client_reconnected *], and a write was {_told(taken)}."
         )
-    script.fact("A write now", "accepted", f"refused: {taken}" if taken else "accepted")
+    script.fact("Write after the restart", "accepted", f"rejected: {taken}" if taken else "accepted")
     # A server that starts again gives each session that it knows its whole timeout anew.
     script.fact("Sessions that survived the outage", len(before.nodes), len(same), answer=len(same))
-    script.fact("Who leads", before.leader.name, world.stage().leader)
+    script.fact("Leader", before.leader.name, world.stage().leader)
 
 
 def _told(refused: str) -> str:
     """What became of a write. ``refused``: the code of the refusal, if there was one."""
-    return "refused" if refused else "accepted"
+    return "rejected" if refused else "accepted"
 
 
 SCENARIO = Scenario(
     "single-point",
-    "A single point of failure",
-    "The only server is killed, and started again. What becomes of the clients, their sessions and the data?",
+    "Single point of failure",
+    "The only server is killed and restarted. What happens to the clients, their sessions and the data?",
     play,
     questions=(
         Question(
-            "The only server will be killed, and started again after a few seconds. How many of the {nodes} sessions "
+            "The only server will be killed and restarted a few seconds later. How many of the {nodes} sessions "
             "survive?",
             ("0", "1", "{nodes}"),
-            "The sessions are on the server's disk, and after its start each session gets its whole timeout again.",
+            "Sessions are stored on disk, and each one gets a full timeout to reconnect after the restart.",
         ),
     ),
     sizes=(1,),

@@ -24,14 +24,14 @@ SIZE = 5
 
 async def play(script: Script) -> None:
     world = script.world
-    async with script.step("See whom each node of the chain watches") as told:
+    async with script.step("Inspect the watches in the chain") as told:
         chain = line(world, least=3)
         behind = sum(node.watches == [ahead.id] for ahead, node in zip(chain.nodes, chain.nodes[1:], strict=False))
-        told.words = f"<{chain.leader.name}> leads the chain. {behind} others each watch the one just ahead."
-    script.fact("Arrows in the chain that point to the node just ahead", len(chain.nodes) - 1, behind)
+        told.words = f"<{chain.leader.name}> leads the chain. Each of the other {behind} nodes watches its predecessor."
+    script.fact("Nodes that watch their predecessor", len(chain.nodes) - 1, behind)
     await script.ask(waiting=len(chain.nodes) - 1)
-    in_chain = await _killed(script, chain, "chain", 1, "Only one is needed")
-    script.fact("Clients woken in the chain", 1, len(in_chain.woken), answer=len(in_chain.woken))
+    in_chain = await _killed(script, chain, "chain", 1, "One is enough")
+    script.fact("Clients notified in the chain", 1, len(in_chain.woken), answer=len(in_chain.woken))
 
     size = SIZE + len(world.nodes("alive", group=HERD.election))
     async with script.step(f"Start {SIZE} nodes that all watch the leader, in {HERD.election}") as told:
@@ -39,17 +39,19 @@ async def play(script: Script) -> None:
         for _ in range(SIZE):
             await world.act("node.add", variant=HERD.name)
         herd = await world.until(
-            "all of them stand in line and know who leads", lambda: _settled(script, size), PATIENCE
+            "all of them join and acknowledge the leader", lambda: _settled(script, size), PATIENCE
         )
         pointing = [node for node in herd.but(herd.leader) if node.watches == [herd.leader.id]]
-        told.words = f"<{herd.leader.name}> leads the herd, and {len(pointing)} other nodes all watch it."
-    script.fact("Arrows in the herd that point to its leader", size - 1, len(pointing))
+        told.words = f"<{herd.leader.name}> leads the herd, and all {len(pointing)} other nodes watch it."
+    script.fact("Nodes that watch the herd's leader", size - 1, len(pointing))
     await script.ask(waiting=size - 1)
-    in_herd = await _killed(script, herd, "herd", size - 1, f"In the chain, it was {len(in_chain.woken)}")
+    in_herd = await _killed(
+        script, herd, "herd", size - 1, f"This is the herd effect: the chain needed only {len(in_chain.woken)}"
+    )
     script.brief(min(record.at for record in in_herd.woken))
     script.table(
-        "The same kill",
-        ["", "waiting", "woken", "woken for nothing", "woken within", "new leader after"],
+        "Cost of one failover",
+        ["Election", "Waiting", "Notified", "Notified needlessly", "Notified within", "New leader"],
         [
             [
                 name,
@@ -63,21 +65,23 @@ async def play(script: Script) -> None:
         ],
     )
     woken = len({record.who for record in in_herd.woken})
-    script.fact("Clients woken in the herd", size - 1, woken, answer=woken)
+    script.fact("Clients notified in the herd", size - 1, woken, answer=woken)
 
 
 async def _killed(script: Script, before: Line, name: str, woken: int, more: str) -> Succession:
     """Kill the leader of a group, and wait until another node leads it, and ``woken`` nodes have woken up. ``more`` is
     told of that."""
     world, leader = script.world, before.leader
-    async with script.step(f"Kill {leader.name}, which leads the {name}") as told:
+    async with script.step(f"Kill {leader.name}, the leader of the {name}") as told:
         await world.act("node.kill", id=leader.id)
         end: Ms = await exit_of(world, leader)
-        told.words = f"<{leader.name}> was killed [process_killed {leader.id}]. Its znode stays until its session ends."
-    async with script.step(f"Wait until the {name} has a new leader") as told:
+        told.words = (
+            f"<{leader.name}> was killed [process_killed {leader.id}]. Its znode stays until its session expires."
+        )
+    async with script.step(f"Wait for the {name} to elect a new leader") as told:
         after = await succession(world, before, end, woken=woken)
         told.words = (
-            f"In the {name}, the end of <{leader.name}> [process_killed {leader.id}] woke up "
+            f"In the {name}, killing <{leader.name}> [process_killed {leader.id}] woke up "
             f"{count(len(after.woken), 'node')} [watch_fired {leader.znode}]. {more}."
         )
     return after
@@ -95,22 +99,22 @@ def _settled(script: Script, size: int) -> Line | None:
 
 SCENARIO = Scenario(
     "herd-chain",
-    "Herd against chain",
-    "In a chain, each node watches the one just ahead. In a herd, all watch the leader. The leader of each is killed. "
-    "How many nodes wake up?",
+    "The herd effect",
+    "In a chain, each node watches its predecessor. In a herd, every node watches the leader. Both leaders are "
+    "killed. How many nodes wake up?",
     play,
     questions=(
         Question(
-            "In the chain, {waiting} nodes wait, and each watches the one just ahead. The leader will be killed. "
+            "In the chain, {waiting} nodes are waiting, and each watches its predecessor. The leader will be killed. "
             "How many of the {waiting} nodes wake up?",
             ("0", "1", "{waiting}"),
-            "Only the next in line watches the leader.",
+            "Only the leader's successor watches the leader.",
         ),
         Question(
             "In the herd, {waiting} nodes watch the leader. It will be killed. How many of the {waiting} "
             "nodes wake up?",
             ("0", "1", "{waiting}"),
-            "A watch fires for each client that has set it, though only one of them can lead.",
+            "Every watcher is notified, although only one can become the leader. This is the herd effect.",
         ),
     ),
     nodes=3,

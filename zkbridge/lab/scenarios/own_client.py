@@ -33,46 +33,46 @@ async def play(script: Script) -> None:
         told.words = _told(client)
     async with AsyncExitStack() as ending:
         others: list[tuple[Path, AsyncExitStack]] = []
-        async with script.step(f"Let {OTHERS} others join, and end the client's session") as told:
+        async with script.step(f"Add {OTHERS} candidates and expire the client's session") as told:
             for number in range(1, OTHERS + 1):
                 others.append(await _join(world, group, f"other-{number}", ending))
             began = world.now
             await world.act("session.expire", id=client.session)
-            told.words = "If the client joins again, it stands behind them."
+            told.words = "If the client rejoins, it will be last in line."
         client = await _back(script, group, began)
 
-        async with script.step("End the one just ahead of it") as told:
+        async with script.step("Remove its predecessor") as told:
             at = await _leave(world, others, -1)
             client = await _settled(world, client, at)
             told.words = _told(client)
         ahead = name_of(others[-1][0])
-        script.fact("What it watches when the one just ahead has gone", ahead, _watched(client))
+        script.fact("Watch after its predecessor left", ahead, _watched(client))
 
-        async with script.step("End one in the middle") as told:
+        async with script.step("Remove a candidate in the middle") as told:
             at = await _leave(world, others, 1)
             await asyncio.sleep(WOKEN)
             woken = [
                 step for step in _now(world, client).steps if step.at >= at and step.operation.startswith("event:")
             ]
-            found = "was woken" if woken else "was not woken"
-            told.words = f"One in the middle ended, and {_called(client)} {found}."
-        script.fact("When one in the middle went", "was not woken", found)
+            found = "was notified" if woken else "was not notified"
+            told.words = f"A candidate in the middle left, and {_called(client)} {found}."
+        script.fact("When an unrelated candidate left", "was not notified", found)
 
-        async with script.step("Break its connection") as told:
+        async with script.step("Drop its connection") as told:
             at = world.now
             await world.around.cut_off(client.session)
-            await world.until("the client connects again", lambda: _connected(_now(world, client), at), PATIENCE)
+            await world.until("the client reconnects", lambda: _connected(_now(world, client), at), PATIENCE)
             client = await _settled(world, client, at)
             told.words = _told(client)
-        script.fact("What it watches after its connection broke", ahead, _watched(client))
+        script.fact("Watch after reconnecting", ahead, _watched(client))
 
-        async with script.step("End all others") as told:
+        async with script.step("Remove all other candidates") as told:
             while others:
                 at = await _leave(world, others, -1)
             client = await _settled(world, client, at)
             told.words = _told(client)
-        script.fact("Its place when it was alone", 1, client.position)
-        script.fact("The last verdict", "right", client.verdict)
+        script.fact("Position as the only candidate", 1, client.position)
+        script.fact("Final verdict", "right", client.verdict)
 
 
 def _latest(world: World) -> TracedClient:
@@ -80,7 +80,7 @@ def _latest(world: World) -> TracedClient:
     lens = world.topic(Tracing, "tracing")
     found = next((one for one in lens.clients if one.group and one.disconnected_at is None), None)
     if found is None:
-        raise NotSo(f"No client takes part in an election. Connect yours to {lens.address}, and let it join one.")
+        raise NotSo(f"No traced client is in an election. Connect yours to {lens.address} and join one.")
     return found
 
 
@@ -88,7 +88,7 @@ def _now(world: World, client: TracedClient) -> TracedClient:
     for one in world.topic(Tracing, "tracing").clients:
         if one.session == client.session:
             return one
-    raise NotSo("The client is gone.")
+    raise NotSo("The client is no longer traced.")
 
 
 async def _join(world: World, group: Path, name: str, ending: AsyncExitStack) -> tuple[Path, AsyncExitStack]:
@@ -117,16 +117,16 @@ async def _back(script: Script, group: Path, began: Ms) -> TracedClient:
         clients = world.topic(Tracing, "tracing").clients
         return next((one for one in clients if one.group == group and one.since >= began and one.position), None)
 
-    async with script.step("Wait until it joins again") as told:
+    async with script.step("Wait for the client to rejoin") as told:
         try:
-            client = await world.until("the client joins again", joined, PATIENCE)
-            itself = "joined again"
+            client = await world.until("the client rejoins", joined, PATIENCE)
+            itself = "rejoined"
         except NotSo:
-            told.words = "It did not join again. Start it again now."
-            client = await world.until("somebody starts the client again", joined, AGAIN)
-            itself = "did not join again by itself"
+            told.words = "The client did not rejoin. Restart it now."
+            client = await world.until("the client is restarted", joined, AGAIN)
+            itself = "needed a restart"
         told.words = _told(client)
-    script.fact("After its session had ended", "joined again", itself)
+    script.fact("After its session expired", "rejoined", itself)
     return client
 
 
@@ -138,7 +138,7 @@ async def _settled(world: World, client: TracedClient, since: Ms) -> TracedClien
         return now if now.judged_at >= since and now.verdict != "unknown" else None
 
     try:
-        return await world.until("the client does something about it", judged, PATIENCE)
+        return await world.until("the client reacts", judged, PATIENCE)
     except NotSo:
         return _now(world, client)
 
@@ -165,8 +165,8 @@ def _called(client: TracedClient) -> str:
 SCENARIO = Scenario(
     "my-client",
     "Test my client",
-    "Connect a client of your own, and let it join an election. Others join the same election, and one after another "
-    "goes. The client also loses its connection and its session. You see what it does each time.",
+    "Connect your own client and join an election. Other candidates come and go, and your client loses its session "
+    "and its connection. See how it handles each failure.",
     play,
     questions=(),
 )

@@ -24,11 +24,14 @@ async def play(script: Script) -> None:
     rows = [await _measured(script, size) for size in SIZES]
     lost = [row[3] for row in rows]
     async with script.step("Compare the three ensembles") as told:
-        told.words = f"3 servers can lose {lost[0]}, 4 servers can lose {lost[1]}, and 5 servers can lose {lost[2]}."
-    head = ["servers", "a quorum needs", "can be lost", "lost, and writes still succeed", "with one more lost"]
-    script.table("How many servers can be lost", head, rows, shown=True)
-    script.fact("Four servers can lose no more than three", lost[0], lost[1])
-    script.fact("Five servers can lose one more", int(lost[0]) + 1, int(lost[2]))
+        told.words = (
+            f"An ensemble of 3 tolerates {count(int(lost[0]), 'failure')}, an ensemble of 4 tolerates {lost[1]}, and "
+            f"an ensemble of 5 tolerates {lost[2]}."
+        )
+    head = ["Servers", "Quorum", "Tolerates", "Down, writes succeed", "One more down"]
+    script.table("Fault tolerance by ensemble size", head, rows, shown=True)
+    script.fact("Failures that four servers tolerate", lost[0], lost[1])
+    script.fact("Failures that five servers tolerate", int(lost[0]) + 1, int(lost[2]))
 
 
 async def _measured(script: Script, size: int) -> list[str]:
@@ -37,48 +40,48 @@ async def _measured(script: Script, size: int) -> list[str]:
         async with script.step("Add a server to the ensemble") as told:
             await world.act("server.add")
             await _all_serve(world, size)
-            told.words = f"A server joined the ensemble, which then had {size}."
+            told.words = f"A server joined, bringing the ensemble to {size}."
     needs = size // 2 + 1
     spare = size - needs
-    victims = (await world.until("it is known which server leads", lambda: _followers(world), PATIENCE))[: spare + 1]
+    victims = (await world.until("the ensemble's leader is known", lambda: _followers(world), PATIENCE))[: spare + 1]
     named = f"server {victims[0]}" if spare == 1 else f"servers {' and '.join(victims[:spare])}"
     if size == FIRST:
         await script.ask()
     async with script.step(f"Kill {named}, {'one' if spare == 1 else spare} of {size}") as told:
         await asyncio.gather(*(world.act("server.kill", id=victim, force=True) for victim in victims[:spare]))
         await world.until(f"{needs} servers are up", lambda: world.ensemble().quorum.up == needs, PATIENCE)
-        written = "accepted" if await _written(world) else "refused"
-        told.words = f"With {spare} of {size} servers lost{_killed(victims[:spare])}, a write was {written}."
+        written = "accepted" if await _written(world) else "rejected"
+        told.words = f"With {spare} of {size} servers down{_killed(victims[:spare])}, a write was {written}."
     answer = written if size == FIRST else None
-    script.fact(f"{size} servers, {spare} lost: a write", "accepted", written, answer=answer)
+    script.fact(f"Write with {spare} of {size} servers down", "accepted", written, answer=answer)
     last = victims[spare]
     if size == SECOND:
         await script.ask()
     async with script.step(f"Kill one more, server {last}") as told:
         await world.act("server.kill", id=last, force=True)
         await world.until(
-            "the page says that there is no quorum",
+            "the ensemble loses its quorum",
             lambda: not world.ensemble().quorum.held and world.status().state == "no-quorum",
             PATIENCE,
         )
         code = await world.refusal("znode.set", path=ROOT, data="", version=-1)
         told.words = (
-            f"With {spare + 1} of {size} servers lost{_killed(victims)}, a write was "
-            f"{'refused' if code else 'accepted'}. {needs} are needed."
+            f"With {spare + 1} of {size} servers down{_killed(victims)}, a write was "
+            f"{'rejected' if code else 'accepted'}. Consensus needs a quorum of {needs}."
         )
-    refused = "refused" if code in NO_WRITES else code or "accepted"
+    refused = "rejected" if code in NO_WRITES else code or "accepted"
     answer = refused if size == SECOND else None
-    script.fact(f"{size} servers, {spare + 1} lost: a write", "refused", refused, answer=answer)
-    async with script.step(f"Start {count(spare + 1, 'server')} again") as told:
+    script.fact(f"Write with {spare + 1} of {size} servers down", "rejected", refused, answer=answer)
+    async with script.step(f"Restart {count(spare + 1, 'server')}") as told:
         began = world.now
         await asyncio.gather(*(world.act("server.start", id=victim) for victim in victims))
         await _all_serve(world, size)
         again = await _written(world)
         told.words = (
-            f"{seconds(world.now - began)} after the start of the lost servers [process_started server-{last}], all "
-            f"{size} were up, and a write was {'accepted' if again else 'refused'}."
+            f"{seconds(world.now - began)} after the restart [process_started server-{last}], all {size} servers were "
+            f"up, and a write was {'accepted' if again else 'rejected'}."
         )
-    script.fact(f"{size} servers, all back: a write", "accepted", "accepted" if again else "refused")
+    script.fact(f"Write with all {size} servers up", "accepted", "accepted" if again else "rejected")
     return [str(size), str(needs), str(spare), str(spare) if written == "accepted" else "fewer", refused]
 
 
@@ -93,7 +96,7 @@ def _followers(world: World) -> list[str]:
     ensemble = world.ensemble()
     found = [server.id for server in ensemble.servers.values() if server.voter and server.id != ensemble.leader]
     if not all(ident.isdigit() for ident in found):
-        raise NotSo("The ids of the servers are not known.")
+        raise NotSo("The server IDs are unknown.")
     return sorted(found, key=int, reverse=True) if ensemble.leader else []
 
 
@@ -102,7 +105,7 @@ async def _all_serve(world: World, size: int) -> None:
         quorum = world.ensemble().quorum
         return quorum.size == quorum.up == size and quorum.held and world.status().state == "live"
 
-    await world.until(f"all {size} servers serve, and the page is live", serve, STARTING)
+    await world.until(f"all {size} servers are up and Zooscope is connected", serve, STARTING)
 
 
 async def _written(world: World) -> bool:
@@ -117,21 +120,22 @@ async def _written(world: World) -> bool:
 
 SCENARIO = Scenario(
     "quorum",
-    "Quorum arithmetic",
-    "Servers of ensembles of three, four and five are killed, one after another. How many can each lose before "
-    "nothing can be written?",
+    "Quorum and consensus",
+    "Servers are killed one at a time in ensembles of three, four and five. How many failures can each tolerate "
+    "before it cannot reach consensus on a write?",
     play,
     questions=(
         Question(
             "What happens to a write while 1 of 3 servers is down?",
-            ("accepted", "refused", "accepted, but lost later"),
-            "2 of 3 servers are more than half, so at least one of them has every accepted write.",
+            ("accepted", "rejected", "accepted, but lost later"),
+            "2 of 3 servers are a majority. Any two majorities overlap, so a committed write survives.",
         ),
         Question(
-            "1 of 4 servers is down. A second one will be killed. What happens to a write while 2 of 4 "
-            "servers are down?",
-            ("accepted", "refused", "accepted, but only by the leader"),
-            "More than half of the servers must be up, and 2 are only half of 4.",
+            "1 of 4 servers is down, and a second one will be killed. What happens to a write while 2 of 4 servers "
+            "are down?",
+            ("accepted", "rejected", "accepted, but only by the leader"),
+            "Consensus needs more than half of the servers. If half were enough, a network partition could cause "
+            "split brain.",
         ),
     ),
     sizes=(3,),

@@ -46,18 +46,18 @@ def broken(world: World) -> str:
     faults = world.lab().faults.values()
     if faults:
         names = " and ".join(f"{fault.kind} of {fault.subject}" for fault in list(faults)[:2])
-        return f"Something in the lab is already broken ({names}). Heal everything first."
+        return f"The lab has active faults ({names}). Heal everything first."
     if world.workload().state in ("creating", "finishing"):
-        return "A workload is running. Wait until it ends, or stop it."
+        return "A workload is running. Wait for it to finish, or stop it."
     ensemble = world.ensemble()
     down = [server.id for server in ensemble.servers.values() if not _serves(server)]
     if down:
-        return f"Server {' and '.join(down)} does not serve. Start it, or heal everything."
+        return f"Server {' and '.join(down)} is not serving requests. Start it, or heal everything."
     off = [node.name for node in world.nodes("silent", "paused", "starting")]
     if off:
-        return f"{' and '.join(off[:3])} is not alive and in its place. Wait, or resume it or stop it."
+        return f"Not ready: {', '.join(off[:3])}. Wait for starting nodes, and resume or stop the others."
     if ROOT.strip("/") in world.children("/").order:
-        return f"The znode {ROOT} already exists, but scenarios create and delete it. Delete it, or move it."
+        return f"The znode {ROOT} is reserved for scenarios but already exists. Delete or move it."
     return ""
 
 
@@ -102,14 +102,14 @@ async def _servers(world: World, before: LabState) -> None:
         return set(before.servers) <= servers.keys() and all(_serves(server) for server in servers.values())
 
     try:
-        await world.until("all servers serve again", all_serve, PATIENCE)
+        await world.until("all servers are up", all_serve, PATIENCE)
     except NotSo:
         await _restart(world)
-        await world.until("all servers serve again", all_serve, PATIENCE)
-    await world.until("the page is live again", lambda: world.status().state == "live", PATIENCE)
+        await world.until("all servers are up", all_serve, PATIENCE)
+    await world.until("Zooscope reconnects", lambda: world.status().state == "live", PATIENCE)
     for ident in sorted(_members(world) - set(before.servers), reverse=True):
         # If the last one was the leader, there is an election now.
-        await world.until("the page is live", lambda: world.status().state == "live", PATIENCE)
+        await world.until("Zooscope is connected", lambda: world.status().state == "live", PATIENCE)
         await world.act("server.remove", id=ident)
         await world.until(
             f"server {ident} has left the ensemble",
@@ -152,11 +152,11 @@ async def _nodes(world: World, before: LabState) -> None:
     while True:
         # The last action may not be visible yet, for example a node that was just added.
         await asyncio.sleep(SEEN)
-        await world.until("all nodes are in their places", settled, PATIENCE)
+        await world.until("all nodes have joined the election", settled, PATIENCE)
         if len(_own(world, "alive")) == before.nodes and _at_rest(world) and _herd_as(world, before.herd):
             return
         if tried and world.now > give_up:
-            raise NotSo("Fewer nodes are alive than before, or the session of a dead node is still open.")
+            raise NotSo("Fewer nodes are running than before, or a dead node's session has not expired.")
         await _as_many(world, before.nodes, stopped)
         await _as_many(world, before.herd, stopped, HERD.election, variant=HERD.name)
         tried = True
@@ -195,7 +195,7 @@ async def _stones(world: World, before: LabState) -> None:
     """Remove the dead nodes of this run from the stage. Otherwise a candidate of a later herd could have the path of
     one of them."""
     if not before.herd:
-        gone = "all nodes of the herd are gone"
+        gone = "all herd nodes have exited"
         await world.until(gone, lambda: not _own(world, *LIVING, group=HERD.election), PATIENCE)
     for node in (*_own(world, "dead"), *_own(world, "dead", group=HERD.election)):
         if node.since >= world.began and "dismiss" in node.actions:

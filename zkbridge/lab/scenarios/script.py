@@ -146,7 +146,7 @@ class World:
     def node(self, ident: str, group: Path = CHAIN.election) -> Node:
         found = self.stage(group).nodes.get(ident)
         if found is None:
-            raise NotSo(f"{ident} is no longer in the figure.")
+            raise NotSo(f"{ident} is no longer in the diagram.")
         return found
 
     def in_state(self, ident: str, state: NodeState) -> Node | None:
@@ -171,7 +171,7 @@ class World:
             if found:
                 return found
             if time.monotonic() > deadline:
-                raise NotSo(f"This did not happen within {within * self.scale:g} s: {what}.")
+                raise NotSo(f"Timed out after {within * self.scale:g} s waiting until {what}.")
             await asyncio.sleep(LOOK)
 
     # ── acting ──────────────────────────────────────────────────────────────
@@ -421,7 +421,7 @@ class Scenario(msgspec.Struct, frozen=True):
             servers = "one server"
         elif self.sizes:
             servers = " or ".join(map(str, self.sizes)) + " servers"
-        return f"{servers}, {self.nodes} nodes or more" if self.nodes else servers
+        return f"{servers} and at least {count(self.nodes, 'node')}" if self.nodes else servers
 
     def fits(self, servers: int) -> bool:
         """Whether it can run with this number of servers. True if the number is not known yet."""
@@ -482,9 +482,9 @@ def line(world: World, group: Path = CHAIN.election, least: int = 2) -> Line:
     """The nodes in line. Raise `NotSo` if there are fewer than ``least``."""
     nodes = tuple(node for node in world.nodes("alive", group=group) if node.place is not None)
     if len(nodes) < least:
-        raise NotSo(f"Only {len(nodes)} nodes stand in line, and the scenario needs {least}.")
+        raise NotSo(f"The scenario needs {least} candidates, but the election has {len(nodes)}.")
     if not nodes[0].leads:
-        raise NotSo("Nobody leads.")
+        raise NotSo("The election has no leader.")
     return Line(nodes)
 
 
@@ -502,12 +502,12 @@ async def succession(world: World, before: Line, end: Ms, woken: int = 1) -> Suc
         found = [record for record in world.said("elected", since=end) if record.who in left]
         return found[0] if found else None
 
-    new = await world.until(f"another node leads instead of {fell.name}", elected, PATIENCE)
+    new = await world.until(f"another node takes over from {fell.name}", elected, PATIENCE)
     if not world.said("fired", new.who, fell.znode):
-        chain = f"its watch on {fell.znode} did not fire, though {before.heir.name} was next in line"
-        raise NotSo(f"{new.who} leads, but {chain}.")
+        chain = f"its watch on {fell.znode} did not fire, and {before.heir.name} was next in line"
+        raise NotSo(f"{new.who} is the leader, but {chain}.")
     await world.until(
-        f"all {len(left)} others know that {new.who} leads",
+        f"all {len(left)} other nodes acknowledge {new.who} as the leader",
         lambda: {record.who for record in world.said("acknowledged", path=new.path)} >= left - _ended(world),
         SOON,
     )
@@ -516,7 +516,7 @@ async def succession(world: World, before: Line, end: Ms, woken: int = 1) -> Suc
         return [record for record in world.said("fired", path=fell.znode, since=end) if record.who in left]
 
     with contextlib.suppress(NotSo):
-        await world.until("all nodes that watched it have said so", lambda: len(awake()) >= woken, SOON)
+        await world.until("all watchers report the event", lambda: len(awake()) >= woken, SOON)
     first = min(record.at for record in awake())
     return Succession(tuple(awake()), round(first - end, 1), round(new.at - first, 1), new.who)
 
@@ -527,7 +527,7 @@ def _ended(world: World) -> set[str]:
 
 async def exit_of(world: World, node: Node) -> Ms:
     """When the node's process ended."""
-    record = await world.until(f"the process of {node.name} has ended", lambda: world.said("exited", node.id), SOON)
+    record = await world.until(f"{node.name} exits", lambda: world.said("exited", node.id), SOON)
     return record[-1].at
 
 
@@ -632,10 +632,10 @@ async def watcher(world: World) -> AsyncIterator[Watcher]:
     session.listener = client
     running = asyncio.create_task(session.run())
     try:
-        await world.until("its own test client is connected", lambda: session.connected, CONNECTED)
+        await world.until("the test client connects", lambda: session.connected, CONNECTED)
         yield client
     except (ZooKeeperError, TimeoutError) as error:
-        raise NotSo(f"No server accepted a test client: {error or 'no answer in time'}.") from None
+        raise NotSo(f"The test client could not connect: {error or 'timed out'}.") from None
     finally:
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(2.0):

@@ -37,37 +37,37 @@ async def play(script: Script) -> None:
         entry = entries[worker.id]
         address = await _address(world, entry)
         told.words = f"{count(len(workers), 'worker')} are registered. Clients find <{worker.name}> at {address}."
-    script.fact("Entries of the leader", 0, len(_of(world, before.leader)))
+    script.fact("Registry entries owned by the leader", 0, len(_of(world, before.leader)))
     await script.ask(worker=worker.name, fewer=len(workers) - 1, same=len(workers), more=len(workers) + 1)
-    async with script.step(f"Kill {worker.name}, and start a new node at once") as told:
+    async with script.step(f"Kill {worker.name} and immediately start a new node") as told:
         await world.act("node.kill", id=worker.id)
         end = await exit_of(world, worker)
         new = str((await world.act("node.add"))["id"])
         registered = (await world.until(f"{new} is registered", lambda: world.said("registered", new), PATIENCE))[-1]
-        both = await world.until("the page shows it in the tree", lambda: _both(world, entry, registered.path), SOON)
+        both = await world.until("its entry appears in the tree", lambda: _both(world, entry, registered.path), SOON)
         listed = len(_rows(world))
         young = await _address(world, registered.path.rpartition("/")[2])
         told.words = (
-            f"<{worker.name}> was killed [process_killed {worker.id}], but clients are given its address, {address}, "
-            f"until its session ends. <{new}> is registered too [member_joined {registered.path}], at {young}."
+            f"<{worker.name}> was killed [process_killed {worker.id}], but clients still find its address, {address}, "
+            f"until its session expires. <{new}> registered at {young} [member_joined {registered.path}]."
         )
-    script.fact("Entries while the old session is still open", "the old and the new one", both)
-    script.fact("The address of the new one", f"not {address}", young, young != address)
-    async with script.step("Wait until the old session ends") as told:
-        await world.until("the old entry is gone", lambda: entry not in _rows(world), PATIENCE)
+    script.fact("Entries before the old session expires", "the old and the new one", both)
+    script.fact("Address of the new worker", f"not {address}", young, young != address)
+    async with script.step("Wait for the old session to expire") as told:
+        await world.until("the old entry is deleted", lambda: entry not in _rows(world), PATIENCE)
         gone = _deleted(world, entry)
         told.words = (
-            f"<{worker.name}> was killed [process_killed {worker.id}], and clients were given its dead address for "
-            f"{seconds(gone - end)} more, until its session ended [ephemeral_deleted {CHAIN.registry}/{entry}]."
+            f"<{worker.name}> was killed [process_killed {worker.id}], and its stale address stayed in the registry "
+            f"for {seconds(gone - end)}, until its session expired [ephemeral_deleted {CHAIN.registry}/{entry}]."
         )
     script.fact(
-        "Time from the kill to the end of the entry",
+        "Time from the kill to the deletion of the entry",
         spelled(window(world, worker)),
         seconds(gone - end),
         in_window(world, worker, gone - end),
     )
     # Not before: the class may talk for long about the answer.
-    script.fact("Entries until then", len(workers) + 1, listed, answer=listed)
+    script.fact("Entries during the overlap", len(workers) + 1, listed, answer=listed)
     script.fact("Entries at the end", len(workers), len(_rows(world)))
     overlap = gone - registered.at
     script.fact("Time with both entries", "more than 0 ms", seconds(overlap), overlap > 0)
@@ -98,7 +98,7 @@ def _deleted(world: World, entry: str) -> float:
     children: Children = world.children(CHAIN.registry)
     ghost = children.ghosts.get(entry)
     if ghost is None:
-        raise NotSo(f"The time when {entry} disappeared is not known.")
+        raise NotSo(f"The deletion time of {entry} is unknown.")
     return ghost.at
 
 
@@ -109,16 +109,16 @@ async def _address(world: World, entry: str) -> str:
 
 SCENARIO = Scenario(
     "registry",
-    "Registry and discovery",
-    "A worker is killed, and a new one is started at once. Which addresses are clients given?",
+    "Service discovery",
+    "A worker is killed and immediately replaced. Which addresses do clients find in the service registry?",
     play,
     questions=(
         Question(
-            "{same} workers are registered. {worker} will be killed, and a new node started at once. How many entries "
-            "are there just after the start of the new node?",
+            "{same} workers are registered. {worker} will be killed and immediately replaced. How many entries are "
+            "there just after the new node starts?",
             ("{fewer}", "{same}", "{more}"),
-            "The entry of the dead worker stayed until its session expired. Until then, clients were still given its "
-            "address.",
+            "The dead worker's ephemeral znode stays until its session expires. Until then, clients can discover a "
+            "stale address.",
         ),
     ),
     nodes=3,

@@ -34,24 +34,24 @@ cut of less than two thirds ends no session."""
 async def play(script: Script) -> None:
     world = script.world
     if not world.lab().network:
-        raise NotSo("Links cannot be cut on this system.")
+        raise NotSo("Network faults are not supported on this operating system.")
     before = line(world, least=3)
     leader = before.leader
-    async with script.step(f"Slow down the link of the leader, {leader.name}, by {DELAY} ms each way") as told:
+    async with script.step(f"Add {DELAY} ms of latency each way to the leader, {leader.name}") as told:
         await world.act("link.slow", **{"from": leader.id, "to": "ensemble", "latency": DELAY})
         await asyncio.sleep(SLOW_FOR)
         await world.act("link.heal", **{"from": leader.id, "to": "ensemble"})
         same = world.node(leader.id).session == leader.session
         told.words = (
-            f"For {SLOW_FOR:g} s, the link of <{leader.name}> was {DELAY} ms slower [link_slowed {leader.id}]. Its "
-            f"session {'stayed open' if same else 'ended'}."
+            f"For {SLOW_FOR:g} s, <{leader.name}> had {DELAY} ms of extra latency [link_slowed {leader.id}]. Its "
+            f"session {'survived' if same else 'expired'}."
         )
-    script.fact("Its session after the slow link", leader.session, world.node(leader.id).session)
+    script.fact("Session after the added latency", leader.session, world.node(leader.id).session)
     script.fact("Elections", 0, len(world.said("elected")))
 
     outage = leader.timeout * SHARE
     await script.ask(leader=leader.name, heir=before.heir.name)
-    async with script.step(f"Cut the link for {seconds(outage)}, which is half of the session timeout") as told:
+    async with script.step(f"Partition the leader for {seconds(outage)}, half of its session timeout") as told:
         cut = world.now
         await world.act("link.cut", **{"from": leader.id, "to": "ensemble"})
         await asyncio.sleep(outage / 1000)
@@ -66,12 +66,12 @@ async def play(script: Script) -> None:
         await asyncio.sleep(max(0.0, (window(world, leader)[1] - (world.now - cut)) / 1000))
         same = world.node(leader.id).session == leader.session
         told.words = (
-            f"The link of <{leader.name}> was cut for {seconds(healed - cut)} [link_cut {leader.id}]. Its session "
-            f"{'stayed open' if same else 'ended'}, and <{world.node(world.stage().leader).name}> led."
+            f"<{leader.name}> was partitioned for {seconds(healed - cut)} [link_cut {leader.id}]. Its session "
+            f"{'survived' if same else 'expired'}, and <{world.node(world.stage().leader).name}> was the leader."
         )
-    script.fact("Its session after the short cut", leader.session, world.node(leader.id).session)
+    script.fact("Session after the short partition", leader.session, world.node(leader.id).session)
     leads = world.node(world.stage().leader).name
-    script.fact("Who leads", leader.name, leads, answer=leads)
+    script.fact("Leader after the short partition", leader.name, leads, answer=leads)
     script.fact("Elections", 0, len(world.said("elected")))
     await _long(script)
 
@@ -80,62 +80,69 @@ async def _long(script: Script) -> None:
     world = script.world
     before = line(world, least=3)
     leader = before.leader
-    async with script.step(f"Cut the link of {leader.name} for longer than the session timeout") as told:
+    async with script.step(f"Partition {leader.name} for longer than its session timeout") as told:
         cut = world.now
         await world.act("link.cut", **{"from": leader.id, "to": "ensemble"})
         after = await succession(world, before, cut)
         took = seconds(after.detect + after.elect)
         told.words = (
-            f"The link of <{leader.name}> was cut [link_cut {leader.id}]. {took} later, <{after.leader}> led "
-            f"[leader_elected {after.leader}]."
+            f"<{leader.name}> was partitioned from the ensemble [link_cut {leader.id}]. {took} later, "
+            f"<{after.leader}> took over [leader_elected {after.leader}]."
         )
-    script.fact("Who leads now", before.heir.name, after.leader)
+    script.fact("Leader after the long partition", before.heir.name, after.leader)
     script.fact(
-        "Time from the cut to the watch event",
+        "Time from the partition to the watch event",
         spelled(window(world, leader)),
         seconds(after.detect),
         in_window(world, leader, after.detect),
     )
     with contextlib.suppress(NotSo):
-        await world.until("it says so", lambda: world.node(leader.id).connection != "connected", SOON)
+        await world.until(
+            "the node reports a lost connection", lambda: world.node(leader.id).connection != "connected", SOON
+        )
     word = world.node(leader.id).connection
     script.fact(
-        f"What {leader.name} says while it is cut off",
-        "suspended: it cannot know that its session is gone",
-        f"{word}: it cannot know that its session is gone" if word == "suspended" else word,
+        f"State of {leader.name} during the partition",
+        "suspended: it cannot know that its session has expired",
+        f"{word}: it cannot know that its session has expired" if word == "suspended" else word,
     )
-    async with script.step("Heal the link") as told:
+    async with script.step("Heal the partition") as told:
         healed = world.now
         await world.act("link.heal", **{"from": leader.id, "to": "ensemble"})
         lost = (
-            await world.until(f"{leader.name} says LOST", lambda: world.said("lost", leader.id, since=healed), PATIENCE)
+            await world.until(
+                f"{leader.name} reports LOST", lambda: world.said("lost", leader.id, since=healed), PATIENCE
+            )
         )[0]
         back = await world.until(
-            f"{leader.name} has joined again",
+            f"{leader.name} rejoins",
             lambda: node if (node := world.in_state(leader.id, "alive")) and node.znode != leader.znode else None,
             PATIENCE,
         )
         told.words = (
-            f"Only {seconds(lost.at - healed)} after the repair, <{leader.name}> learnt that its session had ended "
-            f"[session_loss_noticed {leader.id}]. It got a new session, and joined again as number {back.place} in "
-            "line."
+            f"{seconds(lost.at - healed)} after the partition healed, <{leader.name}> finally learned that its "
+            f"session had expired [session_loss_noticed {leader.id}]. It rejoined with a new session, at position "
+            f"{back.place}."
         )
-    script.fact("Its session", f"not {leader.session}", back.session, back.session != leader.session)
-    await world.until("it knows who leads", lambda: world.node(leader.id).acknowledges == after.leader, SOON)
-    script.fact("Who leads at the end", after.leader, world.stage().leader)
+    script.fact("Session after rejoining", f"not {leader.session}", back.session, back.session != leader.session)
+    await world.until(
+        "it acknowledges the new leader", lambda: world.node(leader.id).acknowledges == after.leader, SOON
+    )
+    script.fact("Final leader", after.leader, world.stage().leader)
 
 
 SCENARIO = Scenario(
     "slow-link",
-    "A slow or cut link",
-    "The link of the leader gets slow, then it is cut for a short time, and then for a long one. When does the "
-    "leader lose its session, and when does it learn of that?",
+    "Network partition",
+    "The leader suffers high latency, then a short network partition, then a long one. When does its session expire, "
+    "and when does it find out?",
     play,
     questions=(
         Question(
-            "{leader} leads. Its link will be cut for half of the session timeout. Who leads after the cut?",
-            ("{leader}", "{heir}", "nobody"),
-            "The session ends only after a whole timeout without a sign of life.",
+            "{leader} is the leader. A network partition will isolate it for half of its session timeout. Who is the "
+            "leader after the partition?",
+            ("{leader}", "{heir}", "no one"),
+            "A session expires only after a full timeout without a heartbeat, so it survives a short partition.",
         ),
     ),
     nodes=3,

@@ -54,7 +54,7 @@ async def play(script: Script) -> None:
         ]
         cells = len(KINDS) * len(CHANGES)
         script.fact(
-            "Watches that fired as the documentation says",
+            "Watches that behaved as documented",
             f"{cells} of {cells}",
             f"{cells - len(wrong)} of {cells}{': ' if wrong else ''}{'; '.join(wrong)}",
             not wrong,
@@ -69,18 +69,18 @@ async def _matrix(script: Script, client: Watcher) -> dict[Kind, list[str]]:
 
     def show() -> None:
         rows = [[kind, *found[kind]] for kind in KINDS]
-        script.table("Which event each watch gets", ["watch", *CHANGES], rows, shown=True)
+        script.table("Events by watch type and operation", ["Watch", *CHANGES], rows, shown=True)
 
     show()
     for kind in KINDS:
         if kind == "getChildren":
             await script.ask()
-        async with script.step(f"Set a watch with {kind}, and make each change once") as told:
+        async with script.step(f"Set a watch with {kind} and try each operation") as told:
             for place, change in enumerate(CHANGES):
                 found[kind][place] = await _cell(script.world, client, kind, change)
                 show()
             seen = [change for change, cell in zip(CHANGES, found[kind], strict=True) if cell in WORDS.values()]
-            told.words = f"A watch that was set with {kind} fires on: {', '.join(seen)}."
+            told.words = f"A watch set with {kind} fires on: {', '.join(seen)}."
     return found
 
 
@@ -115,7 +115,7 @@ async def _once(script: Script, client: Watcher) -> None:
     """A watch fires only once, even if there are several changes."""
     path = f"{ROOT}/once"
     await script.ask()
-    async with script.step("Set a watch once, and write twice") as told:
+    async with script.step("Set a watch once and write twice") as told:
         await script.world.create(path)
         await client.catch_up(path)
         client.heard.clear()
@@ -124,8 +124,8 @@ async def _once(script: Script, client: Watcher) -> None:
             await script.world.set(path, data)
         await client.catch_up(path)
         got = count(len(client.heard), "event")
-        told.words = f"After two writes, the client got {got}, because its watch was set only once."
-    script.fact("Events for two writes, when the watch is set once", 1, len(client.heard), answer=len(client.heard))
+        told.words = f"After two writes, the client received {got}, because a watch is a one-time trigger."
+    script.fact("Events for two writes and one watch", 1, len(client.heard), answer=len(client.heard))
 
 
 async def _again(script: Script, client: Watcher) -> None:
@@ -160,34 +160,34 @@ async def _again(script: Script, client: Watcher) -> None:
             missed += seen != 2 * pair
         client.on_event = Watcher.quiet
         told.words = (
-            f"The client set its watch again after each event. For {events.count(2)} of {PAIRS} pairs of quick writes "
-            f"it got two events, and for {events.count(1)} only one. It {'did not always' if missed else 'always'} "
-            "read the last value."
+            f"The client set its watch again after each event. It received two events for {events.count(2)} of "
+            f"{PAIRS} pairs of quick writes, and only one for {events.count(1)}. It "
+            f"{'did not always' if missed else 'always'} read the latest value."
         )
     counted = [[number, events.count(number)] for number in sorted({1, 2, *events})]
-    script.table("Events for two quick writes", ["events", "times"], counted)
+    script.table("Events for two quick writes", ["Events", "Pairs"], counted)
     script.fact(
-        "Events for each pair of writes", "1 or 2", " or ".join(map(str, sorted(set(events)))), set(events) <= {1, 2}
+        "Events per pair of writes", "1 or 2", " or ".join(map(str, sorted(set(events)))), set(events) <= {1, 2}
     )
-    script.fact("Pairs after which the client did not read the last value", 0, missed)
+    script.fact("Pairs that left the client with a stale value", 0, missed)
 
 
 SCENARIO = Scenario(
     "watch-matrix",
-    "Which watch sees what",
-    "A client sets watches with exists, getData and getChildren. Which changes does each of them see, and how "
-    "often does it fire?",
+    "Watch types",
+    "A client sets watches with exists, getData and getChildren. Which operations trigger each one, and how often "
+    "does it fire?",
     play,
     questions=(
         Question(
-            "Which of these changes fires a watch that was set with getChildren?",
+            "Which of these operations triggers a watch set with getChildren?",
             ASKED,
-            "The watch fires when a child is created or deleted, not when data is set.",
+            "A child watch fires when a child is created or deleted, not when data changes.",
         ),
         Question(
-            "How many events does a client get if it sets a watch once, and the znode is written twice?",
+            "How many events does a client receive if it sets a watch once and the znode is written twice?",
             ("0", "1", "2"),
-            "A watch fires only once, and the client has to set it again.",
+            "A standard watch is a one-time trigger. The client has to set it again.",
         ),
     ),
 )

@@ -12,47 +12,45 @@ from zkbridge.protocol.znodes import Stat
 
 async def play(script: Script) -> None:
     world = script.world
-    async with script.step(
-        f"Create {ROOT}, which is persistent, and {ROOT}/e, which is ephemeral and belongs to Zooscope's session"
-    ) as told:
+    async with script.step(f"Create the persistent znode {ROOT} and the ephemeral znode {ROOT}/e") as told:
         await world.create(ROOT)
         await world.create(f"{ROOT}/e", kind="ephemeral")
         top, ephemeral = await _stat(world, ROOT), await _stat(world, f"{ROOT}/e")
         told.words = (
-            f"<{ROOT}/e> is ephemeral, and its owner is the session {ephemeral.owner}. <{ROOT}> is persistent, and its "
-            f"owner is {top.owner}, which means none."
+            f"<{ROOT}/e> is ephemeral and owned by Zooscope's session, {ephemeral.owner}. <{ROOT}> is persistent, so "
+            f"it has no owner ({top.owner})."
         )
     _show(script, top, ephemeral, "", "")
     script.fact("Owner of a persistent znode", "0x0", top.owner)
     script.fact("Owner of an ephemeral znode", world.status().session, ephemeral.owner)
     await script.ask()
-    async with script.step("Create a child of each") as told:
+    async with script.step("Create a child under each") as told:
         below = await world.refusal("znode.create", path=f"{ROOT}/e/child")
         beside = await world.refusal("znode.create", path=f"{ROOT}/child")
         told.words = (
-            f"A child of the ephemeral znode was {'refused' if below else 'created'}. A child of the persistent one "
-            f"was {'refused' if beside else 'created'}."
+            f"A child of the ephemeral znode was {'rejected' if below else 'created'}. A child of the persistent one "
+            f"was {'rejected' if beside else 'created'}."
         )
-    _show(script, top, ephemeral, "refused" if beside else "created", "refused" if below else "created")
+    _show(script, top, ephemeral, "rejected" if beside else "created", "rejected" if below else "created")
     script.fact(
-        "A child below an ephemeral znode",
-        "refused: ephemeral-parent",
-        f"refused: {below}" if below else "made",
+        "Child of an ephemeral znode",
+        "rejected: ephemeral-parent",
+        f"rejected: {below}" if below else "created",
         answer="no" if below else "yes",
     )
-    script.fact("A child below a persistent znode", "made", f"refused: {beside}" if beside else "made")
+    script.fact("Child of a persistent znode", "created", f"rejected: {beside}" if beside else "created")
     predictions: list[list[str]] = []
     for when, first in (
-        ("as it is", None),
-        ("once more", None),
-        ("after a child was deleted", _delete),
-        ("after a plain child was created", _plain),
-        ("after the data of a child was changed", _data),
+        ("initially", None),
+        ("a second time", None),
+        ("after deleting a child", _delete),
+        ("after creating a non-sequential child", _plain),
+        ("after changing a child's data", _data),
     ):
         predictions.append(await _predict(script, when, first))
         script.table(
-            f"The next number below {ROOT}: (cversion + children) / 2",
-            ["", "cversion", "children", "predicted", "made"],
+            f"Next sequence number under {ROOT}: (cversion + children) / 2",
+            ["When", "cversion", "Children", "Predicted", "Actual"],
             predictions,
             shown=True,
         )
@@ -69,12 +67,12 @@ def _show(script: Script, top: Stat, ephemeral: Stat, below_top: str, below_ephe
         [ROOT, "persistent", f"{top.owner} (none)", below_top],
         [f"{ROOT}/e", "ephemeral", ephemeral.owner, below_ephemeral],
     ]
-    script.table("Kinds of znode", ["znode", "kind", "owner", "a child"], rows, shown=True)
+    script.table("Znode types", ["Znode", "Type", "Owner", "Child"], rows, shown=True)
 
 
 async def _predict(script: Script, when: str, first: Callable[[World], Awaitable[None]] | None) -> list[str]:
     world = script.world
-    async with script.step(f"Predict the next sequence number, {when}") as told:
+    async with script.step(f"Predict the next sequence number {when}") as told:
         if first is not None:
             await first(world)
         stat = await _stat(world, ROOT)
@@ -109,15 +107,15 @@ async def _stat(world: World, path: str) -> Stat:
 
 SCENARIO = Scenario(
     "kinds",
-    "Kinds of znode",
-    "Znodes of several kinds are created. Which of them can have children, and which number does the next sequential "
-    "znode get?",
+    "Znode types",
+    "Persistent, ephemeral and sequential znodes are created. Which can have children, and what number does the next "
+    "sequential znode get?",
     play,
     questions=(
         Question(
             "Can an ephemeral znode have children?",
             ("yes", "no", "only ephemeral ones"),
-            "It is deleted when its session ends, and a znode with children cannot be deleted.",
+            "An ephemeral znode must be deleted when its session ends, and a znode with children cannot be deleted.",
         ),
     ),
 )
