@@ -42,28 +42,24 @@ def words(ace: Ace) -> str:
 
 def written(scheme: str, id: str, perms: str, user: str | None, password: str | None, place: int) -> Ace:
     """An entry from a person, with the digest instead of the password. Raise `BadAcl`. ``place`` counts from 1."""
-    entry = f"Entry {place} of the ACL"
+    entry = f"ACL entry {place}"
     if not scheme or not scheme.isprintable() or len(scheme) > 60:
         raise BadAcl(f"{entry} has no scheme. ZooKeeper's own schemes are world, digest, ip, auth, x509 and sasl.")
     if any(_HALF.search(text) for text in (id, user or "", password or "")):
-        raise BadAcl(f"{entry} has half a character in its id, user or password.")
+        raise BadAcl(f"{entry} has an unpaired surrogate in its id, user or password.")
     unknown = set(perms) - PERMS.keys()
     if unknown or not perms:
-        raise BadAcl(
-            f"{entry} needs permissions. They are letters from 'cdrwa': create, delete, read, write, administer."
-        )
+        raise BadAcl(f"{entry} needs permissions: letters from 'cdrwa' (create, delete, read, write, admin).")
     ordered = "".join(letter for letter in PERMS if letter in perms)
     if user is None and password is None:
         return Ace(scheme, id, ordered)
     if scheme != "digest" or id or not user or password is None:
         raise BadAcl(
-            f"{entry} has a user or a password. These need each other and the scheme 'digest', and there "
-            "can be no id beside them."
+            f"{entry} is not valid: user and password must be given together, with the scheme 'digest' and "
+            "without an id."
         )
     if ":" in user:
-        raise BadAcl(
-            f"{entry} has a user with a ':' in the name. ZooKeeper cannot separate such a name from the password."
-        )
+        raise BadAcl(f"{entry} has a username that contains ':', which ZooKeeper uses to separate the password.")
     return Ace(scheme, digest_of(user, password), ordered)
 
 
@@ -82,13 +78,17 @@ def unmasked(acl: Sequence[Ace], present: Iterable[Ace]) -> list[Ace]:
 
 def _unmasked(ace: Ace, digests: dict[str, set[str]], place: int) -> Ace:
     found = digests.get(ace.id, set())
-    entry = f"Entry {place} of the ACL has a masked digest"
+    entry = f"ACL entry {place} has a masked digest"
     if len(found) != 1:
-        why = "of a user who has several in the current ACL" if found else "of a user who is not in the current ACL"
-        raise BadAcl(f"{entry} {why}. Give the password instead.")
+        why = (
+            "for a user with several digests in the current ACL"
+            if found
+            else "for a user who is not in the current ACL"
+        )
+        raise BadAcl(f"{entry} {why}. Provide the password instead.")
     (known,) = found
     if not _DIGEST.fullmatch(known.rpartition(":")[2]):
-        raise BadAcl(f"{entry}, and the ensemble does not show it to Zooscope. Give the password instead.")
+        raise BadAcl(f"{entry} that ZooKeeper hides from Zooscope. Provide the password instead.")
     return Ace(ace.scheme, known, ace.perms)
 
 
@@ -97,24 +97,24 @@ def _who(ace: Ace) -> str:
         return "Anyone"
     if ace.scheme == "digest":
         user = masked(ace).id.rpartition(":")[0]
-        return f"User {user}, by password," if user else "A user by password"
+        return f"User {user} (digest)" if user else "A digest user"
     if ace.scheme == "ip":
-        return f"Everybody from address {ace.id}"
+        return f"Any client at {ace.id}"
     if ace.scheme == "auth":
         return "The creator of this ACL"
     if ace.scheme == "sasl":
-        return f"User {ace.id}, by SASL,"
+        return f"User {ace.id} (SASL)"
     if ace.scheme == "x509":
-        return f"Everybody with a certificate for {ace.id}"
+        return f"Certificate {ace.id}"
     if ace.scheme == "super":
         return "The superuser"
-    return f"{ace.id} of scheme {ace.scheme}"
+    return f"{ace.id} ({ace.scheme})"
 
 
 def _may(perms: str) -> str:
     if set(perms) == PERMS.keys():
-        return "may do everything"
+        return "has all permissions"
     can = [PERMS[letter] for letter in PERMS if letter in perms]
     if not can:
-        return "may do nothing"
-    return f"may {' and '.join(filter(None, (', '.join(can[:-1]), can[-1])))}"
+        return "has no permissions"
+    return f"can {' and '.join(filter(None, (', '.join(can[:-1]), can[-1])))}"

@@ -32,7 +32,7 @@ class Choice(Schema):
 
 
 class Decoded(Schema):
-    """The decoded data of a znode: either ``text`` or ``hex``, with at most 1 MB."""
+    """Decoded znode data: either ``text`` or ``hex``, up to 1 MB."""
 
     decoder: str
     """The last decoder that was used; 'text' or 'raw' if the bytes were not decoded."""
@@ -95,18 +95,18 @@ class Encoded(Schema):
     """In base64."""
 
 
-@router.get("/decoded", response=DecodedZnode, summary="A znode's data, decoded")
+@router.get("/decoded", response=DecodedZnode, summary="Decode a znode's data")
 async def decoded(
     request: HttpRequest,
     path: ZnodePath,
     wanted: str = Query(AUTO, alias="as", pattern=_NAME),  # noqa: B008
 ) -> dict[str, Any]:
-    """The whole znode is read and decoded. ``as`` is 'auto' or the name of a decoder."""
+    """Reads the complete value and decodes it. ``as`` is 'auto' or a decoder name."""
     znode = await readable(request, path)
     assert znode.stat is not None
     if znode.locked:
-        words = "The ACL of this znode does not give Zooscope the permission 'read'."
-        raise Refused(errors.problem("acl-denied", words, "Ask whoever created the znode."))
+        words = "The ACL of this znode does not grant Zooscope the 'read' permission."
+        raise Refused(errors.problem("acl-denied", words, "Ask the znode's owner to grant it."))
     found = await _decoded(request, znode.data, path, wanted)
     return {
         **found,
@@ -117,27 +117,27 @@ async def decoded(
     }
 
 
-@router.post("/decode", response=Decoded, summary="Decode the bytes in the request")
+@router.post("/decode", response=Decoded, summary="Decode bytes")
 async def decode(request: HttpRequest, body: Sent) -> dict[str, Any]:
     return await _decoded(request, body.data.read(request.body), sound(body.path), body.as_)
 
 
-@router.post("/encode", response=Encoded, summary="A text in an encoding other than UTF-8")
+@router.post("/encode", response=Encoded, summary="Encode text in a character encoding")
 async def encode(request: HttpRequest, body: Words) -> dict[str, str]:
     encoding = next((one for one in ENCODINGS if one.name == body.as_), None)
     if encoding is None:
-        raise Refused(errors.problem("bad-request", "There is no encoding with this name.", "See /api/decoders."))
+        raise Refused(errors.problem("bad-request", "Unknown encoding.", "See /api/decoders."))
     try:
         return {"data": base64.b64encode(encoding.encode(body.text)).decode()}
     except UnicodeEncodeError as error:
         line, column = body.text.count("\n", 0, error.start) + 1, error.start - body.text.rfind("\n", 0, error.start)
-        words = f"{encoding.label} does not have the character in line {line}, column {column}."
+        words = f"The character at line {line}, column {column} cannot be encoded in {encoding.label}."
         raise Refused(
             errors.problem("bad-request", words, "Use another character, or save the text as UTF-8.")
         ) from None
 
 
-@router.get("/decoders", response=DecoderList, summary="The available decoders")
+@router.get("/decoders", response=DecoderList, summary="List decoders")
 async def decoders(request: HttpRequest) -> dict[str, Any]:
     try:
         return {"decoders": [msgspec.structs.asdict(one) for one in await _decoders(request).listed(asking(request))]}
@@ -145,7 +145,7 @@ async def decoders(request: HttpRequest) -> dict[str, Any]:
         raise Refused(_BUSY) from None
     except Ended:
         raise Refused(
-            errors.problem("failed", "The plug-ins could not be loaded, because no worker could be started.")
+            errors.problem("failed", "Could not load the decoder plugins because no worker process could be started.")
         ) from None
 
 
@@ -162,4 +162,4 @@ def _decoders(request: HttpRequest) -> Decoders:
     return decoders
 
 
-_BUSY = Problem("too-many", "Too many znodes are being decoded now.", "Try again in a few seconds.")
+_BUSY = Problem("too-many", "All decoder workers are busy.", "Try again in a few seconds.")

@@ -72,7 +72,8 @@ class Wanted(Schema):
 
 
 class RecordedChange(Schema):
-    """``kind`` 'gap' is a time in which Zooscope did not hear all changes, from ``from`` to ``at``. It has no path."""
+    """A recorded change. The ``kind`` 'gap' has no path and means that changes between ``from`` and ``at`` may be
+    missing."""
 
     id: str
     zxid: str
@@ -101,10 +102,9 @@ class RecordedChange(Schema):
     between ``from`` and ``at``."""
 
 
-@router.get("", response=list[RecordedChange], summary="The recorded changes of a znode, oldest first")
+@router.get("", response=list[RecordedChange], summary="List recorded changes, oldest first")
 async def changes(request: HttpRequest, wanted: Query[Wanted]) -> HttpResponse:
-    """Who may look at the cluster may read this, like the znodes themselves. What ZooKeeper's ACL does not let Zooscope
-    read today is left out."""
+    """Requires read access to the cluster. Values that the current ACL does not let Zooscope read are omitted."""
     sound(wanted.path)
     return JsonResponse([told(change) for change in await _asked(request, wanted.model_dump())], safe=False)
 
@@ -120,15 +120,15 @@ class SessionsWanted(Schema):
     limit: Annotated[int, Field(ge=1, le=MOST)] = 100
 
 
-@router.get("/sessions", summary="Who wrote, and how much; who wrote most comes first", openapi_extra=answers(Lives))
+@router.get("/sessions", summary="List sessions by number of writes", openapi_extra=answers(Lives))
 async def lives(request: HttpRequest, wanted: Query[SessionsWanted]) -> HttpResponse:
-    """Sessions that have ended are told too. Without the leader's transactions (``--learner``), it is only known who
-    created ephemeral znodes; ``unknown`` counts the other writes."""
+    """Includes closed sessions. Without the transaction stream (``--learner``), only ephemeral znodes can be
+    attributed to a session, and ``unknown`` counts the other writes."""
     sound(wanted.path)
     return JsonResponse(await ask(request, "session.lives", wanted.model_dump()))
 
 
-@router.get("/sessions/{id}", summary="What one session wrote, and how it ended", openapi_extra=answers(WholeLife))
+@router.get("/sessions/{id}", summary="Get a session's recorded activity", openapi_extra=answers(WholeLife))
 async def life(request: HttpRequest, id: str) -> HttpResponse:
     return JsonResponse(await ask(request, "session.life", {"id": sound_id(id)}))
 
@@ -142,11 +142,11 @@ class MomentsWanted(Schema):
 
 @router.get(
     "/differences",
-    summary="What is different in a subtree between two moments, as a file with data",
+    summary="Download a diff of a subtree between two points in time",
     openapi_extra=file_of(NDJSON),
 )
 async def differences(request: HttpRequest, wanted: Query[MomentsWanted]) -> StreamingHttpResponse:
-    """A line of JSON for each znode, between a header and an end. It takes the permission subtree.export."""
+    """Returns NDJSON: a header, one line per znode, and a trailer. Requires the subtree.export permission."""
     path, since, until = sound(wanted.path), wanted.since, min(wanted.until, time.time() * 1000)
     await permissions.check(request.auth, "subtree.export", path)
     pages = Asking(actions.hub(request), request.auth.get_username()).differences(path, since, until)
@@ -169,7 +169,7 @@ async def differences(request: HttpRequest, wanted: Query[MomentsWanted]) -> Str
         _written(first, pages, head, row),
         content_type=NDJSON,
         headers={
-            "Content-Disposition": f'attachment; filename="differences-{datetime.now(UTC):%Y%m%d-%H%M%S}.ndjson"',
+            "Content-Disposition": f'attachment; filename="diff-{datetime.now(UTC):%Y%m%d-%H%M%S}.ndjson"',
             "Content-Security-Policy": "sandbox; default-src 'none'",
         },
     )
@@ -183,7 +183,7 @@ async def _written(
 ) -> AsyncIterator[bytes]:
     """The file, piece by piece. One that was broken off lacks its last line."""
     count = 0
-    async with actions.sending(row, lambda: f"Exported what changed in {znodes(count)}"):
+    async with actions.sending(row, lambda: f"Exported a diff of {znodes(count)}"):
         lines, page = [head], first
         while page:
             for then, now in page[0]:
@@ -212,12 +212,12 @@ class Followed(Schema):
 
 @router.get(
     "/stream",
-    summary="The changes of a znode as they come, as server-sent events",
+    summary="Stream changes as server-sent events",
     openapi_extra=file_of("text/event-stream", {"type": "string"}),
 )
 async def stream(request: HttpRequest, wanted: Query[Followed]) -> Any:
-    """Each event has the ``id`` of a change, and the change in JSON as ``data``, like those of /api/history. The stream
-    ends if Zooscope cannot tell any more. Connect again with the last id, and nothing is missing."""
+    """Each event has a change's ``id``, and the change as JSON in ``data``, as in /api/history. If the stream
+    closes, reconnect with the last id to resume without losing changes."""
     sound(wanted.path)
     asked = {"path": wanted.path, "below": wanted.below, "gaps": True}
     after = request.headers.get("Last-Event-ID") or wanted.after
@@ -227,8 +227,8 @@ async def stream(request: HttpRequest, wanted: Query[Followed]) -> Any:
     first = await _asked(request, {**asked, "after": after})
     person = asking(request)
     if not streams.has_room(person):
-        words = "Too many streams of changes are open."
-        raise Refused(errors.problem("too-many", words, "End one of them, or try again later."))
+        words = "Too many change streams are open."
+        raise Refused(errors.problem("too-many", words, "Close one, or try again later."))
     return StreamingHttpResponse(
         _events(request, asked, after, first, person),
         content_type="text/event-stream",

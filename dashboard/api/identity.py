@@ -86,7 +86,7 @@ class Look(Command):
         return {}
 
 
-@router.post("", response=SeenZnode, summary="A znode as another identity of ZooKeeper sees it")
+@router.post("", response=SeenZnode, summary="View a znode as another ZooKeeper identity")
 async def use(request: HttpRequest, body: IdentityWanted) -> HttpResponse:
     await permissions.check(request.auth, IDENTITY, "/")
     sound(body.path)

@@ -51,7 +51,7 @@ Count = Annotated[int, Field(ge=1, lt=1 << 31)]
 
 
 class Difference(Schema):
-    """``path`` begins below the top of the subtree. ``differs``: what is different, or why."""
+    """``path`` is relative to the root of the subtree. ``differs`` lists what differs, or why the znode was skipped."""
 
     path: str
     what: str
@@ -80,7 +80,7 @@ class Report(Schema):
 
 
 class Job(Schema):
-    """Times are in ms since 1970."""
+    """A background job. Times are in ms since the Unix epoch."""
 
     id: UUID
     kind: str
@@ -196,7 +196,7 @@ class ComparisonWanted(Schema):
 # What begins one. These addresses come before '/{id}', which would match them too.
 
 
-@router.post("/delete", response=BEGUN, summary="Delete a subtree")
+@router.post("/delete", response=BEGUN, summary="Delete a subtree recursively")
 async def delete(request: HttpRequest, body: DeletionWanted) -> HttpResponse:
     _confirmed(body.path, body.confirm)
     await permissions.check(request.auth, "subtree.delete", _not_root(body.path), below=True)
@@ -249,7 +249,7 @@ async def move(request: HttpRequest, body: MoveWanted) -> HttpResponse:
     return await begin(request, "subtree.move", body.path, parameters, make)
 
 
-@router.post("/acl", response=BEGUN, summary="Change the ACLs of a subtree")
+@router.post("/acl", response=BEGUN, summary="Set ACLs recursively")
 async def change_acl(request: HttpRequest, body: AclWanted) -> HttpResponse:
     _confirmed(body.path, body.confirm)
     await permissions.check(request.auth, "subtree.acl", sound(body.path), below=True)
@@ -269,7 +269,7 @@ async def change_acl(request: HttpRequest, body: AclWanted) -> HttpResponse:
 @router.post(
     "/import",
     response=BEGUN,
-    summary="Import an export (docs/reference/export-format.md)",
+    summary="Import an export file",
     openapi_extra=takes_file(NDJSON),
 )
 async def import_(
@@ -281,7 +281,7 @@ async def import_(
     parents: bool = False,
     dry_run: bool = False,
 ) -> HttpResponse:
-    """Without a ``path``, the znodes go to where the export says that they were."""
+    """Without ``path``, znodes are imported at their original paths. See docs/reference/export-format.md."""
     if path is None:
         await permissions.somewhere(request.auth, "subtree.import")
     else:
@@ -313,25 +313,25 @@ async def _origin(source: Export) -> str:
     except Stopped as stopped:
         raise Refused(stopped.problem) from None
     if not found:
-        words = "This file does not say where its znodes were."
-        raise Refused(errors.problem("bad-request", words, "Send the parameter path."))
+        words = "This file does not record its original path."
+        raise Refused(errors.problem("bad-request", words, "Specify the path parameter."))
     return found
 
 
-@router.post("/bring-back", response=BEGUN, summary="Bring back a subtree as it was before a change")
+@router.post("/bring-back", response=BEGUN, summary="Restore a subtree from the history")
 async def bring_back(request: HttpRequest, body: PastWanted) -> HttpResponse:
-    """The same as an import of `GET /api/export?before=`."""
+    """Equivalent to importing the result of `GET /api/export?before=`."""
     await permissions.check(request.auth, "subtree.export", sound(body.path))
     await permissions.check(request.auth, "subtree.import", body.path, below=True)
 
     def make(context: JobContext) -> Transfer:
         source = Past(context.asking, body.path, body.before, acl=body.acl)
-        return Transfer(context, source, body.path, body.rules, "Brought back", dry=body.dry_run)
+        return Transfer(context, source, body.path, body.rules, "Restored", dry=body.dry_run)
 
     return await begin(request, "subtree.import", body.path, body.dict(), make, audited=not body.dry_run)
 
 
-@router.post("/compare", response=BEGUN, summary="Compare two subtrees")
+@router.post("/compare", response=BEGUN, summary="Diff two subtrees")
 async def compare(request: HttpRequest, body: ComparisonWanted) -> HttpResponse:
     for path in (body.left, body.right):
         sound(path)
@@ -347,7 +347,7 @@ async def compare(request: HttpRequest, body: ComparisonWanted) -> HttpResponse:
 @router.post(
     "/compare-file",
     response=BEGUN,
-    summary="Compare a subtree, on the left, with an export",
+    summary="Diff a subtree (left) against an export file (right)",
     openapi_extra=takes_file(NDJSON),
 )
 async def compare_file(request: HttpRequest, path: ZnodePath) -> HttpResponse:
@@ -362,9 +362,9 @@ async def compare_file(request: HttpRequest, path: ZnodePath) -> HttpResponse:
     return await begin(request, "subtree.compare", path, parameters, make, audited=False)
 
 
-@router.post("/compare-moments", response=BEGUN, summary="Compare a subtree at two moments, as the history has it")
+@router.post("/compare-moments", response=BEGUN, summary="Diff a subtree between two points in time")
 async def compare_moments(request: HttpRequest, body: MomentsComparisonWanted) -> HttpResponse:
-    """`GET /api/history/differences` gives the same as a file, with data."""
+    """`GET /api/history/diff` returns the same diff as a file that includes the data."""
     sound(body.path)
     parameters = {"left": body.path, "from": body.since, "to": body.until}
 
@@ -378,10 +378,10 @@ async def _unmasked(request: HttpRequest, path: str, entries: list[Ace]) -> list
     """With the digests that the top has: all below it get them, and so does whoever may export there."""
     if not await permissions.allows(request.auth, "subtree.export", path):
         words = (
-            f"You do not have the permission subtree.export at {path}, so Zooscope cannot copy its "
-            "password digests to the znodes below."
+            f"You do not have the subtree.export permission at {path}, so Zooscope cannot copy its password "
+            "digests to the descendants."
         )
-        raise Refused(errors.problem("not-permitted", words, "Give the password instead."))
+        raise Refused(errors.problem("not-permitted", words, "Provide the password instead."))
     found = await existing(request, path)
     try:
         return acl.unmasked(entries, found.acl or [])
@@ -414,8 +414,8 @@ async def _other_cluster(request: HttpRequest, name: str, path: str) -> OtherClu
     for cluster, hub in clusters.others(request):
         if cluster.name == name and await permissions.visible(request.auth, [cluster]):
             return OtherCluster(cluster, path, permissions.on_other_cluster(request.auth, cluster), hub)
-    words = "There is no other cluster with this name that you may see."
-    raise Refused(errors.problem("bad-request", words, "GET /api/me lists those to which you may copy."))
+    words = "The destination cluster does not exist, or you do not have access to it."
+    raise Refused(errors.problem("bad-request", words, "GET /api/me lists the clusters that you can copy to."))
 
 
 def _told(cluster: Cluster) -> str:
@@ -426,14 +426,16 @@ def _told(cluster: Cluster) -> str:
 def _confirmed(path: str, confirm: str) -> None:
     if path != confirm:
         raise Refused(
-            errors.problem("bad-request", "The text that you typed is not the path.", "Type the path exactly.")
+            errors.problem("bad-request", "The confirmation does not match the path.", "Type the path exactly.")
         )
 
 
 def _not_root(path: str) -> str:
     if sound(path) == "/":
         raise Refused(
-            errors.problem("bad-path", "This cannot be done with the root of the tree.", "Choose a znode below it.")
+            errors.problem(
+                "bad-path", "This operation is not allowed on the root znode.", "Choose one of its descendants."
+            )
         )
     return path
 
@@ -441,20 +443,22 @@ def _not_root(path: str) -> str:
 def _apart(path: str, to: str) -> None:
     """Raise `Refused` where one lies in the other, or both are the same."""
     if prefixes.covers(sound(path), sound(to)):
-        where = "is the same place" if path == to else "is inside the subtree itself"
-        raise Refused(errors.problem("bad-path", f"{to} {where}.", "Choose a place outside."))
+        where = "is the same as the source" if path == to else "is inside the source subtree"
+        raise Refused(errors.problem("bad-path", f"{to} {where}.", "Choose a destination outside the source."))
     if prefixes.covers(to, path):
         raise Refused(
-            errors.problem("bad-path", f"{path} is inside {to}, so it would be overwritten.", "Choose a place outside.")
+            errors.problem(
+                "bad-path",
+                f"{path} is inside {to}, so it would be overwritten.",
+                "Choose a destination outside the source.",
+            )
         )
 
 
 # What becomes of it.
 
 
-@router.get(
-    "", response=Jobs, summary="My latest jobs on this cluster, or all jobs for people who may read the audit log"
-)
+@router.get("", response=Jobs, summary="List your recent jobs (all users' jobs with audit.read)")
 async def newest(request: HttpRequest) -> HttpResponse:
     await job_rows.find_abandoned()
     who = None if await _sees_others(request) else request.auth.get_username()
@@ -463,21 +467,21 @@ async def newest(request: HttpRequest) -> HttpResponse:
     return JsonResponse({"jobs": [shown(job) for job in jobs if not job_rows.is_withheld(job, cluster)]})
 
 
-@router.get("/{id}", response=Begun, summary="The progress or the result of a job")
+@router.get("/{id}", response=Begun, summary="Get a job's progress or result")
 async def read(request: HttpRequest, id: JobId) -> HttpResponse:
     await job_rows.find_abandoned()
     return JsonResponse({"job": shown(await _visible(request, id))})
 
 
-@router.post("/{id}/cancel", response=Begun, summary="Stop a job after its current step")
+@router.post("/{id}/cancel", response=Begun, summary="Cancel a job after its current step")
 async def cancel(request: HttpRequest, id: JobId) -> HttpResponse:
     job = await _visible(request, id)
     if job.user != request.auth.get_username() and not await permissions.allows(request.auth, job.kind, job.path):
         raise Refused(
             errors.problem(
                 "not-permitted",
-                "This job belongs to somebody else.",
-                "To stop it, you need the permission with which it was started.",
+                "This job belongs to another user.",
+                "To cancel it, you need the permission that the job required.",
             )
         )
     await job_rows.cancelled(job.pk)
@@ -488,7 +492,9 @@ async def _visible(request: HttpRequest, id: str) -> models.Job:
     job = await _found(request, id)
     mine = job is not None and job.user == request.auth.get_username()
     if job is None or job_rows.is_withheld(job, clusters.of(request)) or not (mine or await _sees_others(request)):
-        raise Refused(errors.problem("no-such-job", "There is no job with this id that you may see.", "See /api/jobs."))
+        raise Refused(
+            errors.problem("no-such-job", "This job does not exist, or you do not have access to it.", "See /api/jobs.")
+        )
     return job
 
 

@@ -37,9 +37,9 @@ class PastValue(Schema):
     """As the topic has it."""
 
 
-@router.get("", response=PastValue, summary="What pages showed of znodes at a moment")
+@router.get("", response=PastValue, summary="Get a znode topic at a point in time")
 async def topic(request: HttpRequest, wanted: Query[MomentWanted]) -> HttpResponse:
-    """Who may look at the cluster may read this. It is made from the recorded changes."""
+    """The value is reconstructed from the history. Requires read access to the cluster."""
     key = clusters.of(request).name, wanted.topic, int(wanted.at)
     asked, answer = _answers.get(key, (0.0, None))
     if answer is None or time.monotonic() - asked > FRESH:

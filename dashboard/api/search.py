@@ -12,7 +12,7 @@ from zkbridge.protocol.search import MOST, Findings
 router = Router(tags=["znodes"])
 
 
-@router.get("", summary="Find znodes by their names and data", openapi_extra=answers(Findings))
+@router.get("", summary="Search znode paths and data", openapi_extra=answers(Findings))
 async def search(
     request: HttpRequest,
     q: Annotated[str, Query(min_length=1, max_length=1_000)],

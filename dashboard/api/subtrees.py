@@ -29,7 +29,7 @@ from zkbridge.protocol.editing import LARGEST, Counted, Page, Paged
 router = Router(tags=["subtrees"])
 
 
-@router.get("/subtree", summary="Count the znodes of a subtree", openapi_extra=answers(Counted))
+@router.get("/subtree", summary="Count the znodes in a subtree", openapi_extra=answers(Counted))
 async def count(request: HttpRequest, path: ZnodePath) -> HttpResponse:
     sound(path)
     value = await ask(request, "subtree.count", {"path": path})
@@ -37,14 +37,14 @@ async def count(request: HttpRequest, path: ZnodePath) -> HttpResponse:
 
 
 class HiddenAcls(Schema):
-    """Counted in the first 2,000 znodes. ``more``: whether there are more znodes."""
+    """Counted among the first 2,000 znodes. ``truncated`` is true if the subtree has more."""
 
     hidden: int
     """ACLs whose password digests are hidden from Zooscope, so that it cannot restore them."""
     more: bool
 
 
-@router.get("/subtree/acls", response=HiddenAcls, summary="Count ACLs that Zooscope could not restore")
+@router.get("/subtree/acls", response=HiddenAcls, summary="Count ACLs with hidden password digests")
 async def hidden_acls(request: HttpRequest, path: ZnodePath) -> HttpResponse:
     asked = Page(sound(path), data=False, bytes=1_000_000)
     found = msgspec.convert(await ask(request, "subtree.page", msgspec.to_builtins(asked)), Paged)
@@ -52,12 +52,12 @@ async def hidden_acls(request: HttpRequest, path: ZnodePath) -> HttpResponse:
     return JsonResponse({"hidden": hidden, "more": found.next != ""})
 
 
-@router.get("/export", summary="A subtree as a file, with data and ACLs", openapi_extra=file_of(NDJSON))
+@router.get("/export", summary="Export a subtree", openapi_extra=file_of(NDJSON))
 async def export(
     request: HttpRequest, path: ZnodePath, acl: bool = True, before: ChangeId = ""
 ) -> StreamingHttpResponse:
-    """``before``: the ``id`` or ``zxid`` of a recorded change. The file then has the subtree as it was just before this
-    change. If the change deleted the top, it is the subtree from before the deletions that ended with it."""
+    """With ``before`` (the ``id`` or ``zxid`` of a recorded change), exports the subtree as it was just before that
+    change. If the change deleted the subtree's root, the export predates the whole recursive delete."""
     await permissions.check(request.auth, "subtree.export", sound(path))
     asking = Asking(actions.hub(request), request.auth.get_username())
     parameters = {"path": path, "acl": acl}
@@ -70,7 +70,10 @@ async def export(
     if not counted.exists:
         raise Refused(errors.problem("no-znode", "There is no znode at this path.", "It may have been deleted."))
     if counted.largest > LARGEST:
-        words = f"A znode here has {counted.largest:,} bytes, and an export can have znodes of at most {LARGEST:,}."
+        words = (
+            f"The subtree contains a znode of {counted.largest:,} bytes. The export limit is {LARGEST:,} bytes "
+            "per znode."
+        )
         raise Refused(
             errors.problem("too-large", words, "Export the other znodes, and copy this one with a ZooKeeper client.")
         )
@@ -138,6 +141,6 @@ async def _written(pages: AsyncIterator[list[Item]], header: Header, row: audit_
 
 
 def _told(writer: Writer) -> str:
-    less = f"; {writer.left_out:,} may not be read" if writer.left_out else ""
+    less = f"; {writer.left_out:,} unreadable" if writer.left_out else ""
     lost = f" {no_acls(writer.hidden_acls, sources.Subtree.hides)}" if writer.hidden_acls else ""
     return f"Exported {znodes(writer.znodes)}{less}.{lost}"

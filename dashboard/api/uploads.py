@@ -64,11 +64,11 @@ class UploadSpace:
         try:
             return await self._receive(request.auth.get_username(), _pieces(request))  # type: ignore[attr-defined]
         except _Full:
-            words = "Other large files are being sent or read now, and there is no room for this one."
-            raise Refused(errors.problem("too-many", words, "Send it again in a few minutes.")) from None
+            words = "The upload quota is in use by other large files."
+            raise Refused(errors.problem("too-many", words, "Try again in a few minutes.")) from None
         except OSError as error:
-            words = f"The web process cannot write the file to its disk: {error.strerror or 'it cannot be written'}."
-            hint = "Free some space in its temporary directory, then send the file again."
+            words = f"The web process cannot write the upload to disk: {error.strerror or 'it cannot be written'}."
+            hint = "Free space in its temporary directory, then upload the file again."
             raise Refused(errors.problem("failed", words, hint)) from None
 
     async def _receive(self, who: str, pieces: AsyncIterator[bytes]) -> Upload:

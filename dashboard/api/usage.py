@@ -14,10 +14,9 @@ router = Router(tags=["znodes"])
 
 @router.get(
     "",
-    summary="The places that hold most, have most children, are written most, or grow most",
+    summary="List the top subtrees by size, children, writes and growth",
     openapi_extra=answers(Usage),
 )
 async def read(request: HttpRequest, hours: Annotated[int, Query(ge=0, le=LONGEST)] = 0) -> HttpResponse:
-    """Changes of the last ``hours`` are added up, and with 0 all that are recorded. The same answer is given again for
-    some seconds."""
+    """Counts changes in the last ``hours``, or in the whole history if 0. Responses are cached for a few seconds."""
     return JsonResponse(await ask(request, "usage.read", {"hours": hours}))

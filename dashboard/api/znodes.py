@@ -95,7 +95,7 @@ class Edit(Schema):
     """The transaction that wrote the data that the person saw."""
 
 
-@router.get("/znodes", response={200: schemas.Znode}, summary="A znode's current state")
+@router.get("/znodes", response={200: schemas.Znode}, summary="Get a znode")
 async def read(request: HttpRequest, path: ZnodePath) -> HttpResponse:
     return JsonResponse(schemas.znode(await whole(request, path)))
 
@@ -115,7 +115,7 @@ async def create(request: HttpRequest, body: Creation) -> HttpResponse:
     return await carry_out(request, Change("znode.create", body.path, parameters), 201)
 
 
-@router.put("/znodes", response={200: schemas.Changed}, summary="Replace a znode's data")
+@router.put("/znodes", response={200: schemas.Changed}, summary="Set a znode's data")
 async def edit(request: HttpRequest, path: ZnodePath, body: Edit) -> HttpResponse:
     await permissions.check(request.auth, "znode.set", sound(path))
     data = base64.b64encode(body.data.read(request.body)).decode()
@@ -133,7 +133,7 @@ async def delete(
 ) -> HttpResponse:
     await permissions.check(request.auth, "znode.delete", sound(path))
     if path == "/":
-        raise Refused(errors.problem("bad-path", "The root of the tree cannot be deleted.", "Choose a znode below it."))
+        raise Refused(errors.problem("bad-path", "The root znode cannot be deleted.", "Choose one of its descendants."))
     seen = {"czxid": czxid, "mzxid": mzxid}
     return await carry_out(request, Change("znode.delete", path, {"path": path, "version": version}, seen=seen))
 
@@ -157,7 +157,7 @@ async def highest(user: permissions.User, permission: str, path: str) -> str:
 # The ACL
 
 
-@router.get("/acl", response={200: Acl}, summary="A znode's ACL, with schemes in words")
+@router.get("/acl", response={200: Acl}, summary="Get a znode's ACL")
 async def read_acl(request: HttpRequest, path: ZnodePath) -> HttpResponse:
     found = await existing(request, path)
     assert found.stat is not None
@@ -166,7 +166,7 @@ async def read_acl(request: HttpRequest, path: ZnodePath) -> HttpResponse:
     return JsonResponse(answer | msgspec.to_builtins({key: value for key, value in more.items() if value is not None}))
 
 
-@router.put("/acl", response={200: schemas.Changed}, summary="Replace a znode's ACL")
+@router.put("/acl", response={200: schemas.Changed}, summary="Set a znode's ACL")
 async def edit_acl(request: HttpRequest, path: ZnodePath, body: WrittenAcl) -> HttpResponse:
     await permissions.check(request.auth, "znode.acl", sound(path))
     entries = written(body.acl)
@@ -188,8 +188,8 @@ def resolved(entries: list[WrittenEntry]) -> list[dict[str, Any]]:
     """The ACL of a new znode for the bridge. Raise `Refused`."""
     found = written(entries)
     if any(map(acl.is_masked, found)):
-        text = "A masked digest stands for an existing password, but a new znode has none. Give the password."
-        raise Refused(errors.problem("bad-acl", text, "Nothing was done."))
+        text = "A masked digest refers to an existing password, but a new znode has none. Provide the password."
+        raise Refused(errors.problem("bad-acl", text, "Nothing was changed."))
     return _plain(found)
 
 
@@ -206,8 +206,8 @@ def written(entries: list[WrittenEntry]) -> list[Ace]:
 
 def _readable(found: list[Ace] | None) -> list[Ace]:
     if found is None:
-        text = "The ACL of this znode gives Zooscope neither 'read' nor 'admin', so Zooscope cannot show it."
-        raise Refused(errors.problem("acl-denied", text, "Ask whoever created the znode."))
+        text = "Zooscope cannot read this ACL, which grants it neither 'read' nor 'admin'."
+        raise Refused(errors.problem("acl-denied", text, "Ask the znode's owner to grant it."))
     return found
 
 
@@ -229,7 +229,7 @@ class Children(Schema):
     zxid: str
 
 
-@router.get("/children", response=Children, summary="The names of a znode's children")
+@router.get("/children", response=Children, summary="List a znode's children")
 async def children(
     request: HttpRequest,
     path: ZnodePath,
@@ -252,13 +252,13 @@ async def children(
     )
 
 
-@router.get("/data", summary="A znode's data, as a file", openapi_extra=file_of("application/octet-stream"))
+@router.get("/data", summary="Download a znode's data", openapi_extra=file_of("application/octet-stream"))
 async def data(request: HttpRequest, path: ZnodePath) -> HttpResponse:
     found = await readable(request, path)
     assert found.stat is not None
     if found.locked:
-        text = "The ACL of this znode does not give Zooscope the permission 'read'."
-        raise Refused(errors.problem("acl-denied", text, "Ask whoever created the znode."))
+        text = "The ACL of this znode does not grant Zooscope the 'read' permission."
+        raise Refused(errors.problem("acl-denied", text, "Ask the znode's owner to grant it."))
     return HttpResponse(
         found.data,
         content_type="application/octet-stream",
@@ -303,8 +303,8 @@ async def readable(request: HttpRequest, path: str) -> Whole:
     """An existing znode with its data. Raise `Refused` if the person may not see these."""
     found = await existing(request, path)
     if found.redacted:
-        words = "The data of this znode are redacted on this cluster."
-        hint = "Another entry of the same ensemble may show them: see docs/operations/clusters.md."
+        words = "The data of this znode is redacted on this cluster."
+        hint = "Another cluster entry for the same ensemble may expose it. See docs/operations/visibility.md."
         raise Refused(errors.problem("not-permitted", words, hint))
     return found
 
@@ -316,8 +316,8 @@ async def read_as(hub: Any, path: str, who: str) -> Whole:
     except CallFailed as failed:
         if failed.problem.code != "unknown":
             raise
-        words = "Zooscope cannot reach the cluster now, so it cannot read the znode."
-        raise CallFailed(errors.problem("bridge-unavailable", words, "Try again soon.")) from None
+        words = "Cannot read the znode because the cluster is unreachable."
+        raise CallFailed(errors.problem("bridge-unavailable", words, "Try again in a few seconds.")) from None
 
 
 # How it is changed: marked before, called once, and looked for where the result was lost
@@ -394,15 +394,15 @@ def _masked(entry: dict[str, Any]) -> dict[str, Any]:
 CHANGED = {
     "czxid": errors.problem(
         "wrong-version",
-        "The znode was deleted since you looked at it, and another one was created in its place. Nothing was done.",
+        "The znode was deleted and re-created after you loaded it. Nothing was changed.",
         "Check the new znode, then try again.",
     ),
     "mzxid": errors.problem(
         "wrong-version",
-        "Somebody has written the data since you looked at them. Nothing was done.",
+        "The data was modified after you loaded it. Nothing was changed.",
         "Check the current data, then try again.",
     ),
 }
 NO_ANSWER = errors.problem(
-    "bridge-unavailable", "Zooscope cannot reach the cluster now, so nothing was done.", "Try again soon."
+    "bridge-unavailable", "The cluster is unreachable. Nothing was changed.", "Try again in a few seconds."
 )

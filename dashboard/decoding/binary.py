@@ -62,7 +62,7 @@ class _Writer:
 
     def write(self, value: object, depth: int) -> None:
         if depth > DEEPEST:
-            raise Undecodable("It is nested too deeply to be shown.")
+            raise Undecodable("The data is nested too deeply to display.")
         if isinstance(value, Tagged):
             self._put(f"{value.tag}(")
             self.write(value.value, depth + 1)
@@ -111,7 +111,7 @@ def _scalar(value: object) -> str:
         return repr(value)
     if value is None or isinstance(value, bool):
         return "null" if value is None else "true" if value else "false"
-    raise Undecodable(f"It holds a value that cannot be shown: {type(value).__name__}.")
+    raise Undecodable(f"Cannot display a value of type {type(value).__name__}.")
 
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
@@ -141,7 +141,7 @@ class MessagePack:
                 list_hook=lambda members: [_timed(member) for member in members],
             )
         except (ValueError, TypeError, OverflowError, RecursionError, msgpack.UnpackException):
-            raise Undecodable("It is not a single MessagePack value.") from None
+            raise Undecodable("Not a single MessagePack value.") from None
         words, cut = written(_timed(value), limit)
         return Text(words, "json", cut=cut)
 
@@ -186,9 +186,9 @@ class Cbor:
         try:
             value = reader.decode()
         except (cbor2.CBORDecodeError, ValueError, TypeError, OverflowError, RecursionError):
-            raise Undecodable("It is not CBOR, or it is nested too deeply, or it has the same key twice.") from None
+            raise Undecodable("Invalid CBOR, excessive nesting, or a duplicate key.") from None
         if stream.tell() < len(data):
-            raise Undecodable("It is not a single CBOR value: more bytes follow.")
+            raise Undecodable("Trailing bytes after the CBOR value.")
         words, cut = written(_plain(value), limit)
         return Text(words, "json", cut=cut)
 
@@ -239,21 +239,21 @@ class Number:
         if found is not None and _DIGITS.fullmatch(found):
             return Text("\n".join([found.strip(), *_moments(int(found))]))
         if len(data) not in (1, 2, 4, 8):
-            raise Undecodable("It is not a number. A number has decimal digits, or 1, 2, 4 or 8 bytes.")
+            raise Undecodable("Not a number. Expected decimal digits, or 1, 2, 4 or 8 bytes.")
         return Text("\n".join(_readings(data)))
 
 
 def _readings(data: bytes) -> Iterator[str]:
     signed, unsigned = int.from_bytes(data, "big", signed=True), int.from_bytes(data, "big")
-    yield f"{signed}" + ("" if signed >= 0 else f", or {unsigned} if it has no sign")
+    yield f"{signed}" + ("" if signed >= 0 else f", or {unsigned} unsigned")
     yield from _moments(signed)
     if len(data) > 1:
         little = int.from_bytes(data, "little", signed=True)
-        yield f"{little} if the lowest byte comes first"
+        yield f"{little} little-endian"
         yield from _moments(little)
     if form := _FLOATS.get(len(data)):
         (real,) = struct.unpack(">" + form, data)
-        yield f"{real:g} as a number of {'single' if form == 'f' else 'double'} precision"
+        yield f"{real:g} as a {'single' if form == 'f' else 'double'}-precision float"
 
 
 def _moments(number: int) -> Iterator[str]:
@@ -261,7 +261,7 @@ def _moments(number: int) -> Iterator[str]:
         if _EARLY * parts <= number < _LATE * parts:
             moment = _EPOCH + timedelta(microseconds=number * 10**6 // parts)
             shown = moment.strftime("%Y-%m-%d %H:%M:%S") + f".{moment.microsecond:06}".rstrip("0").removesuffix(".")
-            yield f"{shown} UTC, as {unit} since 1970"
+            yield f"{shown} UTC, as Unix time in {unit}"
 
 
 _SPACE = re.compile(rb"[ \t\r\n]+")
@@ -310,19 +310,19 @@ def _of_base64(data: bytes) -> bytes:
     """With or without its padding, in either alphabet, over lines or not."""
     digits = _SPACE.sub(b"", data)
     if not digits or not _BASE64.fullmatch(digits):
-        raise Undecodable("It is not base64: it has characters that base64 does not have.")
+        raise Undecodable("Invalid base64: unexpected character.")
     bare = digits.rstrip(b"=")
     try:
         return base64.b64decode(bare + b"=" * (-len(bare) % 4), altchars=b"-_" if set(bare) & set(b"-_") else None)
     except binascii.Error:
-        raise Undecodable("It is not base64: a character is missing at its end.") from None
+        raise Undecodable("Invalid base64: the input is truncated.") from None
 
 
 def _of_hex(data: bytes) -> bytes:
     digits = _SPACE.sub(b"", data)
     if not _HEX.fullmatch(digits):
-        raise Undecodable("It is not hex: it has characters other than 0-9 and a-f.")
+        raise Undecodable("Invalid hex: only 0-9 and a-f are allowed.")
     bare = digits[2:] if digits[:2] in (b"0x", b"0X") else digits
     if len(bare) % 2:
-        raise Undecodable("It is not hex: it has an odd number of digits.")
+        raise Undecodable("Invalid hex: odd number of digits.")
     return binascii.unhexlify(bare)

@@ -34,7 +34,7 @@ class Gzip:
             if not rest:
                 return Bytes(found)
             if not rest.startswith(b"\x1f\x8b"):
-                return Bytes(found, warning="There are more bytes after the gzip data.")
+                return Bytes(found, warning="Trailing bytes after the gzip data.")
         return _cut(found)
 
 
@@ -53,7 +53,7 @@ class Zlib:
         if member.cut:
             return _cut(member.data)
         if member.rest:
-            return Bytes(member.data, warning="There are more bytes after the zlib data.")
+            return Bytes(member.data, warning="Trailing bytes after the zlib data.")
         return Bytes(member.data)
 
 
@@ -69,11 +69,11 @@ def _unpacked(data: bytes, limit: int, form: int, label: str) -> _Member:
     try:
         found = unpacker.decompress(data, limit + 1)
     except zlib.error:
-        raise Undecodable(f"It is not {label}, or it is damaged.") from None
+        raise Undecodable(f"Invalid or corrupt {label} data.") from None
     if len(found) > limit:
         return _Member(found[:limit], b"", True)
     if not unpacker.eof:
-        raise Undecodable(f"It is {label}, but its end is missing.")
+        raise Undecodable(f"The {label} data is truncated.")
     return _Member(found, unpacker.unused_data, False)
 
 
@@ -122,10 +122,10 @@ class Snappy:
             kind, size = data[at], int.from_bytes(data[at + 1 : at + 4], "little")
             body = data[at + 4 : at + 4 + size]
             if len(body) < size or 0x02 <= kind <= 0x7F:
-                raise Undecodable("It is snappy, but its end is missing or it is damaged.")
+                raise Undecodable("The snappy data is truncated or corrupt.")
             more = _length(body[4:]) if kind == 0x00 else size - 4 if kind == 0x01 else 0
             if more < 0:
-                raise Undecodable("It is framed snappy, but it is damaged.")
+                raise Undecodable("The framed snappy data is corrupt.")
             if total + more > limit:
                 break
             total += more
@@ -133,7 +133,7 @@ class Snappy:
         try:
             found = bytes(cramjam.snappy.decompress(data[:at], output_len=total)) if total else b""
         except (cramjam.DecompressionError, ValueError, OverflowError):
-            raise Undecodable("It is framed snappy, but it is damaged.") from None
+            raise Undecodable("The framed snappy data is corrupt.") from None
         return Bytes(whole_characters(found), cut=True) if at < len(data) else Bytes(found)
 
     def _java(self, data: bytes, limit: int) -> Result:
@@ -143,7 +143,7 @@ class Snappy:
             size = int.from_bytes(data[at : at + 4], "big")
             body = data[at + 4 : at + 4 + size]
             if len(body) < size or not size:
-                raise Undecodable("It is snappy, but its end is missing or it is damaged.")
+                raise Undecodable("The snappy data is truncated or corrupt.")
             if _length(body) > left:
                 return Bytes(whole_characters(b"".join(found)), cut=True)
             found.append(_block(body, left))
@@ -155,13 +155,13 @@ class Snappy:
 def _block(data: bytes, limit: int) -> bytes:
     length = _length(data)
     if not 0 <= length <= _MOST * len(data):
-        raise Undecodable("It is not snappy.")
+        raise Undecodable("Not snappy data.")
     if length > limit:
-        raise Undecodable(f"It would have {length:,} bytes when unpacked, and the limit is {limit:,}.")
+        raise Undecodable(f"The decompressed size would be {length:,} bytes. The limit is {limit:,}.")
     try:
         return bytes(cramjam.snappy.decompress_raw(data))
     except (cramjam.DecompressionError, ValueError, OverflowError):
-        raise Undecodable("It is not snappy, or it is damaged.") from None
+        raise Undecodable("Invalid or corrupt snappy data.") from None
 
 
 def _length(data: bytes) -> int:

@@ -80,7 +80,7 @@ class Decoders:
                     raise
                 blamed.append(ended.at)
             else:
-                problem = f"It took more than {self._seconds:g} s to load."
+                problem = f"Loading timed out after {self._seconds:g} s."
                 return [
                     msgspec.structs.replace(one, problem=problem) if one.name in blamed else one
                     for one in listed.decoders
@@ -110,5 +110,5 @@ class Decoders:
 
     def _words(self, ended: Ended) -> str:
         who = f"The decoder {ended.at}" if ended.at else "Decoding"
-        what = "ended its process" if ended.died else f"took more than {self._seconds:g} s, and was stopped"
+        what = "crashed its worker process" if ended.died else f"timed out after {self._seconds:g} s"
         return f"{who} {what}."

@@ -46,10 +46,10 @@ class Encoding:
         try:
             found = data.decode(self.codec)
         except UnicodeDecodeError as error:
-            raise Undecodable(f"The bytes from {error.start + 1:,} on are not {self.label} text.") from None
+            raise Undecodable(f"Invalid {self.label} text at byte {error.start + 1:,}.") from None
         encoded = found.encode("utf-8", "replace")
         if readable(encoded) is None:
-            raise Undecodable(f"As {self.label} text it would have control characters.")
+            raise Undecodable(f"Decoding as {self.label} produces control characters.")
         also = "These bytes are also valid UTF-8." if not data.isascii() and readable(data) is not None else ""
         return Bytes(whole_characters(encoded[:limit]), len(encoded) > limit, also)
 

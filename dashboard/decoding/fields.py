@@ -24,7 +24,7 @@ class _Reader:
 
     def take(self, length: int) -> bytes:
         if not 0 <= length <= self.left:
-            raise Undecodable("It ends too soon.")
+            raise Undecodable("Unexpected end of data.")
         self._at += length
         return self._data[self._at - length : self._at]
 
@@ -39,7 +39,7 @@ class _Reader:
             value, shift = value | (byte & 127) << shift, shift + 7
             if byte < 128:
                 return value
-        raise Undecodable("A number in it is too long.")
+        raise Undecodable("A varint is too long.")
 
 
 class _Numbered:
@@ -80,7 +80,7 @@ def _message(data: bytes, depth: int) -> Pairs:
     while reader.left:
         number, wire = divmod(reader.varint(), 8)
         if not number or depth == _DEEPEST:
-            raise Undecodable("It is no message, or nests too deeply.")
+            raise Undecodable("Not a valid message, or nested too deeply.")
         if wire == 0:
             value: object = reader.varint()
         elif wire == 2:
@@ -88,7 +88,7 @@ def _message(data: bytes, depth: int) -> Pairs:
         elif wire in (1, 5):
             value = reader.number("<q" if wire == 1 else "<i")
         else:
-            raise Undecodable("It has a field of no known type.")
+            raise Undecodable("Unknown field type.")
         found.append((Word(str(number)), value))
     return found
 
@@ -117,7 +117,7 @@ class Thrift(_Numbered):
         reader = _Reader(data)
         found = _struct(reader, 0)
         if reader.left:
-            raise Undecodable("It is not one struct of Thrift: more follows it.")
+            raise Undecodable("Trailing bytes after the Thrift struct.")
         return found
 
 
@@ -141,7 +141,7 @@ def _struct(reader: _Reader, depth: int) -> Pairs:
 
 def _value(reader: _Reader, kind: int, depth: int) -> object:
     if depth > _DEEPEST:
-        raise Undecodable("It nests too deeply.")
+        raise Undecodable("The data is nested too deeply.")
     if kind in _SCALARS:
         return _SCALARS[kind](reader)
     if kind == 11:
@@ -151,11 +151,11 @@ def _value(reader: _Reader, kind: int, depth: int) -> object:
     if kind == 12:
         return _struct(reader, depth)
     if kind not in (13, 14, 15):
-        raise Undecodable("It has a field of no known type.")
+        raise Undecodable("Unknown field type.")
     key, value = reader.take(1)[0] if kind == 13 else 0, reader.take(1)[0]
     count = int(reader.number(">i"))
     if count > reader.left:
-        raise Undecodable("It ends too soon.")
+        raise Undecodable("Unexpected end of data.")
     if kind == 13:
         return Pairs((_value(reader, key, depth + 1), _value(reader, value, depth + 1)) for _ in range(count))
     return [_value(reader, value, depth + 1) for _ in range(count)]

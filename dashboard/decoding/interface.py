@@ -19,7 +19,7 @@ DEEPEST = 200
 SURE = 0.5
 """From this confidence on, a decoder is used automatically."""
 
-UNCHANGED = "It is shown as it is."
+UNCHANGED = "Showing it unformatted."
 
 
 def allowed(length: int) -> int:

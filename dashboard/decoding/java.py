@@ -34,7 +34,7 @@ _WORDS = {
 
 class JavaObject:
     name = "java"
-    label = "Java serialisation"
+    label = "Java serialization"
     quick = False
 
     def detect(self, data: bytes, path: str) -> float:
@@ -42,7 +42,7 @@ class JavaObject:
 
     def decode(self, data: bytes, limit: int) -> Result:
         if not data.startswith(MAGIC):
-            raise Undecodable("It is not serialised by Java: the first bytes are different.")
+            raise Undecodable("Not a Java serialization stream: the magic number is missing.")
         stream = _Stream(data)
         stream.read_all()
         words = "\n".join(stream.described())
@@ -81,13 +81,13 @@ class _Stream:
             while self._at < len(self._data):
                 self._tops.append(_named(self._content()))
         except (_Unreadable, struct.error, IndexError) as error:
-            why = str(error) if isinstance(error, _Unreadable) else "it ends too soon"
-            self._stopped = f"The bytes from {self._at:,} on, of {len(self._data):,}, could not be read: {why}."
+            why = str(error) if isinstance(error, _Unreadable) else "unexpected end of data"
+            self._stopped = f"Parsing stopped at byte {self._at:,} of {len(self._data):,}: {why}."
 
     def described(self) -> Iterator[str]:
-        yield "Serialised by Java. Zooscope describes it, but did not deserialise it."
+        yield "Java serialization stream (inspected without deserializing)."
         for top in self._tops[:20]:
-            yield f"It holds {top}."
+            yield f"Contains {top}."
         for described in self._classes:
             yield ""
             above = f" extends {described.above.name}" if described.above else ""
@@ -97,7 +97,7 @@ class _Stream:
                 yield f"    {kind} {name}"
         if self._strings:
             yield ""
-            yield "Strings in it:"
+            yield "Strings:"
             yield from (f"    {_shown(one)}" for one in self._strings[:_MOST_STRINGS])
             if len(self._strings) > _MOST_STRINGS:
                 yield f"    and {len(self._strings) - _MOST_STRINGS:,} more"
@@ -110,7 +110,7 @@ class _Stream:
     def _content(self) -> object:
         self._depth += 1
         if self._depth > _DEEPEST:
-            raise _Unreadable("it is nested too deeply")
+            raise _Unreadable("the data is nested too deeply")
         try:
             return self._one(self._byte())
         finally:
@@ -144,7 +144,7 @@ class _Stream:
                 size = int.from_bytes(block[:2])
                 if 0 < size <= length - 2 and (text := readable(block[2 : 2 + size])) is not None:
                     self._strings.append(text)  # Flink writes where its leader is so
-                return f"{length:,} bytes in a format of its own"
+                return f"{length:,} bytes of block data"
             case 0x79:  # TC_RESET
                 self._handles.clear()
                 return None
@@ -153,7 +153,7 @@ class _Stream:
                 self._handles.append(described)
                 self._content()
                 return described
-        raise _Unreadable(f"0x{kind:02x} has no meaning here")
+        raise _Unreadable(f"unexpected type code 0x{kind:02x}")
 
     def _class(self) -> _ClassDesc | None:
         found = self._content()
@@ -192,11 +192,11 @@ class _Stream:
             chain.insert(0, described)
             described = described.above
             if len(chain) > _DEEPEST:
-                raise _Unreadable("it is nested too deeply")
+                raise _Unreadable("the data is nested too deeply")
         for one in chain:
             if one.flags & _EXTERNAL:
                 if not one.flags & _BLOCKS:
-                    raise _Unreadable(f"{one.name} writes itself in its own format")
+                    raise _Unreadable(f"{one.name} uses a custom Externalizable format")
                 self._annotations()
                 continue
             for code, _, _ in one.fields:
@@ -245,7 +245,7 @@ class _Stream:
 
     def _bytes(self, length: int) -> bytes:
         if length > len(self._data) - self._at:
-            raise _Unreadable("it ends too soon")
+            raise _Unreadable("unexpected end of data")
         found = self._data[self._at : self._at + length]
         self._at += length
         return found
@@ -259,7 +259,7 @@ class _Stream:
         """A count of things that take ``each`` bytes at least."""
         count = self._number(form)
         if not 0 <= count * each <= len(self._data) - self._at:
-            raise _Unreadable("it ends too soon")
+            raise _Unreadable("unexpected end of data")
         return count
 
     def _utf(self, length: int) -> str:

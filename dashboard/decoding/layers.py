@@ -103,7 +103,7 @@ class Layers:
     def _automatic(self, data: bytes, likely: list[tuple[float, Decoder]]) -> Result:
         while True:
             if len(self._layers) == MAX_LAYERS:
-                self._warnings.append(f"There are more than {MAX_LAYERS} layers. The rest is shown as it is.")
+                self._warnings.append(f"Decoding stopped at the limit of {MAX_LAYERS} layers.")
                 return self._end(data)
             result = self._first(data, likely)
             if not isinstance(result, Bytes):
@@ -123,7 +123,7 @@ class Layers:
     def _asked(self, wanted: str) -> Result:
         decoder = next((one for one in self._decoders if one.name == wanted), None)
         if decoder is None:
-            self._warnings.append("There is no decoder with this name.")
+            self._warnings.append("Unknown decoder.")
             return self._end(self._data)
         within = [self._data]
         while decoder is not RAW and wanted not in WRAPPERS and len(within) < MAX_LAYERS:
@@ -152,7 +152,7 @@ class Layers:
             result = decoder.decode(data, self._limit)
         except Undecodable as error:
             if tell:
-                self._warnings.append(f"Not read as {decoder.label}: {error}")
+                self._warnings.append(f"Cannot decode as {decoder.label}. {error}")
             return None
         except Exception as error:
             self._warnings.append(_broke(decoder, error))

@@ -47,7 +47,7 @@ class Plugin:
     def load(self) -> None:
         """Import it, once. Raise `BadPlugin` if it is not a valid plug-in."""
         if not _NAME.fullmatch(self.name):
-            raise BadPlugin("A name has at most 40 small letters, digits, '-' and '_'.")
+            raise BadPlugin("A decoder name can have up to 40 lowercase letters, digits, '-' and '_'.")
         if self.name in _TAKEN:
             raise BadPlugin("Zooscope already has a decoder with this name.")
         try:
@@ -61,7 +61,7 @@ class Plugin:
         self.label = str(getattr(made, "label", self.name))[:60]
         self.language = str(getattr(made, "language", "text"))
         if self.language not in _LANGUAGES:
-            raise BadPlugin(f"Its language is none of {', '.join(_LANGUAGES)}.")
+            raise BadPlugin(f"The language must be one of {', '.join(_LANGUAGES)}.")
         self._detect, self._decode = made.detect, made.decode
 
     def detect(self, data: bytes, path: str) -> float:

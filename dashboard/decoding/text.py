@@ -25,11 +25,11 @@ class Json:
     def decode(self, data: bytes, limit: int) -> Result:
         found = text(data)
         if found is None:
-            raise Undecodable("It is not UTF-8 text.")
+            raise Undecodable("Not valid UTF-8 text.")
         check(found)
         laid = lay_out(found, limit)
         if laid is None:
-            return Text(found, "json", warning=f"It is nested too deeply to be formatted. {UNCHANGED}")
+            return Text(found, "json", warning=f"The data is nested too deeply to format. {UNCHANGED}")
         return Text(laid, "json")
 
 
@@ -39,9 +39,9 @@ def check(found: str) -> None:
     try:
         json.loads(found, parse_int=str, parse_float=str, parse_constant=_no_constant)
     except RecursionError:
-        raise Undecodable("It is nested too deeply to be read as JSON.") from None
+        raise Undecodable("The JSON is nested too deeply to parse.") from None
     except json.JSONDecodeError as error:
-        raise Undecodable(f"It is not JSON: {error.msg}, line {error.lineno}, column {error.colno}.") from None
+        raise Undecodable(f"Invalid JSON: {error.msg}, line {error.lineno}, column {error.colno}.") from None
 
 
 def lay_out(found: str, limit: int) -> str | None:
@@ -71,7 +71,7 @@ def lay_out(found: str, limit: int) -> str | None:
 
 
 def _no_constant(name: str) -> None:
-    raise Undecodable(f"It is not JSON: JSON has no {name}.")
+    raise Undecodable(f"Invalid JSON: {name} is not allowed.")
 
 
 _MARK = re.compile(r"^(?:---|%YAML|%TAG)(?:\s|$)", re.MULTILINE)
@@ -98,7 +98,7 @@ class Yaml:
     def decode(self, data: bytes, limit: int) -> Result:
         found = readable(data)
         if found is None:
-            raise Undecodable("It is not UTF-8 text.")
+            raise Undecodable("Not valid UTF-8 text.")
         depth, collections = 0, 0
         try:
             for event in yaml.parse(found, Loader=yaml.CSafeLoader):
@@ -107,15 +107,15 @@ class Yaml:
                 elif isinstance(event, yaml.CollectionEndEvent):
                     depth -= 1
                 if depth > DEEPEST:
-                    raise Undecodable("It is nested too deeply to be read.")
+                    raise Undecodable("The data is nested too deeply to parse.")
         except yaml.MarkedYAMLError as error:
             mark = error.problem_mark
             where = f", line {mark.line + 1}, column {mark.column + 1}" if mark else ""
-            raise Undecodable(f"It is not YAML: {error.problem or 'it cannot be read'}{where}.") from None
+            raise Undecodable(f"Invalid YAML: {error.problem or 'it cannot be read'}{where}.") from None
         except (yaml.YAMLError, RecursionError, ValueError):
-            raise Undecodable("It is not YAML.") from None
+            raise Undecodable("Invalid YAML.") from None
         if not collections:
-            raise Undecodable("It is YAML only in the sense that all text is: it has neither keys nor a list.")
+            raise Undecodable("The text has no YAML mapping or sequence.")
         return Text(found, "yaml")
 
 
@@ -141,9 +141,9 @@ class Properties:
     def decode(self, data: bytes, limit: int) -> Result:
         found = readable(data)
         if found is None:
-            raise Undecodable("It is not UTF-8 text.")
+            raise Undecodable("Not valid UTF-8 text.")
         if not any(_PAIR.match(line) for line in _lines(found)):
-            raise Undecodable("It has no line of the form key=value.")
+            raise Undecodable("No key=value line found.")
         return Text(found, "properties")
 
 
@@ -189,10 +189,10 @@ class UrlEncoded:
     def decode(self, data: bytes, limit: int) -> Result:
         found = readable(data)
         if found is None:
-            raise Undecodable("It is not UTF-8 text.")
+            raise Undecodable("Not valid UTF-8 text.")
         found = found.strip()
         if not _ESCAPE.search(found) and not _URL.fullmatch(found):
-            raise Undecodable("It has no percent-encoded character, and is not a URL.")
+            raise Undecodable("Not a URL or percent-encoded text.")
         # A URL that was encoded as a whole, to be the name of a znode, has its own encoding within.
         if "://" not in found and not re.search(r"\s", found):
             found = _decoded(found)
@@ -222,7 +222,7 @@ class PlainText:
     def decode(self, data: bytes, limit: int) -> Result:
         found = text(data)
         if found is None:
-            raise Undecodable("It is not UTF-8 text.")
+            raise Undecodable("Not valid UTF-8 text.")
         return Text(found)
 
 

@@ -124,7 +124,7 @@ async def _heard(process: Process) -> messages.Word:
     assert process.stdout is not None
     length = int.from_bytes(await process.stdout.readexactly(messages.LENGTH), "big")
     if length > messages.MAX_MESSAGE:
-        raise ValueError("a worker wants to say too much")
+        raise ValueError("a worker's response exceeds the size limit")
     return messages.words.decode(await process.stdout.readexactly(length))
 
 

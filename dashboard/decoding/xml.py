@@ -24,8 +24,8 @@ class Xml:
         if laid is None:
             found = text(data)
             if found is None:
-                raise Undecodable("It is too long to be formatted.")
-            return Text(found, "xml", warning=f"It is too long to be formatted. {UNCHANGED}")
+                raise Undecodable("The data is too large.")
+            return Text(found, "xml", warning=f"The data is too large to format. {UNCHANGED}")
         return Text(laid, "xml")
 
 
@@ -74,9 +74,9 @@ class _Layout:
             return None
         except expat.ExpatError as error:
             words = expat.ErrorString(error.code)
-            raise Undecodable(f"It is not XML: {words}, line {error.lineno}, column {error.offset + 1}.") from None
+            raise Undecodable(f"Invalid XML: {words}, line {error.lineno}, column {error.offset + 1}.") from None
         except (LookupError, ValueError):
-            raise Undecodable("It is not XML: its encoding is not known.") from None
+            raise Undecodable("Invalid XML: unknown encoding.") from None
         lines: list[str] = []
         for piece in self._top.inside:
             self._lay(piece, 0, lines)
@@ -95,7 +95,7 @@ class _Layout:
 
     def _start(self, name: str, attributes: list[str]) -> None:
         if len(self._open) > DEEPEST:
-            raise Undecodable("It is nested too deeply to be read.")
+            raise Undecodable("The data is nested too deeply to parse.")
         pairs = list(zip(attributes[::2], attributes[1::2], strict=True))
         written = "".join(f' {key}="{_attribute(value)}"' for key, value in pairs)
         space = dict(pairs).get("xml:space")
@@ -142,7 +142,7 @@ class _Layout:
 
     def _doctype(self, *declaration: object) -> None:
         raise Undecodable(
-            "It has a document type declaration. Zooscope does not read such XML, because it could refer to files."
+            "XML with a document type declaration is not parsed, because it could reference external entities."
         )
 
 

@@ -36,27 +36,30 @@ class AclChange:
     async def run(self) -> Outcome:
         counted = await self._context.asking.count(self._top)
         if not counted.exists:
-            raise Stopped(Problem("no-znode", f"There is no znode {self._top}.", "It may have been removed."))
+            raise Stopped(Problem("no-znode", f"{self._top} does not exist.", "It may have been deleted."))
         self._context.total, self._unlisted = counted.znodes, counted.unlisted
         async for items, _ in self._context.asking.pages(self._top, data=False, up=True, in_place=True):
             due: list[Op] = []
             for item in items:
                 self._seen += 1
                 if item.acl is None:
-                    words = f"Zooscope may not read the ACL of {at(self._top, item.path)}."
+                    words = f"Zooscope cannot read the ACL of {at(self._top, item.path)}."
                     self._refuse(item.path, Problem("acl-denied", words))
                     continue
                 wanted = changed(item.acl, self._acl, self._mode)
                 if not wanted:
-                    words = f"{at(self._top, item.path)} would have no entry left, and everybody would be locked out."
+                    words = f"The ACL of {at(self._top, item.path)} would be empty, which locks out all clients."
                     self._refuse(item.path, Problem("bad-acl", words, "Keep at least one entry."))
                 elif same_acl(item.acl, wanted):
                     self._report.add("same", item.path, shown=False)
                 elif self._mode == "remove" and not self._force and held(wanted) == "nobody" != held(item.acl):
-                    words = f"Afterwards, nobody could change the ACL of {at(self._top, item.path)}."
+                    words = (
+                        f"The ACL of {at(self._top, item.path)} would have no ADMIN entry, so it could not be "
+                        "changed again."
+                    )
                     self._refuse(
                         item.path,
-                        Problem("bad-acl", words, "Give somebody the permission 'a', or send \"force\": true."),
+                        Problem("bad-acl", words, "Grant 'a' to at least one identity, or send \"force\": true."),
                     )
                 else:
                     due.append(Op("acl", at(self._top, item.path), acl=list(wanted), version=item.aversion))
@@ -68,14 +71,14 @@ class AclChange:
         if self._first is not None:
             words = f"{self.told()}; {number(self._report.counts['refused'])} could not be changed.{self._warned()}"
             return Outcome("failed", words, self._first, report)
-        words = f"{self.told()}; {number(self._report.counts['same'])} already had it.{self._warned()}"
+        words = f"{self.told()}; {number(self._report.counts['same'])} already matched.{self._warned()}"
         return Outcome("done", words, report=report)
 
     def told(self) -> str:
         return f"Changed the ACL of {number(self._changed)} of {znodes(self._context.total or 0)}"
 
     async def look(self) -> str:
-        return "If you start it again, it continues from there."
+        return "Run the job again to resume."
 
     def close(self) -> None:
         pass
@@ -94,18 +97,12 @@ class AclChange:
     def _warned(self) -> str:
         """Whom the changed ACLs lock out, and what was not reached."""
         nobody, perhaps = self._shut["nobody"], self._shut["perhaps"]
-        words = (
-            f" Zooscope may not list {znodes(self._unlisted)} below, so they are unchanged." if self._unlisted else ""
-        )
-        words += (
-            f" From now on, only ZooKeeper's super user can change the ACL of {number(nobody)} of them."
-            if nobody
-            else ""
-        )
+        words = f" Skipped {znodes(self._unlisted)} that Zooscope cannot list." if self._unlisted else ""
+        words += f" Only the ZooKeeper superuser can now change the ACL of {number(nobody)} of them." if nobody else ""
         if perhaps:
             words += (
-                f" Zooscope can change the ACL of {number(perhaps)} of them again only if one of the new "
-                "entries names Zooscope."
+                f" Zooscope can change the ACL of {number(perhaps)} of them again only if a new entry matches "
+                "its identity."
             )
         return words
 

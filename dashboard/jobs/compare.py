@@ -41,7 +41,7 @@ class Comparison:
                 self._context.words = self.told()
         for side, there in found.items():
             if not there:
-                raise Stopped(Problem("no-znode", f"There is no znode to compare with on the {side}."))
+                raise Stopped(Problem("no-znode", f"The znode on the {side} does not exist."))
         self._context.total = report.total
         return Outcome("done", self._all(), report=report.plain(*KINDS))
 
@@ -85,12 +85,12 @@ class Comparison:
     def _all(self) -> str:
         counts = self._report.counts
         if counts["same"] == self._report.total:
-            return f"Both are the same: {znodes(counts['same'])}."
+            return f"No differences in {znodes(counts['same'])}."
         differ = znodes(counts["differs"], "differs", "differ")
         left, right = counted(counts["only-left"], "is", "are"), number(counts["only-right"])
         same = counted(counts["same"], "is", "are")
-        locked = f", {number(counts['locked'])} may not be read" if counts["locked"] else ""
-        return f"{differ}, {left} only on the left, {right} only on the right{locked}; {same} the same."
+        locked = f", {number(counts['locked'])} unreadable" if counts["locked"] else ""
+        return f"{differ}, {left} only on the left, {right} only on the right{locked}; {same} identical."
 
 
 MOMENTS = ("created", "changed", "deleted")
@@ -141,7 +141,11 @@ class Moments:
             self._context.words = self.told()
             self._context.go_on()
         self._context.total = report.total
-        words = f"{self._all()} Zooscope did not hear all changes at one of these moments." if gaps else self._all()
+        words = (
+            f"{self._all()} The start or end time falls in a history gap, so changes may be missing."
+            if gaps
+            else self._all()
+        )
         return Outcome("done", words, report=report.plain(*MOMENTS))
 
     def told(self) -> str:
@@ -155,6 +159,6 @@ class Moments:
 
     def _all(self) -> str:
         if not self._report.total:
-            return "Nothing is different."
+            return "No differences."
         created, changed, deleted = (self._report.counts[kind] for kind in MOMENTS)
         return f"{znodes(created)} created, {number(changed)} changed, {number(deleted)} deleted."

@@ -36,9 +36,9 @@ class Deletion:
     async def run(self) -> Outcome:
         counted = await self._context.asking.count(self._top)
         if not counted.exists:
-            raise Stopped(Problem("no-znode", f"There is no znode {self._top}.", "Somebody else may have deleted it."))
+            raise Stopped(Problem("no-znode", f"{self._top} does not exist.", "Another client may have deleted it."))
         if counted.znodes > self._cap:
-            raise Stopped(over(self._cap, f"{znodes(counted.znodes, 'is', 'are')} there now."))
+            raise Stopped(over(self._cap, f"The subtree now has {znodes(counted.znodes)}."))
         if counted.unlisted:
             raise Stopped(unlisted(self._top, counted.unlisted))
         self._counted = self._context.total = counted.znodes
@@ -58,29 +58,29 @@ class Deletion:
         raise Stopped(
             Problem(
                 "not-empty",
-                f"New znodes are created below {self._top} as fast as they are removed.",
-                "Stop the program that creates them, then delete the rest.",
+                f"Znodes are being created under {self._top} as fast as they are deleted.",
+                "Stop the client that creates them, then delete the rest.",
             )
         )
 
     def told(self) -> str:
         """'Removed 412 of 500 znodes'."""
-        return f"Removed {number(self.removed)} of {znodes(max(self._counted, self.removed))}"
+        return f"Deleted {number(self.removed)} of {znodes(max(self._counted, self.removed))}"
 
     async def look(self) -> str:
         counted = await self._context.asking.count(self._top)
-        return f"{znodes(counted.znodes, 'is', 'are')} at and below {self._top} now."
+        return f"{self._top} now has {znodes(counted.znodes)}, including itself."
 
     def close(self) -> None:
         pass
 
     def _all(self) -> str:
         if self.removed == self._counted:
-            return f"Removed all {znodes(self.removed)}."
+            return f"Deleted all {znodes(self.removed)}."
         if self.removed < self._counted:
-            return f"{self.told()}. The others had already gone. Nothing is left."
+            return f"{self.told()}. The rest were already deleted."
         more = number(self.removed - self._counted)
-        return f"Removed {znodes(self.removed)}. {more} of them were created while this ran. Nothing is left."
+        return f"Deleted {znodes(self.removed)}, including {more} created during the job."
 
     async def _round(self, *, closely: bool) -> bool:
         """Remove what the mirror has; True once the top itself is gone.
@@ -96,7 +96,7 @@ class Deletion:
                 self._context.go_on()
                 room = self._cap - self.removed
                 if room <= 0:
-                    raise Stopped(over(self._cap, "More were created while this ran."))
+                    raise Stopped(over(self._cap, "More znodes were created during the job."))
                 part, rest = rest[: min(STEP, room)], rest[min(STEP, room) :]
                 if await self._remove(part):
                     return True
@@ -132,5 +132,5 @@ def over(cap: int, why: str) -> Problem:
 
 
 def unlisted(path: str, count: int) -> Problem:
-    text = f"Zooscope may not list {znodes(count)} below {path}, so it cannot delete what is there."
-    return Problem("acl-denied", text, "Ask somebody who may delete it, or let Zooscope read there.")
+    text = f"Cannot delete {path}: Zooscope is not allowed to list {znodes(count)} under it."
+    return Problem("acl-denied", text, "Grant Zooscope read access, or use a client that has it.")

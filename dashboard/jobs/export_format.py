@@ -144,7 +144,7 @@ class Reader:
             before, count = found.path, count + 1
             self._digest.update(text)
             yield self._item(found)
-        raise BadExport(self._number + 1, 'the file ends before its last line, {"end": …}: it was cut off.')
+        raise BadExport(self._number + 1, 'the file is truncated: the trailer, {"end": …}, is missing.')
 
     def _begin(self) -> Header:
         text = next(self._lines, b"")
@@ -152,33 +152,32 @@ class Reader:
         header = _read(text, _header, 1)
         if header.format not in KNOWN:
             raise BadExport(
-                1, f"this is format {header.format}, and Zooscope knows only {' and '.join(map(str, KNOWN))}."
+                1, f"format {header.format} is not supported. Zooscope reads formats {' and '.join(map(str, KNOWN))}."
             )
         self._digest.update(text)
         return header
 
     def _whole(self, text: bytes) -> None:
         if len(text) > MAX_LINE:
-            raise BadExport(self._number, f"it has more than {MAX_LINE:,} bytes.")
+            raise BadExport(self._number, f"the line exceeds {MAX_LINE:,} bytes.")
 
     def _check_place(self, path: str, before: str | None) -> None:
         """It must be after the last one, and below a znode that was there."""
         check_relative(path, self._number)
         if before is None:
             if path:
-                raise BadExport(self._number, 'the first znode must be the top of the subtree, with path "".')
+                raise BadExport(self._number, 'the first znode must be the root of the subtree, with path "".')
         elif place(path) <= place(before):
             raise BadExport(
                 self._number,
-                f"{path!r} is in the wrong place: znodes are sorted by the segments of their paths, and "
-                "parents come first.",
+                f"{path!r} is out of order: znodes must be sorted by path segment, parents first.",
             )
         elif not has_parent(path, before):
             raise BadExport(self._number, f"the parent of {path!r} is missing.")
 
     def _item(self, found: Line) -> Item:
         if found.text is not None and found.base64 is not None:
-            raise BadExport(self._number, "it has both text and base64.")
+            raise BadExport(self._number, "text and base64 are mutually exclusive.")
         if (found.kind == "ttl") != (0 < found.ttl < 1 << 40):
             raise BadExport(
                 self._number, "a znode of kind ttl needs a ttl of 1 to 2**40 - 1 ms, and no other kind can have one."
@@ -187,13 +186,14 @@ class Reader:
         vague = data is None and not found.locked and self.header.format == 1
         check_length(data, self._number)
         if len(found.acl) > MAX_ACL:
-            raise BadExport(self._number, f"its ACL has more than {MAX_ACL:,} bytes.")
+            raise BadExport(self._number, f"the ACL exceeds {MAX_ACL:,} bytes.")
         acl = _read(found.acl, _acl, self._number)
         if acl is not None and not (acl and all(ace.perms.strip("cdrwa") == "" for ace in acl)):
-            raise BadExport(self._number, "its ACL is empty, or has permissions other than the letters 'cdrwa'.")
+            raise BadExport(self._number, "the ACL is empty, or has permissions other than the letters 'cdrwa'.")
         if self.header.acl and acl is None and not found.locked:
             words = (
-                'it has no ACL, and the first line says that ACLs are here. To make all open, say "acl": false there.'
+                'the ACL is missing, but the header declares ACLs. To import with open ACLs, set "acl": '
+                "false in the header."
             )
             raise BadExport(self._number, words)
         return Item(
@@ -210,13 +210,13 @@ class Reader:
 
     def _finish(self, end: End, count: int) -> None:
         if end.znodes != count:
-            raise BadExport(self._number, f"it says that there are {end.znodes:,} znodes, but there are {count:,}.")
+            raise BadExport(self._number, f"the trailer declares {end.znodes:,} znodes, but the file has {count:,}.")
         if end.sha256 and end.sha256 != self._digest.hexdigest():
-            words = "the digest is wrong, so the file was changed. If this was intended, remove sha256 from this line."
+            words = "checksum mismatch. If you edited the file, remove sha256 from this line."
             raise BadExport(self._number, words)
         for rest in self._lines:
             if rest.strip():
-                raise BadExport(self._number + 1, "there are more lines after the end.")
+                raise BadExport(self._number + 1, "unexpected lines after the trailer.")
 
 
 def check_relative(path: str, number: int) -> None:
@@ -224,12 +224,12 @@ def check_relative(path: str, number: int) -> None:
     try:
         check_new(f"/{path}")
     except BadTopic as bad:
-        raise BadExport(number, f"its path is not valid for a znode. {bad.problem.message}") from None
+        raise BadExport(number, f"invalid znode path. {bad.problem.message}") from None
 
 
 def check_length(data: bytes | None, number: int) -> None:
     if data and len(data) > LARGEST:
-        raise BadExport(number, f"its data has {len(data):,} bytes, and the limit is {LARGEST:,}.")
+        raise BadExport(number, f"the data is {len(data):,} bytes, and the limit is {LARGEST:,}.")
 
 
 def line(item: Item) -> Line:
@@ -257,4 +257,4 @@ def _read(text: bytes | msgspec.Raw, decoder: msgspec.json.Decoder[Kept], number
     except msgspec.ValidationError as error:
         raise BadExport(number, f"{error}.") from None
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
-        raise BadExport(number, "it is not valid JSON.") from None
+        raise BadExport(number, "invalid JSON.") from None

@@ -30,8 +30,8 @@ CONFIGURED_AT = timezone.now()
 
 ABANDONED = Problem(
     "unknown",
-    "The web process ended while this job was running. Only the steps up to the last count are known.",
-    "Check the current state before you start again.",
+    "The web process exited while this job was running. Steps after the last progress update are unknown.",
+    "Check the current state before you retry.",
 )
 
 

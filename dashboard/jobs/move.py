@@ -32,12 +32,12 @@ from zkbridge.protocol.editing import Op
 Why = Literal["differs", "ephemeral", "locked", "below", "changed", "above"]
 
 WORDS: dict[Why, tuple[str, str]] = {
-    "differs": ("exists there with other data", "exist there with other data"),
+    "differs": ("exists at the destination with different data", "exist at the destination with different data"),
     "ephemeral": ("is ephemeral", "are ephemeral"),
-    "locked": ("may not be read", "may not be read"),
-    "below": ("is below a znode that was left out", "are below a znode that was left out"),
-    "changed": ("were changed or created meanwhile", "were changed or created meanwhile"),
-    "above": ("is above a znode that stays", "are above a znode that stays"),
+    "locked": ("is unreadable", "are unreadable"),
+    "below": ("is under a skipped znode", "are under a skipped znode"),
+    "changed": ("was changed or created during the job", "were changed or created during the job"),
+    "above": ("is an ancestor of a remaining znode", "are ancestors of a remaining znode"),
 }
 
 
@@ -117,7 +117,7 @@ class Moving:
 
     async def _move(self) -> Outcome:
         if self._copy.all_new <= AT_ONCE and await self._at_once():
-            return Outcome("done", f"Moved {znodes(self._removed)} to {self._to}, in one transaction.")
+            return Outcome("done", f"Moved {znodes(self._removed)} to {self._to} in one transaction.")
         await self._copy.do()
         await self._remove(await self._verify())
         staying = self._staying
@@ -125,28 +125,28 @@ class Moving:
             raise Stopped(
                 Problem(
                     "wrong-version",
-                    f"Some znodes at {self._path} were changed or created while this ran, so they stay there.",
-                    "Compare both subtrees, then move or delete the rest.",
+                    f"Some znodes under {self._path} were changed or created during the job and were not moved.",
+                    "Diff the two subtrees, then move or delete the rest.",
                 )
             )
         words = f"Moved {znodes(self._removed)} to {self._to}."
         if not staying:
             return Outcome("done", words)
-        words += f" {znodes(len(staying), 'stays', 'stay')} at {self._path}: {staying.words()}."
+        words += f" {znodes(len(staying), 'remains', 'remain')} at {self._path}: {staying.words()}."
         report = staying.report(self._removed)
         if self._removed:
             return Outcome("done", words, report=report)
-        problem = Problem("exists", "Nothing was moved.", f"Compare {self._path} with {self._to}.")
+        problem = Problem("exists", "Nothing was moved.", f"Diff {self._path} against {self._to}.")
         return Outcome("failed", words, problem, report)
 
     def told(self) -> str:
-        return f"{self._copy.told()}; removed {number(self._removed)} at {self._path}"
+        return f"{self._copy.told()}; deleted {number(self._removed)} at {self._path}"
 
     async def look(self) -> str:
         here, there = await self._context.asking.count(self._path), await self._context.asking.count(self._to)
         return (
-            f"{znodes(here.znodes, 'is', 'are')} at and below {self._path} now, and {number(there.znodes)} at and "
-            f"below {self._to}. Compare them."
+            f"{self._path} now has {znodes(here.znodes)}, and {self._to} has {number(there.znodes)}. Diff the "
+            "two subtrees."
         )
 
     def close(self) -> None:
@@ -185,7 +185,7 @@ class Moving:
 
     async def _verify(self) -> int:
         """Compare what was copied with its source; the last transaction that was known before that."""
-        self._context.words = f"{self._copy.told()}; comparing both"
+        self._context.words = f"{self._copy.told()}; verifying the copy"
         planner, zxid = Planner(self._rules), 0
 
         async def items() -> AsyncIterator[Item]:
@@ -217,9 +217,11 @@ class Moving:
 
     def _differs(self, plan: Plan) -> Problem:
         path = at(self._to, plan.wanted.path)
-        why = f"{path} {WHY[plan.differs[-1]]}" if plan.differs else f"{path} does not exist there"
-        words = f"The two subtrees differ: {why}. Nothing was removed at {self._path}."
-        return Problem("wrong-version", words, "Somebody is changing them. Compare both, then move again.")
+        why = f"{path} {WHY[plan.differs[-1]]}" if plan.differs else f"{path} does not exist at the destination"
+        words = f"The source and destination differ: {why}. Nothing was deleted at {self._path}."
+        return Problem(
+            "wrong-version", words, "Another client is modifying them. Diff the two subtrees, then retry the move."
+        )
 
     async def _remove(self, zxid: int) -> None:
         """Remove what does not stay, may still be read, and has not changed since ``zxid``, nor its ACL."""

@@ -83,13 +83,13 @@ def _zkui(lines: Iterable[bytes]) -> list[Item]:
         if not line.strip() or line.lstrip().startswith(b"#"):
             continue
         if line.startswith(b"-"):
-            raise BadExport(number, "it deletes a znode, but an import cannot delete. Remove this line.")
+            raise BadExport(number, "this line deletes a znode, which imports do not support. Remove it.")
         try:
             parent, name, value = line.decode().rstrip("\r\n").split("=", 2)
         except ValueError:  # of which UnicodeDecodeError is one
             parent = name = value = ""
         if not (parent.startswith("/") and name):
-            raise BadExport(number, "it is not /path=name=value in UTF-8, which is the format of zkui.")
+            raise BadExport(number, "expected zkui's format, /path=name=value in UTF-8.")
         locked = value == BLANKED or LOST in value
         data = None if locked else value.replace("\\n", "\n").encode()
         found.put(Item(at(parent, name)[1:], data=data, locked=locked, untold="null"), number)
@@ -121,7 +121,7 @@ def _zoonavigator(lines: Iterable[bytes]) -> list[Item]:
     try:
         trees = msgspec.json.decode(content, type=list[_Tree])
     except (ValueError, RecursionError) as error:
-        raise BadExport(1, f"it is not in ZooNavigator's format: {error}.") from None
+        raise BadExport(1, f"invalid ZooNavigator export: {error}.") from None
     found = Found()
     pending = [("", tree) for tree in trees]
     while pending:

@@ -29,7 +29,7 @@ WORKER = uuid4().hex
 turns = Turns(10, 80)
 """Jobs of this process that can run at a time, and that can wait."""
 
-CROWDED = Problem("too-many", "Too many jobs are waiting, so nothing was done.", "Wait until one ends.")
+CROWDED = Problem("too-many", "The job queue is full. Nothing was changed.", "Try again when a job has finished.")
 
 logger = logging.getLogger(__name__)
 
@@ -65,40 +65,38 @@ async def _carry_out(job: Job, context: JobContext, make: Callable[[JobContext],
             await _close(row, job, outcome)
         await ended(job.pk, outcome, context.done, context.total)
     except Exception:
-        logger.exception("Job %s stays without its result, %s: %s", job.pk, outcome.state, outcome.words)
+        logger.exception("Could not save the result of job %s (%s): %s", job.pk, outcome.state, outcome.words)
 
 
 async def _outcome(job: Job, task: JobWork, context: JobContext, turn: Turn) -> Outcome:
     try:
-        context.words = "" if turn.begun.done() else "Waiting for its turn"
+        context.words = "" if turn.begun.done() else "Queued"
         async with turn:
             context.words = ""
             return await task.run()
     except Full:
         if context.cancelling:
-            return Outcome("cancelled", "It was cancelled before it started, so nothing was done.")
-        return Outcome("failed", "Nothing was done.", CROWDED)
+            return Outcome("cancelled", "Canceled before it started. Nothing was changed.")
+        return Outcome("failed", "Nothing was changed.", CROWDED)
     except Cancelled:
-        return Outcome("cancelled", f"{task.told()}. Then it was cancelled.")
+        return Outcome("cancelled", f"{task.told()} before the job was canceled.")
     except (Stopped, CallFailed) as stopped:
         return Outcome("failed", f"{task.told()}.", stopped.problem)
     except Lost as lost:
-        words = f"{task.told()}. The result of {lost.size:,} more is not known. {await _looked(task)}"
-        hint = "Check the current state before you start again."
-        return Outcome("unknown", words, Problem("unknown", "The result of a step was lost.", hint))
+        words = f"{task.told()}. The outcome for {lost.size:,} more is unknown. {await _looked(task)}"
+        hint = "Check the current state before you retry."
+        return Outcome("unknown", words, Problem("unknown", "The response to a batch was lost.", hint))
     except Exception:
-        logger.exception("Job %s, %s, ended in an unexpected way", job.pk, job.kind)
-        hint = "The log of the web process has the details."
-        return Outcome(
-            "unknown", f"{task.told()}.", Problem("unknown", "The web process failed while it did this.", hint)
-        )
+        logger.exception("Job %s (%s) failed unexpectedly", job.pk, job.kind)
+        hint = "See the web process log for details."
+        return Outcome("unknown", f"{task.told()}.", Problem("unknown", "The job failed with an internal error.", hint))
 
 
 async def _looked(task: JobWork) -> str:
     try:
         return await task.look()
     except CallFailed:
-        return "The current state is not known, because Zooscope cannot reach the cluster."
+        return "The current state is unknown because the cluster is unreachable."
 
 
 async def _pace(job: Job, context: JobContext, turn: Turn) -> None:
@@ -116,7 +114,7 @@ async def _pace(job: Job, context: JobContext, turn: Turn) -> None:
                 context.cancelling = True
                 turn.give_up()
         except Exception:
-            logger.exception("The progress of job %s could not be written", job.pk)
+            logger.exception("Could not save the progress of job %s", job.pk)
         await asyncio.sleep(PACE)
 
 

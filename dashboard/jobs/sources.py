@@ -102,10 +102,10 @@ class Export:
                 for item in batch:
                     yield item
         except BadExport as bad:
-            words = f"This export is not complete. {bad}"
+            words = f"Invalid export file. {bad}"
             raise Stopped(Problem("bad-request", words, "See docs/reference/export-format.md.")) from None
         except OSError as error:
-            raise Stopped(Problem("failed", f"The file cannot be read again: {error.strerror}.")) from None
+            raise Stopped(Problem("failed", f"Cannot reread the uploaded file: {error.strerror}.")) from None
 
     def close(self) -> None:
         self._file.close()
@@ -143,9 +143,9 @@ class Export:
                 self._read += len(line)
                 if self._read > settings.MAX_UPLOAD:
                     raise BadExport(
-                        number, f"the unpacked file has more than {settings.MAX_UPLOAD:,} bytes at this line."
+                        number, f"the decompressed file exceeds {settings.MAX_UPLOAD:,} bytes at this line."
                     )
                 yield line
                 number += 1
         except (EOFError, gzip.BadGzipFile, zlib.error):
-            raise BadExport(number, "the gzip file is cut off or damaged at this line.") from None
+            raise BadExport(number, "the gzip file is truncated or corrupt at this line.") from None

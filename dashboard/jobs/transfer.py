@@ -91,13 +91,13 @@ _PLAIN: tuple[Kind, ...] = ("persistent", "container", "ttl")
 
 
 WHY = {
-    "kind": "has another kind there, and the kind cannot be changed",
-    "locked": "exists there, but Zooscope may not read it",
-    "secret": "has another ACL, and its password digests are not known",
-    "withheld": "has another ACL, and you may not export its password digests",
-    "data": "exists there with other data",
-    "acl": "exists there with another ACL",
-    "digests": "has an ACL with passwords, and you may not export there, so they are not compared",
+    "kind": "exists at the destination with a different type, which cannot be changed",
+    "locked": "exists at the destination, but Zooscope cannot read it",
+    "secret": "has a different ACL with unknown password digests",
+    "withheld": "has a different ACL, and you do not have permission to export its password digests",
+    "data": "exists at the destination with different data",
+    "acl": "exists at the destination with a different ACL",
+    "digests": "has password digests that cannot be compared without the subtree.export permission at the destination",
 }
 
 
@@ -212,12 +212,12 @@ def ops(plan: Plan, there: Item | None, to: str) -> list[Op]:
 
 KINDS = ("create", "overwrite", "same", "skip", "conflict")
 
-WITHOUT_ACLS = "To continue, leave the ACLs out. Then everybody can change the new znodes until you set their ACLs."
+WITHOUT_ACLS = "To continue, exclude ACLs. Any client can then modify the new znodes until you set their ACLs."
 
 AWAY = {
     "ephemeral": "ephemeral",
-    "locked": "not readable",
-    "acl-denied": "not readable",
+    "locked": "unreadable",
+    "acl-denied": "unreadable",
     "redacted": "redacted",
     "pending": "not fetched yet",
     "overwritten": "changed before Zooscope could read the value",
@@ -236,8 +236,8 @@ ensemble, and the target can be inside the source there."""
 
 GROWING = Problem(
     "invalid-state",
-    "The subtree grows while it is copied.",
-    "Check whether both clusters are the same ensemble, and the new place is inside the old one.",
+    "The source subtree keeps growing during the copy.",
+    "Check whether both clusters are the same ensemble and the destination is inside the source.",
 )
 
 NAMED = 3
@@ -323,7 +323,7 @@ class Transfer:
             self._first.setdefault(plan.what, plan)
             if self._report.total % 100 == 0:
                 self._context.go_on()
-                self._context.words = f"Looked at {znodes(self._report.total)}"
+                self._context.words = f"Checked {znodes(self._report.total)}"
         self.counters.finish()
         if not self._report.total:
             raise Stopped(Problem("no-znode", "The znode does not exist."))
@@ -388,14 +388,14 @@ class Transfer:
         return f"{self._deed} {number(done)} of {znodes(max(done, self._planned))} to {self._to}{self._on}"
 
     async def look(self) -> str:
-        now = znodes((await self._context.asking.count(self._to)).znodes, "is", "are")
-        words = f"{now} at and below {self._to}{self._on} now."
+        now = znodes((await self._context.asking.count(self._to)).znodes)
+        words = f"{self._to}{self._on} now has {now}."
         if self._open:
-            words += f" {znodes(self._open, 'may', 'may')} still have Zooscope's entry in the ACL."
+            words += f" {znodes(self._open, 'may', 'may')} still have Zooscope's temporary ACL entry."
         if self._opened:
             # What is closed again may let nobody create below it, Zooscope included.
-            return f"{words} To start again, delete them first."
-        return f"{words} If you start it again, it continues from there."
+            return f"{words} Delete them before you retry."
+        return f"{words} Run the job again to resume."
 
     def close(self) -> None:
         self._source.close()
@@ -420,7 +420,10 @@ class Transfer:
                 Problem("ephemeral-parent", f"{above} is ephemeral, and ephemeral znodes cannot have children.")
             )
         if missing and (not found.acl or secret(found.acl)):
-            words = f"The parent {missing[0]} does not exist. It would get the ACL of {above}, which is not known."
+            words = (
+                f"The parent {missing[0]} does not exist and would inherit the ACL of {above}, which Zooscope "
+                "cannot fully read."
+            )
             raise Stopped(Problem("bad-acl", words, "Create it first."))
         return [Op("create", path, acl=found.acl or []) for path in missing]
 
@@ -430,7 +433,13 @@ class Transfer:
         if self._highest is None or path == "/":
             raise Stopped(Problem("no-znode", f"{words}.", 'Create it first, or send "parents": true.'))
         if not prefixes.covers(self._highest, path):
-            raise Stopped(Problem("not-permitted", f"{words}, and you may not create it.", "Ask somebody who may."))
+            raise Stopped(
+                Problem(
+                    "not-permitted",
+                    f"{words}, and you do not have permission to create it.",
+                    "Ask an administrator to create it.",
+                )
+            )
 
     def _check_length(self, path: str) -> None:
         try:
@@ -453,15 +462,15 @@ class Transfer:
             return None
         others = self._report.counts["conflict"] - 1
         path = at(self._to, first.wanted.path)
-        more = f", and {counted(others, 'more is', 'more are')} in the way" if others else ""
+        more = f", and {counted(others, 'more is', 'more are')} in conflict" if others else ""
         words = f"{path} {WHY[first.differs[-1]]}{more}. Nothing was changed."
-        return Problem("exists", words, "Check the differences, then choose to skip or to overwrite.")
+        return Problem("exists", words, "Review the differences, then choose skip or overwrite.")
 
     def _no_acls(self) -> Problem | None:
         if (first := self._first.get("no-acl")) is None:
             return None
         secret = first.differs[-1] == "secret"
-        withheld = "only people with the permission subtree.export there may copy password digests"
+        withheld = "copying password digests requires the subtree.export permission at the source"
         words = no_acls(self._report.counts["no-acl"], self._source.hides if secret else withheld)
         return Problem("bad-acl" if secret else "not-permitted", words, WITHOUT_ACLS)
 
@@ -469,17 +478,17 @@ class Transfer:
         counts, problem = self._report.counts, self._no_acls()
         parents, named = ", ".join(op.path for op in self.parents), ", ".join(self._named)
         return (
-            f"{znodes(counts['create'])} would be created{self._on}, {number(counts['overwrite'])} overwritten; "
-            f"{counted(counts['same'], 'is', 'are')} the same, {number(counts['skip'])} would be skipped, "
-            f"{counted(counts['conflict'], 'is', 'are')} in the way."
-            f"{f' Missing parents would be created too: {parents}.' if parents else ''}"
-            f"{f' The first new znodes: {named}.' if named else ''}"
+            f"{znodes(counts['create'])} would be created{self._on}, {number(counts['overwrite'])} "
+            f"overwritten; {counted(counts['same'], 'is', 'are')} identical, {number(counts['skip'])} would "
+            f"be skipped, {counted(counts['conflict'], 'is', 'are')} in "
+            f"conflict.{f' Missing parents would also be created: {parents}.' if parents else ''}"
+            f"{f' First new znodes: {named}.' if named else ''}"
             f"{f' {problem.message} {problem.hint}' if problem else ''}"
         )
 
     def _besides(self) -> str:
         same, skipped = self._report.counts["same"], self._report.counts["skip"]
-        words = f" {znodes(same, 'was', 'were')} already the same." if same else ""
+        words = f" {znodes(same, 'was', 'were')} already identical." if same else ""
         why = ", ".join(f"{number(self._left_out[one])} {AWAY[one]}" for one in AWAY if self._left_out[one])
         words += f" {znodes(skipped, 'was', 'were')} skipped{why and f' ({why})'}." if skipped else ""
-        return words + (f" Zooscope may not list {znodes(self._unlisted)} below." if self._unlisted else "")
+        return words + (f" Skipped {znodes(self._unlisted)} that Zooscope cannot list." if self._unlisted else "")

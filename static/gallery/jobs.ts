@@ -14,17 +14,17 @@ const job = (id: string, kind: string, path: string, more: object) => ({
 export const JOBS = [
   job("w0", "delete", "/tasks", { state: "running", done: 41_200, total: 100_001, words: "Removed 41,200 of 100,001 znodes." }),
   job("w1", "copy", "/config", { state: "running", words: "Counting." }),
-  job("w2", "delete", "/assign", { state: "cancelled", done: 412, total: 500, words: "Removed 412 of 500 znodes. Then it was cancelled." }),
+  job("w2", "delete", "/assign", { state: "cancelled", done: 412, total: 500, words: "Removed 412 of 500 znodes before the job was canceled." }),
   job("w3", "move", "/service_registry", {
     state: "unknown", done: 500, total: 1200, words: "Copied 500 of 1,200 znodes; what became of 500 more is not known.",
-    problem: { code: "unknown", message: "The result of a step was lost.", hint: "Check the current state. If you start again, the job continues from there." },
+    problem: { code: "unknown", message: "The response to a batch was lost.", hint: "Check the current state. If you start again, the job continues from there." },
   }),
   job("w4", "acl", "/hostile/<img src=x onerror=alert(1)>", {
     state: "failed", done: 3, total: 11, words: "Changed 3 of 11 ACLs.",
     problem: { code: "acl-denied", message: "The ACL of /hostile/x does not let Zooscope change it.", hint: "Give the bridge's user admin rights there." },
   }),
   job("w5", "import", "/config", {
-    done: 431, total: 431, words: "3 znodes would be created, 2 overwritten; 424 are the same, 1 would be skipped, 1 is in the way. Nothing was changed.", parameters: { dry_run: true },
+    done: 431, total: 431, words: "3 znodes would be created, 2 overwritten; 424 are identical, 1 would be skipped, 1 is in conflict. Nothing was changed.", parameters: { dry_run: true },
     report: {
       counts: { create: 3, overwrite: 2, same: 424, skip: 1, conflict: 1 }, more: false,
       differences: [
@@ -38,7 +38,7 @@ export const JOBS = [
     report: { counts: { create: 3, overwrite: 0, same: 0, skip: 0, conflict: 0 }, more: false, differences: [{ path: "", what: "create" }, { path: "blob", what: "create" }, { path: "long", what: "create" }] },
   }),
   job("w6", "compare", "/config", {
-    done: 500, total: 500, words: "12 znodes differ, 1 is only on the left, 2 only on the right; 485 are the same.", parameters: { left: "/config", right: "/deep" },
+    done: 500, total: 500, words: "12 znodes differ, 1 is only on the left, 2 only on the right; 485 are identical.", parameters: { left: "/config", right: "/deep" },
     report: {
       counts: { same: 485, "only-left": 1, "only-right": 2, differs: 12 }, more: true,
       differences: [{ path: "blob", what: "differs", differs: ["data"] }, { path: "long", what: "only-left" }, { path: "level-0", what: "only-right" }, { path: "rollout", what: "differs", differs: ["kind", "acl"] }],

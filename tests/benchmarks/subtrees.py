@@ -84,7 +84,7 @@ def figures(stack: Stack, caller: Caller, folder: Path) -> list[Figure]:
     began = time.perf_counter()
     compared = caller.finished(caller.post("/api/jobs/compare", {"left": "/forest", "right": "/again"}), 300)
     compare = time.perf_counter() - began
-    assert compared["words"].startswith("Both are the same"), compared
+    assert compared["words"].startswith("No differences"), compared
     began = time.perf_counter()
     wanted = {"path": "/again", "confirm": "/again", "znodes": counted}
     removed = caller.finished(caller.post("/api/jobs/delete", wanted), 300)

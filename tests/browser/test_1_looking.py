@@ -61,7 +61,7 @@ def test_a_znode_is_shown_with_its_data_and_its_stat_in_words(operator: Page, de
     pane = operator.find(".insp .zn")
     expect(pane).to_contain_text("JSON, UTF-8, 33 bytes")
     expect(pane.locator(".code")).to_contain_text("9007199254740993")
-    pane.get_by_label("Shown as").select_option("raw")
+    pane.get_by_label("Decode as").select_option("raw")
     expect(pane.locator(".code")).to_contain_text("7b 22 62 22")
     pane.get_by_role("tab", name="Stat").click()
     for field in ("czxid", "version", "ephemeralOwner"):
@@ -69,7 +69,7 @@ def test_a_znode_is_shown_with_its_data_and_its_stat_in_words(operator: Page, de
     with demo.zookeeper() as client:
         client.set("/shown", b"\xff\xfe\x00")
         pane.get_by_role("tab", name="Data").click()
-        expect(pane).to_contain_text("bytes, not UTF-8")
+        expect(pane).to_contain_text("binary (not UTF-8)")
         expect(operator.row("/shown").locator(".ch")).to_have_text("~")
         client.delete("/shown")
         expect(pane).to_contain_text("Deleted")
@@ -85,7 +85,7 @@ def test_data_longer_than_any_frame_of_a_page(operator: Page, demo: Demo) -> Non
         operator.row("/long").click()
         # First what a frame holds of it, then, decoded, all of it.
         expect(operator.find(".insp .zn")).to_contain_text("200 KB (204,800 bytes)")
-        operator.button("Show the other").click()
+        operator.button("more line").click()
         expect(operator.find(".insp .code > span")).to_have_count(12_800 + 1)
         client.delete("/long")
     operator.is_live()
@@ -102,7 +102,7 @@ def test_go_to_a_path(operator: Page, demo: Demo) -> None:
                 batch.create(f"/wide/item-{number:04}", b"")
             batch.commit()
     operator.tab.keyboard.press("/")
-    box = operator.tab.get_by_role("combobox", name="Find a znode")
+    box = operator.tab.get_by_role("combobox", name="Search znodes")
     expect(box).to_be_focused()
     for typed, words in (("/wide//x", "//"), ("/wide/none", "no znode /wide/none")):
         box.fill(typed)

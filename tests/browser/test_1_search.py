@@ -1,4 +1,4 @@
-"""Find a znode: in the whole tree, by path and by data, while the page stays live."""
+"""Search znodes: in the whole tree, by path and by data, while the page stays live."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def znodes(demo: Demo) -> Iterator[None]:
 def field(page: Page) -> Locator:
     page.open()
     page.tab.keyboard.press("/")
-    box = page.tab.get_by_role("combobox", name="Find a znode")
+    box = page.tab.get_by_role("combobox", name="Search znodes")
     expect(box).to_be_focused()
     return box
 
@@ -39,7 +39,7 @@ def test_what_is_typed_is_found_and_gone_to(viewer: Page) -> None:
     hits = viewer.find(".found")
     expect(hits).to_have_count(1)
     expect(hits.locator("mark")).to_have_text("straw-0042")
-    expect(viewer.find(".seek-told")).to_contain_text("1 in names, none in the first 1,024 bytes of data.")
+    expect(viewer.find(".seek-told")).to_contain_text("1 in paths, none in the first 1,024 bytes of data.")
     box.press("ArrowDown")
     box.press("Enter")
     expect(viewer.row("straw-0042")).to_have_attribute("aria-selected", "true")
@@ -96,6 +96,6 @@ def test_results_stay_live_and_can_be_more_than_are_shown(viewer: Page, demo: De
         client.delete("/haystack/new-straw-05")
         expect(hits).to_have_count(100)
     box.fill("straw")
-    expect(viewer.find(".seek-told")).to_contain_text("The first 200 in names")
+    expect(viewer.find(".seek-told")).to_contain_text("First 200 in paths")
     viewer.button("Show 1,000").click()
     expect(hits).to_have_count(600)

@@ -88,9 +88,9 @@ def test_who_watches_what_is_asked_when_somebody_asks(operator: Page, demo: Demo
     page = on_sessions(operator, demo)
     page.button("Who watches what").click()
     assert asked == []
-    page.button("Ask who watches what").click()
+    page.button("List watches").click()
     expect(page.find(".ww-list")).to_contain_text("/election/c_")
-    expect(page.find(".ww-list li").filter(has_text="Zooscope itself")).to_have_count(1)
+    expect(page.find(".ww-list li").filter(has_text="Zooscope")).to_have_count(1)
     assert len(asked) == 1
     # The chain, by the servers' own lists: each candidate but the last is watched by the next.
     page.find(".ww .ss-find input").fill("/election/c_")
@@ -106,12 +106,12 @@ def test_who_watches_what_is_asked_when_somebody_asks(operator: Page, demo: Demo
             line[:] = sorted(client.get_children("/election"), key=lambda name: int(name[-10:]))
         if watched() == line[:-1]:
             return True
-        again = page.button("Ask again")
+        again = page.button("Refresh")
         if again.is_enabled():
             again.click()
         return False
 
     page.sees("the chain", chained)
     page.tab.goto(page.base + f"/znodes?znode=%2Felection%2F{line[0]}")
-    page.button("Who watches this?").click()
+    page.button("List watchers").click()
     expect(page.find(".ww-who")).to_contain_text("node-")

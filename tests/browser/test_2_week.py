@@ -141,23 +141,23 @@ def test_what_was_exported_and_deleted_comes_back_to_its_place(
     plant(top, ((jobs + below, b"waiting") for below in ("", *(f"/{number:03}" for number in range(300)))))
     operator.open(znode_url(jobs))
     hands = Hands(operator)
-    hands.choose("Delete with all below")
+    hands.choose("Delete recursively")
     with operator.tab.expect_download() as downloading:
-        hands.click(operator.button("Export it first"))
+        hands.click(operator.button("Export a backup first"))
     name = downloading.value.suggested_filename
     assert re.fullmatch(r".+-week-app-jobs-\d{8}-\d{6}\.ndjson", name)
     downloading.value.save_as(tmp_path / name)
     expect(sheet).to_contain_text("Exported 301 znodes to ")
     hands.write(jobs, operator.tab.get_by_label("To confirm, type the path"))
     hands.press("Enter")
-    expect(sheet).to_contain_text("Removed all 301 znodes.")
+    expect(sheet).to_contain_text("Deleted all 301 znodes.")
     assert hands.steps == 6
 
     top.delete(f"{TOP}/app")
     operator.open(znode_url(TOP))
     hands = Hands(operator)
     hands.choose("Import here")
-    operator.tab.get_by_label("The export to import").set_input_files(tmp_path / name)
+    operator.tab.get_by_label("Export file to import").set_input_files(tmp_path / name)
     expect(sheet.get_by_label("To", exact=True)).to_have_value(jobs)
     hands.click(operator.button("Dry run"))
     expect(sheet).to_contain_text(f"Missing parents would be created too: {TOP}/app.")
@@ -190,7 +190,7 @@ def test_two_people_edit_one_znode_and_both_changes_stay(operator: Page, top: Ka
     top.set(path, line(orders=250))
     operator.expected = {"409"}
     hands.press("ControlOrMeta+s")
-    expect(dialog).to_contain_text("Version 1 changed line 2. This is kept.")
+    expect(dialog).to_contain_text("Version 1 changed line 2. Those changes are merged.")
     expect(dialog.locator(".cm-merge-b")).to_contain_text('"orders": 250')
     assert top.get(path)[0] == line(orders=250), "what was not shown is not written"
     hands.press("ControlOrMeta+s")
@@ -243,14 +243,14 @@ def guarded(demo: Demo) -> Iterator[None]:
 def test_an_acl_is_checked_as_the_user_whom_it_is_for(operator: Page, guarded: None) -> None:
     operator.open(znode_url("/pay"))
     hands = Hands(operator)
-    hands.choose("Look as somebody else")
+    hands.choose("View as another identity")
     hands.write("eve")
     hands.press("Tab")
     hands.write("secret")
     dialog = operator.find("dialog[open]")
-    expect(dialog.get_by_role("button", name="Look")).to_be_enabled()
+    expect(dialog.get_by_role("button", name="View", exact=True)).to_be_enabled()
     hands.press("Enter")
-    expect(dialog.get_by_role("heading", level=2)).to_have_text("You look as eve")
+    expect(dialog.get_by_role("heading", level=2)).to_have_text("Viewing as eve")
     expect(dialog).to_contain_text("eve may read its data, list its children and write its data.")
     assert hands.steps == 6
     assert faults(operator, "dialog[open]") == []
@@ -261,19 +261,19 @@ def test_an_acl_is_checked_as_the_user_whom_it_is_for(operator: Page, guarded: N
     assert hands.steps == 8
     # The password is known as long as the page is open.
     hands = Hands(operator)
-    hands.choose("Look as somebody else")
-    expect(dialog).to_contain_text("You look as eve")
+    hands.choose("View as another identity")
+    expect(dialog).to_contain_text("Viewing as eve")
     hands.click(dialog.get_by_role("button", name=re.compile("^root")))
-    expect(dialog).to_contain_text("eve may not list them.")
-    hands.click(dialog.get_by_role("button", name="Look as another user"))
-    expect(dialog.get_by_label("User")).to_be_focused()
+    expect(dialog).to_contain_text("eve cannot list the children.")
+    hands.click(dialog.get_by_role("button", name="Switch identity"))
+    expect(dialog.get_by_label("Username")).to_be_focused()
     hands.write("eve")
     hands.press("Tab")
     hands.write("guess")
-    expect(dialog.get_by_role("button", name="Look")).to_be_enabled()
+    expect(dialog.get_by_role("button", name="View", exact=True)).to_be_enabled()
     hands.press("Enter")
     hands.click(dialog.get_by_role("button", name="pay"))
-    expect(dialog).to_contain_text("The ACL names eve with another password.")
+    expect(dialog).to_contain_text("The ACL has an entry for eve with a different password.")
     hands.press("Escape")
     assert hands.steps == 10
 
@@ -288,10 +288,10 @@ def test_a_text_is_found_in_names_and_data_and_a_script_finds_the_same(operator:
     hands.press("/")
     hands.write("mailhost")
     expect(found.locator(".found-path")).to_have_text([f"{TOP}/mailhost", f"{TOP}/shop"])
-    expect(operator.find(".found-in")).to_have_text(["In names", "In data"])
+    expect(operator.find(".found-in")).to_have_text(["In paths", "In data"])
     hands.click(operator.button("Search all data"))
     expect(found.locator(".found-path").last).to_have_text(f"{TOP}/report")
-    expect(operator.find(".seek-told")).to_contain_text("1 in names, 2 in data. All data were searched.")
+    expect(operator.find(".seek-told")).to_contain_text("1 in paths, 2 in data. Searched all data.")
     for _ in range(3):
         hands.press("ArrowDown")
     hands.press("Enter")
@@ -316,9 +316,9 @@ def test_what_differs_between_two_places_is_seen_and_taken_over(operator: Page, 
     top.create(f"{TOP}/staging/flags/beta", b"on")
     operator.open(znode_url(f"{TOP}/staging"))
     hands, sheet = Hands(operator), operator.find("dialog[open]")
-    hands.choose("Compare")
-    hands.write(f"{TOP}/production", operator.tab.get_by_label("The other path"))
-    expect(sheet.get_by_role("button", name="Compare")).to_be_enabled()
+    hands.choose("Diff")
+    hands.write(f"{TOP}/production", operator.tab.get_by_label("Other path"))
+    expect(sheet.get_by_role("button", name="Diff")).to_be_enabled()
     hands.press("Enter")
     hands.click(sheet.get_by_role("button", name="db"))
     expect(sheet.locator(".cm-merge-a .cm-changedLine")).to_have_text('  "pool": 20')
@@ -328,7 +328,7 @@ def test_what_differs_between_two_places_is_seen_and_taken_over(operator: Page, 
     expect(sheet.locator(".report-counts")).to_contain_text("0 differ")
     assert top.get(f"{TOP}/production/db")[0] == b'{"host":"db","pool":20}'
     hands.press("Enter")  # the next one has the keyboard
-    hands.click(sheet.get_by_role("button", name=f"Copy to {TOP}/production/flags, with all below"))
+    hands.click(sheet.get_by_role("button", name=f"Copy recursively to {TOP}/production/flags"))
     expect(sheet.locator(".report-counts")).to_contain_text("0 only on the left")
     assert top.get(f"{TOP}/production/flags/beta")[0] == b"on"
     assert hands.steps == 9
@@ -413,6 +413,6 @@ def test_a_subtree_is_copied_to_another_cluster(several: Page, top: KazooClient)
     expect(sheet).to_contain_text("Copied 2 of 2 znodes to /app on test.")
     assert hands.steps == 3
     assert top.exists(f"{TOP}/test/app/jobs")
-    several.button("Show it").click()
+    several.button("Show in tree").click()
     several.tab.wait_for_url("**/c/test/znodes?znode=%2Fapp")
     expect(several.find(".zn-name")).to_contain_text("app")

@@ -115,7 +115,7 @@ def test_whole_tasks_are_done_while_processes_are_killed_all_the_time(chromium: 
             achieve("a new znode", lambda name=name: create(name), lambda name=name: client.exists(f"/{name}"))
             achieve("new data", lambda name=name: edit(name), lambda name=name: client.get(f"/{name}")[0] == b"saved")
             ann.open().tab.keyboard.press("/")
-            ann.tab.get_by_role("combobox", name="Find a znode").fill(name)
+            ann.tab.get_by_role("combobox", name="Search znodes").fill(name)
             expect(ann.find(".found")).to_have_count(1)
             if {*WEB, *BRIDGES} <= set(killed):
                 break

@@ -25,7 +25,7 @@ class Recorder:
     async def add_up(self, wanted: AddUp) -> AddedUp:
         self.asked.append(wanted)
         if not self.history:
-            raise Refused("unsupported", "This Zooscope keeps no history.")
+            raise Refused("unsupported", "History is disabled.")
         return AddedUp(wanted.first, Written("/", 900, 2, 1, []), self.places)
 
 

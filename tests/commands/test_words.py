@@ -46,7 +46,7 @@ def test_children_are_counted(count: int, words: str) -> None:
     [
         (5, 1, "/a is not at version 5: it is at version 1."),
         (1, 5, "/a is no longer at version 1: it is at version 5."),
-        (5, None, "/a is not at version 5: it has another version now."),
+        (5, None, "/a is not at version 5."),
     ],
 )
 def test_a_version_that_never_was_is_not_said_to_be_past(asked: int, now: int | None, words: str) -> None:
@@ -60,11 +60,11 @@ def test_a_version_that_never_was_is_not_said_to_be_past(asked: int, now: int | 
 
 def test_who_the_bridge_is() -> None:
     assert "ip:10.0.0.1 and digest:bob." in identity([("ip", "10.0.0.1"), ("digest", "bob:x")])
-    assert "nobody in particular" in identity([]) and "3.7" in identity(None)
+    assert "anonymous" in identity([]) and "3.7" in identity(None)
     denied = explain(
         NO_AUTH, Delete("/a/b", 0), "/a/b", FoundAfterwards(identities=[("ip", "10.0.0.1")])
     ).problem.message
-    assert "The ACL of /a does not give Zooscope the permission 'delete'" in denied and "ip:10.0.0.1" in denied
+    assert "The ACL of /a does not grant Zooscope the 'delete' permission" in denied and "ip:10.0.0.1" in denied
 
 
 def test_the_setting_that_ttl_znodes_need_is_named() -> None:

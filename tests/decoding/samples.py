@@ -99,10 +99,14 @@ SAMPLES: dict[str, tuple[bytes, list[str], str]] = {
     ),
     "URL with a query": (b"dubbo://h:1/Foo?side=provider&pid=12", ["url"], "dubbo://h:1/Foo\nside=provider\npid=12"),
     "java": (java(), ["java"], "Node\n    serialVersionUID 42\n    int port\n    java.lang.String name"),
-    "moment in bytes": (struct.pack(">q", 1_700_000_000_123), ["number"], "2023-11-14 22:13:20.123 UTC, as milli"),
-    "moment in digits": (b"1700000000", ["number"], "1700000000\n2023-11-14 22:13:20 UTC, as seconds since 1970"),
+    "moment in bytes": (
+        struct.pack(">q", 1_700_000_000_123),
+        ["number"],
+        "2023-11-14 22:13:20.123 UTC, as Unix time in milli",
+    ),
+    "moment in digits": (b"1700000000", ["number"], "1700000000\n2023-11-14 22:13:20 UTC, as Unix time in seconds"),
     "number": (b"42", ["text"], "42"),
-    "small number in bytes": (b"\xff\xff\xff\xfe", ["number"], "-2, or 4294967294 if it has no sign"),
+    "small number in bytes": (b"\xff\xff\xff\xfe", ["number"], "-2, or 4294967294 unsigned"),
     "digest": (b"d41d8cd98f00b204e9800998ecf8427e", ["text"], "d41d8cd98f00b204e9800998ecf8427e"),
     "word": (b"configuration/v1", ["text"], "configuration/v1"),
     "four layers": (

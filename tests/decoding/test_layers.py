@@ -74,9 +74,9 @@ def test_a_wrapper_that_is_asked_for_is_followed_by_what_is_in_it() -> None:
 @pytest.mark.parametrize("wanted", [one.name for one in BUILTIN if not one.name.startswith(("raw", "text", "number"))])
 def test_what_cannot_be_read_as_asked_comes_as_it_is(wanted: str) -> None:
     found = read(b"a b\x00", wanted)
-    assert found.hex == b"a b\x00".hex() and found.warning.startswith("Not read as ")
+    assert found.hex == b"a b\x00".hex() and found.warning.startswith("Cannot decode as ")
     found = read(b"two words!", wanted)
-    assert found.text == "two words!" and found.warning.startswith("Not read as ")
+    assert found.text == "two words!" and found.warning.startswith("Cannot decode as ")
 
 
 def test_where_the_fault_is() -> None:
@@ -86,7 +86,7 @@ def test_where_the_fault_is() -> None:
 
 
 def test_a_name_that_is_none() -> None:
-    assert read(b"x", "cobol").warning == "There is no decoder with this name."
+    assert read(b"x", "cobol").warning == "Unknown decoder."
 
 
 def test_the_fifth_layer_stays() -> None:
@@ -94,11 +94,11 @@ def test_the_fifth_layer_stays() -> None:
     for _ in range(5):
         data = base64.b64encode(data)
     found = read(data)
-    assert names(found) == ["base64"] * 4 + ["text"] and "more than 4 layers" in found.warning
+    assert names(found) == ["base64"] * 4 + ["text"] and "limit of 4 layers" in found.warning
 
 
 def test_what_follows_a_gzip_is_told() -> None:
-    assert "more bytes after the gzip data" in read(GZIP + b"tail", "gzip").warning
+    assert "Trailing bytes after the gzip data" in read(GZIP + b"tail", "gzip").warning
 
 
 def test_a_gzip_without_its_end_is_none() -> None:

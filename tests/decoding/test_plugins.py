@@ -141,7 +141,9 @@ async def test_a_plugin_is_found_and_used(install: Installs, decoders: Decoders)
 async def test_a_plugin_says_why_not(install: Installs, decoders: Decoders) -> None:
     install(TEAM, team="Numbers")
     found = await decoders.decode(b"TEAM", "/a", "team")
-    assert found.text == "TEAM" and found.warning == "Not read as the team's numbers: It has another length than 6."
+    assert (
+        found.text == "TEAM" and found.warning == "Cannot decode as the team's numbers. It has another length than 6."
+    )
 
 
 async def test_plugins_are_listed_with_what_is_wrong(install: Installs, decoders: Decoders) -> None:
@@ -151,7 +153,7 @@ async def test_plugins_are_listed_with_what_is_wrong(install: Installs, decoders
     assert [name for name in listed if not listed[name].plugin] == [one.name for one in BUILTIN if one.name != "gzip"]
     assert listed["team"].problem == "" and listed["team"].label == "the team's numbers"
     assert "already has a decoder with this name" in listed["gzip"].problem
-    assert "small letters" in listed["Team"].problem
+    assert "lowercase letters" in listed["Team"].problem
     assert "AttributeError" in listed["nothing"].problem
     assert "no schema" in listed["cannot"].problem
     assert "no method decode()" in listed["half"].problem
@@ -163,8 +165,8 @@ async def test_one_that_does_not_end_is_ended_and_named(install: Installs, impat
     install(BROKEN, bad=broken)
     found = await impatient.decode(PLAIN, "/a")
     assert names(found) == ["json"] and found.warning in (
-        "The decoder bad took more than 1 s, and was stopped.",
-        "The decoder bad ended its process.",
+        "The decoder bad timed out after 1 s.",
+        "The decoder bad crashed its worker process.",
     )
     # And then it is left alone for a while.
     found = await impatient.decode(PLAIN, "/a")
@@ -176,7 +178,7 @@ async def test_one_that_is_asked_for_is_tried_again(install: Installs, impatient
     install(BROKEN, bad="Hangs")
     for _ in range(2):
         found = await impatient.decode(PLAIN, "/a", "bad")
-        assert names(found) == ["json"] and "bad took more than 1 s" in found.warning
+        assert names(found) == ["json"] and "bad timed out after 1 s" in found.warning
     await impatient.stop()
 
 
@@ -200,7 +202,7 @@ async def test_what_one_prints_is_no_answer(install: Installs, decoders: Decoder
 async def test_one_that_never_comes_to_an_end_of_layers(install: Installs, decoders: Decoders) -> None:
     install(BROKEN, more="Endless")
     found = await decoders.decode(b"x", "/a")
-    assert names(found) == ["more"] * 4 + ["text"] and "more than 4 layers" in found.warning
+    assert names(found) == ["more"] * 4 + ["text"] and "limit of 4 layers" in found.warning
 
 
 async def test_no_plugin_makes_more_than_a_decoder_may(install: Installs, decoders: Decoders) -> None:

@@ -82,7 +82,7 @@ async def test_what_takes_too_long_comes_as_it_is() -> None:
     hasty = Decoders(seconds=0.0)
     found = await hasty.decode(GZIP, "/a")
     assert (found.decoder, found.hex) == ("raw", GZIP.hex())
-    assert found.warning == "Decoding took more than 0 s, and was stopped."
+    assert found.warning == "Decoding timed out after 0 s."
     assert workers() == []
 
 

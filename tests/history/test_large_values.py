@@ -185,7 +185,7 @@ def test_failed_query_fails_only_that_query(store: Store, monkeypatch: pytest.Mo
     change = row(1, "created", "/a", b"value")
     answers = run_worker(store, monkeypatch, ReadLog("/", NOW, 1), ReadSessions(), Add([change], NOW), Read("/a"))
     assert answers == [
-        QueryFailed("it needs more memory than the history may use", is_long=False),
+        QueryFailed("it exceeded the history's memory limit", is_long=False),
         QueryFailed("see Zooscope's log", is_long=True),
         Done(),
         Found([change]),

@@ -127,7 +127,9 @@ async def test_a_broken_file_stops_the_history_alone_until_it_is_mended(
     (tmp_path / FILE).write_bytes(b"broken" * 5_000)
     recorded = Recorded(tmp_path)
     await until(lambda: recorded.told)
-    assert recorded.told[0] is not None and f"Changes are not recorded: the file {FILE}" in recorded.told[0].message
+    assert (
+        recorded.told[0] is not None and f"Changes are not being recorded: the file {FILE}" in recorded.told[0].message
+    )
     recorded.change("/b", 2, b"new")
     (tmp_path / FILE).unlink()
     await until(lambda: recorded.told[-1] is None and recorded.recorder._complete)
@@ -151,7 +153,8 @@ async def test_a_full_disk_stops_the_history_alone_until_there_is_room(
     await until(lambda: recorded.told)
     assert recorded.told[0] is not None
     assert (
-        recorded.told[0].message == "Changes are not recorded: the file values.sqlite cannot be used (disk I/O error)."
+        recorded.told[0].message
+        == "Changes are not being recorded: the file values.sqlite cannot be used (disk I/O error)."
     )
     recorded.change("/c", 3, b"new")
     await until(lambda: recorded.told[-1] is None and recorded.recorder._complete)

@@ -121,7 +121,7 @@ async def test_where_nothing_is_recorded_the_overview_says_so(tmp_path: Path) ->
     world = World()
     off = Recording(Kept(), Values(world.cluster_state), NOTHING, lambda: world.now, lambda problem: None, lab=True)
     assert not (await off.overview(ReadOverview())).records
-    with pytest.raises(Refused, match="records nothing"):
+    with pytest.raises(Refused, match="Recording is disabled"):
         await off.read(world.now)
 
 
@@ -158,7 +158,7 @@ async def test_without_room_it_says_so_and_goes_on_later(tmp_path: Path, monkeyp
     (tmp_path / "file").write_text("no folder")
     running = asyncio.create_task(recorded.recording.run())
     await recorded.until(told=True)
-    assert recorded.told[0] is not None and "What pages show is not recorded: " in recorded.told[0].message
+    assert recorded.told[0] is not None and "Time travel data is not being recorded: " in recorded.told[0].message
     with pytest.raises(Refused, match="cannot be read"):
         await recorded.recording.read(recorded.world.now)
     (tmp_path / "file").unlink()

@@ -163,7 +163,7 @@ def test_a_deleted_subtree_is_brought_back_as_it_was(
         dry = caller.finished(caller.post("/api/jobs/bring-back", {**wanted, "dry_run": True}))
         assert dry["report"]["counts"]["create"] == 3 and client.exists("/app") is None, dry
         job = caller.finished(caller.post("/api/jobs/bring-back", wanted))
-        assert job["words"] == "Brought back 3 of 3 znodes to /app.", job
+        assert job["words"] == "Restored 3 of 3 znodes to /app.", job
         assert {path: (client.get(path)[0], client.get_acls(path)[0]) for path in PATHS} == before
 
 

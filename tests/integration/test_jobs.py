@@ -137,7 +137,7 @@ def test_an_acl_that_cannot_be_put_back_is_told_before_it_is_lost(
     words = "The ACL of 1 znode cannot be copied, because the file lacks it or its password digests."
     caller.finished(deletion(caller, "/app", 2))
     dry = caller.finished(caller.send("/api/jobs/import", file, path="/app", dry_run="true"))
-    assert words in dry["words"] and "0 are in the way" in dry["words"], dry
+    assert words in dry["words"] and "0 are in conflict" in dry["words"], dry
     assert dry["report"]["differences"][1:] == [{"path": "secret", "what": "no-acl", "differs": ["secret"]}]
     job = caller.finished(caller.send("/api/jobs/import", file, path="/app"))
     assert job["problem"]["message"] == words and client.exists("/app") is None, job
@@ -148,7 +148,7 @@ def test_an_acl_that_cannot_be_put_back_is_told_before_it_is_lost(
 def test_an_acl_that_zooscope_cannot_change_says_so_when_it_is_read(caller: Caller, client: KazooClient) -> None:
     client.create("/secret", acl=[*LOCKED, *READ_ONLY])
     found = caller.get("/api/acl", path="/secret")
-    assert "does not give Zooscope the permission 'admin'" in found["fixed"]["message"]
+    assert "does not grant Zooscope the 'admin' permission" in found["fixed"]["message"]
     entries = [{name: entry[name] for name in ("scheme", "id", "perms")} for entry in found["acl"]]
     refused = caller.put("/api/acl?path=/secret", {"acl": entries[:1], "aversion": 0})
     assert refused["problem"] == found["fixed"]
@@ -227,9 +227,9 @@ def test_a_cap_and_a_cancelled_deletion_say_what_was_removed(caller: Caller, cli
     job = caller.finished(begun)
     left = count(client, "/app")
     assert job["state"] == "cancelled" and job["done"] == 8_000 - left > 0 or left == 8_000, (job, left)
-    assert job["words"] == f"Removed {8_000 - left:,} of 8,000 znodes. Then it was cancelled."
+    assert job["words"] == f"Deleted {8_000 - left:,} of 8,000 znodes before the job was canceled."
     shown(caller, "/app", left)
-    assert caller.finished(deletion(caller, "/app", left))["words"] == f"Removed all {left:,} znodes."
+    assert caller.finished(deletion(caller, "/app", left))["words"] == f"Deleted all {left:,} znodes."
 
 
 def test_copy_move_and_rename(caller: Caller, client: KazooClient) -> None:
@@ -246,7 +246,7 @@ def test_copy_move_and_rename(caller: Caller, client: KazooClient) -> None:
     shown(caller, "/moved/d00", 60)
     move = {"path": "/moved/d00", "to": "/moved/renamed", "confirm": "/moved/d00"}
     renamed = caller.finished(caller.post("/api/jobs/move", move))
-    assert renamed["words"] == "Moved 60 znodes to /moved/renamed, in one transaction.", renamed
+    assert renamed["words"] == "Moved 60 znodes to /moved/renamed in one transaction.", renamed
     transactions = {client.exists(f"/moved/renamed/{name}").czxid for name in client.get_children("/moved/renamed")}
     assert len(transactions) == 1
 
@@ -260,8 +260,8 @@ def test_a_move_leaves_what_is_kept_at_the_new_place(caller: Caller, client: Kaz
     move = {"path": "/app", "to": "/there", "confirm": "/app", "existing": "skip"}
     job = caller.finished(caller.post("/api/jobs/move", move))
     assert job["state"] == "done" and job["words"] == (
-        "Moved 2 znodes to /there. 4 znodes stay at /app: 1 exists there with other data, 1 "
-        "is ephemeral, 2 are above a znode that stays."
+        "Moved 2 znodes to /there. 4 znodes remain at /app: 1 exists at the destination with different data, 1 "
+        "is ephemeral, 2 are ancestors of a remaining znode."
     ), job
     assert job["report"]["counts"] == {"moved": 2, "skip": 4}
     assert sorted(contents(client, "/app")) == ["", "/db", "/db/host", "/live"]
@@ -335,7 +335,7 @@ def test_a_bridge_that_is_killed_in_the_middle(stack: Stack, caller: Caller, cli
             stack.launch_bridge()
     left = count(client, "/app")
     assert job["state"] == "unknown" and job["problem"]["code"] == "unknown", job
-    assert job["words"].endswith(f"{left:,} znodes are at and below /app now."), (job, left)
+    assert job["words"].endswith(f"/app now has {left:,} znodes, including itself."), (job, left)
     gone = 10_000 - left
     assert job["done"] <= gone <= job["done"] + 500, "what is counted has happened, and at most one step beside it"
     again = caller.finished(deletion(caller, "/app", left))
@@ -381,13 +381,13 @@ def test_what_may_not_be_read_any_more_is_neither_copied_nor_moved(
     header, *_, end = map(json.loads, file.read_bytes().splitlines())
     assert b"s3cret" not in file.read_bytes() and header["partial"] and end["left_out"] == 1
     copied = caller.finished(caller.post("/api/jobs/copy", {"path": "/app", "to": "/copy"}))
-    assert "1 znode was skipped (1 not readable)" in copied["words"], copied
+    assert "1 znode was skipped (1 unreadable)" in copied["words"], copied
     moved = caller.finished(caller.post("/api/jobs/move", {"path": "/app", "to": "/moved", "confirm": "/app"}))
-    assert "1 may not be read" in moved["words"], moved
+    assert "1 is unreadable" in moved["words"], moved
     assert client.get("/app/pw")[0] == b"s3cret" and client.get_acls("/app/pw")[0] == LOCKED
     assert client.get_children("/copy") == client.get_children("/moved") == ["other"]
     both = caller.finished(caller.post("/api/jobs/compare", {"left": "/app", "right": "/app"}))
-    assert both["report"]["counts"]["locked"] == 1 and "1 may not be read" in both["words"], both
+    assert both["report"]["counts"]["locked"] == 1 and "1 unreadable" in both["words"], both
 
 
 @pytest.mark.thorough
@@ -401,7 +401,10 @@ def test_what_may_not_be_listed_is_told_as_such(caller: Caller, client: KazooCli
     counted = caller.get("/api/subtree", path="/app")
     assert (counted["locked"], counted["unlisted"]) == (1, 1), counted
     refused = caller.finished(deletion(caller, "/app", 4))
-    assert refused["problem"]["code"] == "acl-denied" and "1 znode below /app" in refused["problem"]["message"], refused
+    assert (
+        refused["problem"]["code"] == "acl-denied"
+        and "/app: Zooscope is not allowed to list 1 znode under it" in refused["problem"]["message"]
+    ), refused
     assert len(client.get_children("/app/mid")) == 3, "nothing was removed"
     file = tmp_path / "export"
     caller.save("/app", file)

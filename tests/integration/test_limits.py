@@ -45,7 +45,7 @@ async def test_what_one_server_would_not_take_is_not_sent_to_any(
             if not servers:
                 await asker.need_room(create)
                 continue
-            with pytest.raises(Refused, match=f"127.0.0.1:{others[0][1]} would refuse it"):
+            with pytest.raises(Refused, match=f"127.0.0.1:{others[0][1]} would reject it"):
                 await asker.change(create)
         assert found.session.epoch == 1
 

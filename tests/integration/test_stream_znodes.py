@@ -80,7 +80,7 @@ def test_a_znode_from_its_creation_to_its_end(person: Person, ensemble: RunningE
     assert (
         status == 200
         and base64.b64decode(read["data"]) == b"1"
-        and read["acl"][0]["words"] == ("Anyone may do everything.")
+        and read["acl"][0]["words"] == ("Anyone has all permissions.")
     )
     status, edited = person.send("PUT", at("/a/b"), {"data": {"encoding": "hex", "value": "00 ff"}, "version": 0})
     assert status == 200 and edited["stat"]["version"] == 1

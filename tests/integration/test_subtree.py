@@ -147,7 +147,7 @@ def planted(ensemble: RunningEnsemble) -> Iterator[KazooClient]:
         for number in range(20):
             client.create(f"/app/many/{number}/x", b"x" * number, makepath=True)
         yield client
-        client.delete("/app/locked")  # which may not be listed, and so stands in the way of the next test
+        client.delete("/app/locked")  # which may not be listed, and so stands in conflict of the next test
 
 
 async def test_data_that_changed_under_the_mirror_comes_as_it_is_now(ensemble: RunningEnsemble) -> None:

@@ -219,7 +219,7 @@ async def test_what_an_acl_denies(bridge: Bridge, client: Client) -> None:
     ]:
         problem = await bridge.refused(method, path, **params)
         assert problem.code == "acl-denied", problem
-        assert f"ACL of {holder} does not give Zooscope the permission '{missing}'" in problem.message
+        assert f"ACL of {holder} does not grant Zooscope the '{missing}' permission" in problem.message
         assert "ip:127.0.0.1" in problem.message
     locked = await bridge.read("/secret")
     assert locked.exists and locked.locked and locked.data == b"" and locked.acl is None

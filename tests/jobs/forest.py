@@ -170,7 +170,7 @@ class Forest:
 
     def _check(self, ops: Sequence[Op]) -> Applied:
         if any(len(op.data or b"") > self.room for op in ops):
-            raise CallFailed(Problem("too-large", "host:2181 would refuse it."))
+            raise CallFailed(Problem("too-large", "host:2181 would reject it."))
         return Applied(0)
 
     def _apply(self, asked: Apply) -> Applied:
@@ -180,7 +180,7 @@ class Forest:
         kept = {path: msgspec.structs.replace(node) for path, node in self.nodes.items()}
         failed = [Failed(at, problem) for at, op in enumerate(ops) if (problem := self._do(op))]
         if asked.atomic and sum(len(op.data or b"") for op in ops) > self.room:
-            failed = [Failed(0, Problem("too-large", "host:2181 would refuse it."))]
+            failed = [Failed(0, Problem("too-large", "host:2181 would reject it."))]
         if asked.atomic and failed:
             self.nodes = kept
             return Applied(0, failed=failed[:1])

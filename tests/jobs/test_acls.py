@@ -16,17 +16,17 @@ async def test_acls_of_a_subtree_are_changed() -> None:
     forest = Forest(*SMALL)
     added = [Ace("digest", "bob:hash", "r")]
     outcome = await AclChange(working(forest), "/a", added, "add").run()
-    assert outcome.words == "Changed the ACL of 8 of 8 znodes; 0 already had it."
+    assert outcome.words == "Changed the ACL of 8 of 8 znodes; 0 already matched."
     assert all(forest.nodes[path].acl == [*OPEN, *added] for path in forest.below("/a"))
     assert forest.nodes["/other"].acl == list(OPEN)
     outcome = await AclChange(working(forest), "/a", added, "add").run()
-    assert outcome.words == "Changed the ACL of 0 of 8 znodes; 8 already had it."
+    assert outcome.words == "Changed the ACL of 0 of 8 znodes; 8 already matched."
     forest.denied = lambda op: op.path == "/a/e"
     outcome = await AclChange(working(forest), "/a", READ_ONLY, "replace").run()
     assert outcome.state == "failed" and outcome.problem and outcome.problem.code == "acl-denied"
     assert outcome.words == (
         "Changed the ACL of 7 of 8 znodes; 1 could not be changed. "
-        "From now on, only ZooKeeper's super user can change the ACL of 7 of them."
+        "Only the ZooKeeper superuser can now change the ACL of 7 of them."
     )
     forest.denied = lambda op: False
     outcome = await AclChange(working(forest), "/a", [Ace("world", "anyone", "r")], "remove").run()
@@ -41,8 +41,8 @@ async def test_whoever_takes_away_the_last_permission_to_change_acls_has_to_insi
     assert outcome.report["counts"] == {"changed": 0, "same": 0, "refused": 8} and forest.nodes["/a"].acl == list(OPEN)
     outcome = await AclChange(working(forest), "/a", admin, "remove", force=True).run()
     assert outcome.words == (
-        "Changed the ACL of 8 of 8 znodes; 0 already had it. "
-        "From now on, only ZooKeeper's super user can change the ACL of 8 of them."
+        "Changed the ACL of 8 of 8 znodes; 0 already matched. "
+        "Only the ZooKeeper superuser can now change the ACL of 8 of them."
     )
 
 
@@ -50,7 +50,7 @@ async def test_what_may_not_be_listed_keeps_its_acl_and_that_is_told() -> None:
     forest = Forest(*SMALL)
     forest.nodes["/a/b"].unlisted = 2
     outcome = await AclChange(working(forest), "/a", [Ace("digest", "bob:hash", "r")], "add").run()
-    assert "Zooscope may not list 2 znodes below, so they are unchanged." in outcome.words
+    assert "Skipped 2 znodes that Zooscope cannot list." in outcome.words
 
 
 async def test_acls_that_name_others_alone_are_warned_of() -> None:
@@ -59,7 +59,7 @@ async def test_acls_that_name_others_alone_are_warned_of() -> None:
     outcome = await AclChange(working(forest), "/a", [Ace("digest", "bob:hash", "ra")], "replace").run()
     assert outcome.words == (
         "Changed the ACL of 7 of 8 znodes; 1 could not be changed. "
-        "Zooscope can change the ACL of 7 of them again only if one of the new entries names Zooscope."
+        "Zooscope can change the ACL of 7 of them again only if a new entry matches its identity."
     )
 
 

@@ -26,7 +26,7 @@ async def test_two_subtrees_are_compared() -> None:
         sides = (Subtree(context.asking, path, acl=True) for path in (left, right))
         return await Comparison(context, *sides).run()
 
-    assert (await compare("/a", "/copy")).words == "Both are the same: 8 znodes."
+    assert (await compare("/a", "/copy")).words == "No differences in 8 znodes."
     forest.set("/copy/e", b"1")
     forest.nodes["/copy/f"].acl = READ_ONLY
     forest.nodes["/copy/b"] = Node(kind="ephemeral", owner=SESSION, acl=list(OPEN))
@@ -94,5 +94,7 @@ async def test_two_moments_are_compared_page_by_page() -> None:
             return plain
 
     outcome = await Moments(working(Hub()), "/a", 1, 2).run()
-    assert outcome.words.startswith("1 znode created, 0 changed, 1 deleted. Zooscope did not hear all changes")
+    assert outcome.words.startswith(
+        "1 znode created, 0 changed, 1 deleted. The start or end time falls in a history gap"
+    )
     assert outcome.report["differences"] == [{"path": "b", "what": "deleted"}, {"path": "c", "what": "created"}]

@@ -21,7 +21,7 @@ async def test_a_copy_is_the_same_and_a_second_one_changes_nothing() -> None:
     assert forest.contents("/copy") == forest.contents("/a")
     forest.steps.clear()
     outcome = await copying(forest).run()
-    assert outcome.words == "Copied 0 of 0 znodes to /copy. 8 znodes were already the same." and forest.steps == []
+    assert outcome.words == "Copied 0 of 0 znodes to /copy. 8 znodes were already identical." and forest.steps == []
 
 
 async def test_null_data_and_empty_data_differ() -> None:
@@ -113,7 +113,9 @@ async def test_digests_that_are_hidden_cannot_be_copied() -> None:
         await copying(forest).run()
     words = "The ACL of 1 znode cannot be copied, because password digests are hidden from Zooscope."
     assert (
-        stop.value.problem.message == words and "everybody can change" in stop.value.problem.hint and forest.steps == []
+        stop.value.problem.message == words
+        and "Any client can then modify" in stop.value.problem.hint
+        and forest.steps == []
     )
     assert (await copying(forest, acl=False).run()).state == "done"
     assert forest.nodes["/copy/e"].acl == list(OPEN)
@@ -148,10 +150,10 @@ async def test_a_lost_step_of_a_copy_is_told_and_it_goes_on_from_there() -> None
     with pytest.raises(Lost):
         await task.run()
     assert task.told() == "Copied 2 of 8 znodes to /copy"
-    assert await task.look() == "4 znodes are at and below /copy now. If you start it again, it continues from there."
+    assert await task.look() == "/copy now has 4 znodes. Run the job again to resume."
     forest.losing = lambda ops: False
     outcome = await copying(forest).run()
-    assert outcome.words == "Copied 4 of 4 znodes to /copy. 4 znodes were already the same."
+    assert outcome.words == "Copied 4 of 4 znodes to /copy. 4 znodes were already identical."
 
 
 @pytest.mark.parametrize("back", [True, False])
@@ -164,7 +166,7 @@ async def test_after_a_lost_step_nothing_stays_open_or_that_is_told(back: bool) 
     with pytest.raises(Lost):
         await task.run()
     told = await task.look()
-    assert ("Zooscope's entry in the ACL" in told) is not back and "delete them first" in told
+    assert ("Zooscope's temporary ACL entry" in told) is not back and "Delete them before you retry" in told
     assert forest.nodes["/copy"].acl == READ_ONLY
 
 
@@ -175,8 +177,8 @@ async def test_missing_parents_are_made_with_the_acl_above_them() -> None:
     assert await stopped(copying(forest, "/other/x/y/z", highest="/other/x/y").run()) == "not-permitted"
     assert forest.steps == []
     words = (await copying(forest, "/other/x/y/z", highest="/other", dry=True).run()).words
-    assert "Missing parents would be created too: /other/x, /other/x/y." in words and forest.steps == []
-    assert "The first new znodes: /other/x/y/z, /other/x/y/z/b, /other/x/y/z/b/c." in words
+    assert "Missing parents would also be created: /other/x, /other/x/y." in words and forest.steps == []
+    assert "First new znodes: /other/x/y/z, /other/x/y/z/b, /other/x/y/z/b/c." in words
     outcome = await copying(forest, "/other/x/y/z", highest="/other").run()
     assert outcome.words == "Copied 8 of 8 znodes to /other/x/y/z."
     assert forest.nodes["/other/x"].acl == forest.nodes["/other/x/y"].acl == mine

@@ -13,7 +13,7 @@ from tests.jobs.support import SMALL, stopped, working
 async def test_a_subtree_is_removed_leaves_first_and_nothing_else() -> None:
     forest = Forest(*SMALL)
     outcome = await Deletion(working(forest), "/a", 8).run()
-    assert outcome == Outcome("done", "Removed all 8 znodes.")
+    assert outcome == Outcome("done", "Deleted all 8 znodes.")
     assert forest.below("/") == ["/", "/other", "/zookeeper"]
     removed = [op.path for ops, _ in forest.steps for op in ops]
     assert all(removed.index(path) < removed.index("/a") for path in removed[:-1]) and len(removed) == 8
@@ -24,7 +24,7 @@ async def test_what_goes_meanwhile_is_no_failure_and_not_counted() -> None:
     forest = Forest(*SMALL)
     forest.before = lambda ops: forest.nodes.pop("/a/b/c", None)  # type: ignore[assignment, return-value]
     outcome = await Deletion(working(forest), "/a", 8).run()
-    assert outcome.words == "Removed 7 of 8 znodes. The others had already gone. Nothing is left."
+    assert outcome.words == "Deleted 7 of 8 znodes. The rest were already deleted."
 
 
 async def test_what_comes_meanwhile_is_removed_too() -> None:
@@ -32,7 +32,7 @@ async def test_what_comes_meanwhile_is_removed_too() -> None:
     left = ["/a/b/new", "/a/b/new2", "/a/zz"]
     forest.before = lambda ops: forest.plant(left.pop()) if left and len(forest.steps) % 2 else None
     outcome = await Deletion(working(forest), "/a", 100).run()
-    assert outcome.words == "Removed 11 znodes. 3 of them were created while this ran. Nothing is left."
+    assert outcome.words == "Deleted 11 znodes, including 3 created during the job."
     assert "/a" not in forest.nodes
 
 
@@ -42,7 +42,7 @@ async def test_it_is_given_up_where_znodes_come_as_fast_as_they_go() -> None:
     task = Deletion(working(forest), "/a", 10_000)
     assert await stopped(task.run()) == "not-empty"
     gone = forest.steps and "/a" in forest.nodes
-    assert gone and task.removed > 0 and task.told().startswith(f"Removed {task.removed:,} of ")
+    assert gone and task.removed > 0 and task.told().startswith(f"Deleted {task.removed:,} of ")
 
 
 async def test_the_cap_holds_from_the_start_and_while_more_comes() -> None:
@@ -51,7 +51,7 @@ async def test_the_cap_holds_from_the_start_and_while_more_comes() -> None:
     forest.before = lambda ops: forest.plant(f"/a/b/n{next(numbers)}")
     task = Deletion(working(forest), "/a", 8)
     assert await stopped(task.run()) == "too-many"
-    assert task.removed == 8 and task.told() == "Removed 8 of 8 znodes"
+    assert task.removed == 8 and task.told() == "Deleted 8 of 8 znodes"
 
 
 async def test_a_deletion_that_is_cancelled_says_how_far_it_came() -> None:
@@ -61,7 +61,7 @@ async def test_a_deletion_that_is_cancelled_says_how_far_it_came() -> None:
     task = Deletion(context, "/a", 8)
     with pytest.raises(Cancelled):
         await task.run()
-    assert task.told() == "Removed 4 of 8 znodes" and len(forest.below("/a")) == 4
+    assert task.told() == "Deleted 4 of 8 znodes" and len(forest.below("/a")) == 4
 
 
 async def test_a_step_that_is_lost_ends_it_with_what_is_known() -> None:
@@ -70,8 +70,8 @@ async def test_a_step_that_is_lost_ends_it_with_what_is_known() -> None:
     task = Deletion(working(forest), "/a", 8)
     with pytest.raises(Lost) as lost:
         await task.run()
-    assert (lost.value.size, task.told()) == (2, "Removed 4 of 8 znodes")
-    assert await task.look() == "2 znodes are at and below /a now."
+    assert (lost.value.size, task.told()) == (2, "Deleted 4 of 8 znodes")
+    assert await task.look() == "/a now has 2 znodes, including itself."
 
 
 async def test_what_is_denied_stays_with_what_is_above_it() -> None:

@@ -115,29 +115,29 @@ def test_a_file_written_by_hand_is_taken() -> None:
     ("number", "line", "words"),
     [
         (1, b"", "Line 1: "),
-        (1, b"PK\x03\x04\n", "Line 1: it is not valid JSON."),
-        (1, b'{"zooscope":"export","format":3,"path":"/"}\n', "Line 1: this is format 3"),
-        (2, b'{"path":"x"}\n', "Line 2: the first znode must be the top"),
+        (1, b"PK\x03\x04\n", "Line 1: invalid JSON."),
+        (1, b'{"zooscope":"export","format":3,"path":"/"}\n', "Line 1: format 3 is not supported"),
+        (2, b'{"path":"x"}\n', "Line 2: the first znode must be the root"),
         (3, b'{"path":"a","colour":"red"}\n', "Line 3: Object contains unknown field `colour`."),
         (3, b'{"path":"a","kind":"sequential"}\n', "Line 3: Invalid enum value 'sequential'"),
-        (3, b'{"path":"a","text":"x","base64":"eA=="}\n', "Line 3: it has both"),
+        (3, b'{"path":"a","text":"x","base64":"eA=="}\n', "Line 3: text and base64 are mutually exclusive"),
         (3, b'{"path":"a","base64":"x"}\n', "Line 3: Invalid base64"),
         (3, b'{"path":"a","kind":"ttl"}\n', "Line 3: a znode of kind ttl"),
         (3, b'{"path":"a","ttl":5}\n', "Line 3: a znode of kind ttl"),
-        (3, b'{"path":"a","acl":[]}\n', "Line 3: its ACL is empty"),
-        (3, b'{"path":"a","acl":[{"scheme":"world","id":"anyone","perms":"x"}]}\n', "Line 3: its ACL is empty, or has"),
-        (3, b'{"path":"a","acl":[%s]}\n' % (b"0," * 500_000 + b"0"), "Line 3: its ACL has more than 1,000,000 bytes."),
-        (3, b'{"path":"../../etc"}\n', "Line 3: its path is not valid for a znode."),
-        (3, b'{"path":"/a"}\n', "Line 3: its path is not valid for a znode."),
+        (3, b'{"path":"a","acl":[]}\n', "Line 3: the ACL is empty"),
+        (3, b'{"path":"a","acl":[{"scheme":"world","id":"anyone","perms":"x"}]}\n', "Line 3: the ACL is empty, or has"),
+        (3, b'{"path":"a","acl":[%s]}\n' % (b"0," * 500_000 + b"0"), "Line 3: the ACL exceeds 1,000,000 bytes."),
+        (3, b'{"path":"../../etc"}\n', "Line 3: invalid znode path."),
+        (3, b'{"path":"/a"}\n', "Line 3: invalid znode path."),
         (3, b'{"path":"0"}\n', "Line 4: the parent of 'a/b' is missing."),
-        (4, b'{"path":"Z"}\n', "Line 4: 'Z' is in the wrong place"),
-        (4, b'{"path":"a"}\n', "Line 4: 'a' is in the wrong place"),
-        (4, b"\xff\xfe\n", "Line 4: it is not valid JSON."),
+        (4, b'{"path":"Z"}\n', "Line 4: 'Z' is out of order"),
+        (4, b'{"path":"a"}\n', "Line 4: 'a' is out of order"),
+        (4, b"\xff\xfe\n", "Line 4: invalid JSON."),
         (4, b"[" * 100_000 + b"\n", "Line 4: Expected `object`"),
-        (5, b'{"end":true,"znodes":4}\n', "Line 5: it says that there are 4 znodes, but there are 3."),
-        (5, b'{"end":true,"znodes":3,"sha256":"00"}\n', "Line 5: the digest is wrong"),
-        (5, b'{"end":true,"znodes":3}\n{"path":"z"}\n', "Line 6: there are more lines after the end."),
-        (5, b"", "Line 5: the file ends before its last line"),
+        (5, b'{"end":true,"znodes":4}\n', "Line 5: the trailer declares 4 znodes, but the file has 3."),
+        (5, b'{"end":true,"znodes":3,"sha256":"00"}\n', "Line 5: checksum mismatch"),
+        (5, b'{"end":true,"znodes":3}\n{"path":"z"}\n', "Line 6: unexpected lines after the trailer."),
+        (5, b"", "Line 5: the file is truncated"),
     ],
 )
 def test_what_is_wrong_is_told_by_its_line(number: int, line: bytes, words: str) -> None:
@@ -150,7 +150,7 @@ def test_a_line_without_end_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(export_format, "MAX_LINE", 50)
     lines = [*GOOD]
     lines[1] = b'{"path":"","text":"' + b"x" * 40 + b'"}\n'
-    assert why(b"".join(lines)) == "Line 2: it has more than 50 bytes."
+    assert why(b"".join(lines)) == "Line 2: the line exceeds 50 bytes."
 
 
 def test_the_largest_data_that_is_written_can_be_read_again() -> None:

@@ -56,14 +56,14 @@ async def test_a_packed_export_is_the_same() -> None:
 async def test_a_packed_export_that_is_damaged_changes_nothing() -> None:
     packed = gzip.compress(await exported(Forest(*SMALL), "/a"))
     for text in (packed[:-9], packed[:5], packed[:-8] + b"12345678", packed[:30] + b"?????" + packed[35:]):
-        assert "cut off or damaged" in await why(text)
+        assert "truncated or corrupt" in await why(text)
 
 
 async def test_znodes_of_zkui_come_below_the_place_of_the_import() -> None:
     forest = Forest("/new/app")
     forest.set("/new/app", b"which zkui does not tell")
     outcome = await importing(forest, ZKUI, "/new", existing="overwrite").run()
-    assert outcome.words.endswith("1 znode was skipped (1 not readable).")
+    assert outcome.words.endswith("1 znode was skipped (1 unreadable).")
     assert {path: data for path, (data, _, _) in forest.contents("/new").items()} == {
         "": b"",
         "/app": b"which zkui does not tell",
@@ -98,17 +98,17 @@ async def test_zookeepers_own_is_not_imported() -> None:
 @pytest.mark.parametrize(
     ("text", "words"),
     [
-        (b"#\n-/app/old\n", "Line 2: it deletes a znode"),
-        (b"/app=name\n", "Line 1: it is not /path=name=value"),
-        (b"/app==value\n", "Line 1: it is not /path=name=value"),
-        (b"/app=a=1\napp=b=1\n", "Line 2: it is not /path=name=value"),
-        (b"/app=a=\xff\n", "Line 1: it is not /path=name=value in UTF-8"),
+        (b"#\n-/app/old\n", "Line 2: this line deletes a znode"),
+        (b"/app=name\n", "Line 1: expected zkui's format, /path=name=value"),
+        (b"/app==value\n", "Line 1: expected zkui's format, /path=name=value"),
+        (b"/app=a=1\napp=b=1\n", "Line 2: expected zkui's format, /path=name=value"),
+        (b"/app=a=\xff\n", "Line 1: expected zkui's format, /path=name=value in UTF-8"),
         (b"/app=a=1\n/app=a=2\n", "Line 2: /app/a appears twice"),
-        (b"/..=a=1\n", "Line 1: its path is not valid for a znode"),
-        (b"[{}]", "Line 1: it is not in ZooNavigator's format: Object missing required field `h`"),
-        (b"[" * 100_000, "Line 1: it is not in ZooNavigator's format"),
+        (b"/..=a=1\n", "Line 1: invalid znode path"),
+        (b"[{}]", "Line 1: invalid ZooNavigator export: Object missing required field `h`"),
+        (b"[" * 100_000, "Line 1: invalid ZooNavigator export"),
         (json.dumps([tree("/a"), tree("/a")]).encode(), "/a appears twice"),
-        (json.dumps([tree("/a", "", tree("/a/.."))]).encode(), "its path is not valid for a znode"),
+        (json.dumps([tree("/a", "", tree("/a/.."))]).encode(), "invalid znode path"),
     ],
 )
 async def test_what_is_wrong_with_a_file_of_another_tool_is_told(text: bytes, words: str) -> None:
@@ -119,7 +119,7 @@ async def test_files_of_other_tools_have_a_limit(monkeypatch: pytest.MonkeyPatch
     monkeypatch.setattr(other_formats, "MOST_BYTES", 100)
     for text, line in ((ZKUI, 2), (ZOONAVIGATOR, 1)):
         assert (await why(text)).endswith(
-            f" not complete. Line {line}: exports from other tools can have at most 100 bytes."
+            f"Invalid export file. Line {line}: exports from other tools can have at most 100 bytes."
         )
     monkeypatch.setattr(other_formats, "MOST_ZNODES", 4)
     for text in (b"/a=b=\n/a=c=\n/a=d=\n/a=e=\n/a=f=\n", b"/a/b/c/d=e=\n"):
@@ -176,4 +176,4 @@ async def test_a_file_is_read_a_little_at_a_time(monkeypatch: pytest.MonkeyPatch
 
 async def test_what_is_packed_is_no_longer_than_what_is_not(settings: Any) -> None:
     settings.MAX_UPLOAD = 300
-    assert "Line 3: the unpacked file has more than 300 bytes" in await why(gzip.compress(LONG))
+    assert "Line 3: the decompressed file exceeds 300 bytes" in await why(gzip.compress(LONG))

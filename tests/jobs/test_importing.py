@@ -43,8 +43,8 @@ async def test_a_dry_run_changes_nothing_and_says_all() -> None:
     outcome = await importing(forest, text, "/a", dry=True).run()
     assert forest.steps == [] and outcome.state == "done"
     assert outcome.words == (
-        "1 znode would be created, 0 overwritten; 6 are the same, 0 would be skipped, 1 is in the way. "
-        "The first new znodes: /a/b/c. Nothing was changed."
+        "1 znode would be created, 0 overwritten; 6 are identical, 0 would be skipped, 1 is in conflict. "
+        "First new znodes: /a/b/c. Nothing was changed."
     )
     assert outcome.report["differences"] == [
         {"path": "b/c", "what": "create"},

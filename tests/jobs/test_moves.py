@@ -31,7 +31,7 @@ async def test_a_subtree_is_moved(steps_or_not: str) -> None:
     before = forest.contents("/a")
     outcome = await (await move(forest)).run()
     once = steps_or_not == "at once"
-    assert outcome.words == f"Moved 8 znodes to /moved{', in one transaction' if once else ''}."
+    assert outcome.words == f"Moved 8 znodes to /moved{' in one transaction' if once else ''}."
     assert forest.contents("/moved") == before and forest.below("/a") == []
     assert (len(forest.steps) == 1) == once
 
@@ -96,7 +96,7 @@ async def test_a_change_between_copy_and_comparison_stops_the_move(monkeypatch: 
     task = await move(forest)
     assert await stopped(task.run()) == "wrong-version"
     assert len(forest.below("/a")) == 8 and len(forest.below("/moved")) == 8
-    assert task.told() == "Copied 8 of 8 znodes to /moved; removed 0 at /a"
+    assert task.told() == "Copied 8 of 8 znodes to /moved; deleted 0 at /a"
 
 
 async def test_ephemerals_stay_where_they_are_or_are_moved_to_last() -> None:
@@ -104,13 +104,13 @@ async def test_ephemerals_stay_where_they_are_or_are_moved_to_last() -> None:
     forest.plant("/a/b/live", kind="ephemeral", owner=SESSION)
     outcome = await (await move(forest)).run()
     assert outcome.words == (
-        "Moved 6 znodes to /moved. 3 znodes stay at /a: 1 is ephemeral, 2 are above a znode that stays."
+        "Moved 6 znodes to /moved. 3 znodes remain at /a: 1 is ephemeral, 2 are ancestors of a remaining znode."
     )
     assert forest.below("/a") == ["/a", "/a/b", "/a/b/live"]
     forest = Forest(*SMALL)
     forest.plant("/a/b/live", kind="ephemeral", owner=SESSION)
     outcome = await (await move(forest, ephemerals="persistent")).run()
-    assert outcome.words == "Moved 9 znodes to /moved, in one transaction." and forest.below("/a") == []
+    assert outcome.words == "Moved 9 znodes to /moved in one transaction." and forest.below("/a") == []
 
 
 async def test_a_move_that_acls_do_not_let_happen_at_once_happens_in_steps() -> None:

@@ -83,7 +83,7 @@ def test_nothing_is_lost_by_a_move(
             assert forest.nodes[path].data == was.data, path
     left = forest.below("/from")
     if outcome is not None and outcome.state == "done":
-        assert ("stay" in outcome.words) == bool(left)
+        assert ("remain" in outcome.words) == bool(left)
         counts = outcome.report.get("counts", {"skip": 0})
         assert counts["skip"] == len(left), outcome
     elif outcome is not None:
@@ -99,7 +99,8 @@ async def test_what_is_kept_at_the_new_place_stays_at_the_old_one() -> None:
     assert (forest.nodes["/from/db/host"].data, forest.nodes["/to/db/host"].data) == (b"db1", b"other")
     assert outcome.state == "done"
     assert outcome.words == (
-        "Moved 1 znode to /to. 3 znodes stay at /from: 1 exists there with other data, 2 are above a znode that stays."
+        "Moved 1 znode to /to. 3 znodes remain at /from: 1 exists at the "
+        "destination with different data, 2 are ancestors of a remaining znode."
     )
     assert outcome.report == {
         "counts": {"moved": 1, "skip": 3},
@@ -114,7 +115,10 @@ async def test_a_move_of_nothing_at_all_has_failed() -> None:
     forest.plant("/to", b"2")
     outcome = await move(forest, existing="skip").run()
     assert (outcome.state, outcome.problem and outcome.problem.code) == ("failed", "exists")
-    assert outcome.words == "Moved 0 znodes to /to. 1 znode stays at /from: 1 exists there with other data."
+    assert (
+        outcome.words
+        == "Moved 0 znodes to /to. 1 znode remains at /from: 1 exists at the destination with different data."
+    )
     assert forest.nodes["/from"].data == b"1"
 
 
@@ -125,7 +129,7 @@ async def test_as_many_are_copied_as_there_are(monkeypatch: pytest.MonkeyPatch) 
     await task._copy.look_ahead()
     forest.plant("/from/late")
     await task._copy.do()
-    assert task.told() == "Copied 2 of 2 znodes to /to; removed 0 at /from"
+    assert task.told() == "Copied 2 of 2 znodes to /to; deleted 0 at /from"
 
 
 def test_each_that_stays_is_counted_once() -> None:
@@ -136,6 +140,6 @@ def test_each_that_stays_is_counted_once() -> None:
     staying.keep("a/d", "locked")
     assert len(staying) == 5 and "" in staying and "e" not in staying
     assert (
-        staying.words()
-        == "1 exists there with other data, 1 is ephemeral, 1 may not be read, 2 are above a znode that stays"
+        staying.words() == "1 exists at the destination with different data, 1 is ephemeral, "
+        "1 is unreadable, 2 are ancestors of a remaining znode"
     )

@@ -20,11 +20,11 @@ def judged(old: Znode | None, new: Znode | None, parent: int = 30, path: str = "
 @pytest.mark.parametrize(
     ("new", "words"),
     [
-        ({"mzxid": 19, "version": 2}, "written at zxid 0x14, and is now another one, of zxid 0x13"),
-        ({"czxid": 9, "mzxid": 9, "version": 0}, "another one, of zxid 0x9"),
-        ({"mtime": 2_001}, "another one, of zxid 0x14"),
-        ({"ctime": 999, "mtime": 2_000}, "another one"),
-        ({"version": 4}, "another one"),
+        ({"mzxid": 19, "version": 2}, "written at zxid 0x14, and is now a different znode at zxid 0x13"),
+        ({"czxid": 9, "mzxid": 9, "version": 0}, "a different znode at zxid 0x9"),
+        ({"mtime": 2_001}, "a different znode at zxid 0x14"),
+        ({"ctime": 999, "mtime": 2_000}, "a different znode"),
+        ({"version": 4}, "a different znode"),
     ],
 )
 def test_a_znode_that_is_older_or_another_at_the_same_zxid_is_a_loss(new: dict[str, int], words: str) -> None:
@@ -48,7 +48,7 @@ def test_whatever_clients_do_is_none(new: dict[str, int]) -> None:
 
 def test_a_znode_that_is_gone_left_its_parent_a_later_zxid_or_was_never_deleted() -> None:
     assert judged(A, None, parent=11) == ""
-    assert "deleted, though nothing in the tree shows a deletion" in judged(A, None, parent=9)
+    assert "missing, with no evidence of a deletion" in judged(A, None, parent=9)
     assert judged(A, None, path="/elsewhere/a") == "", "its parent is gone too, and is judged itself"
 
 
@@ -61,4 +61,4 @@ def test_the_highest_is_named_and_the_others_are_counted() -> None:
     older = msgspec.structs.replace(A, mzxid=1)
     differences = [Difference(path, A, older) for path in ("/b/c", "/d", "/b", "/e/f")]
     found = rewound(differences, lambda path: None)
-    assert found is not None and "shown: /b was" in found.message and found.message.endswith("true of 3 more.")
+    assert found is not None and "seen: /b was" in found.message and found.message.endswith("(3 more affected).")

@@ -126,7 +126,7 @@ def test_status_is_what_the_session_says_while_the_quorum_holds() -> None:
 
 
 def test_status_says_that_changes_are_not_recorded_unless_there_is_something_worse() -> None:
-    world, full = World(lab=False), Problem("not-recorded", "Changes are not recorded: no space left on device.")
+    world, full = World(lab=False), Problem("not-recorded", "Changes are not being recorded: no space left on device.")
     before = stamp(world, "status")
     world.cluster_state.recorded(full)
     assert world.value("status").problem == full and stamp(world, "status") > before

@@ -417,7 +417,7 @@ def test_a_persistent_znode_in_the_labs_election_is_told_of_everywhere() -> None
     assert list(world.stage.nodes) == ["node-1", unheld, "node-2"]
     assert unheld not in {lane.id for lane in world.value("timeline").lanes}, "it is no process"
     assert world.value(f"znode?path={quote(unheld, safe='')}").summary == (
-        "2nd in line in the election at /election. No session owns it, so it stays when its client has gone."
+        "2nd in line in the election at /election. It is not ephemeral, so it remains after its client exits."
     )
     (loss,) = world.value(f"session?id={hexadecimal(world.sessions['node-1'])}").losses
     assert (loss.heir, loss.words.partition(": ")[2]) == (

@@ -32,11 +32,11 @@ def test_a_candidate_says_whose_it_is_and_where_it_stands() -> None:
     assert third.summary == "node-3's candidacy in the election at /election; 3rd in line."
     assert (third.holder, third.group, third.leads, third.sequential) == ("node-3", "/election", False, True)
     first = look(world, "/election/c_0000000000")
-    assert first.summary == "node-1's candidacy in the election at /election; it leads."
+    assert first.summary == "node-1's candidacy in the election at /election; it is the leader."
     assert first.leads
     entry = look(world, world.entries["node-2"])
     assert entry.summary == (
-        "node-2's entry in the registry at /service_registry: it says that node-2 is at http://127.0.0.1:9000."
+        "node-2's entry in the registry at /service_registry, with the address http://127.0.0.1:9000."
     )
     assert look(world, "/election").summary == (
         "An election (course) with 4 candidates. Recognised by the names of its znodes. The lowest number leads."
@@ -67,16 +67,16 @@ def test_the_fields_in_words() -> None:
         )
     )
     assert said == {
-        "czxid": "Transaction 3 of the ensemble's epoch 5 created it.",
-        "ctime": "When it was created, by the clock of the server that led the ensemble.",
-        "mzxid": "Transaction 1 of the ensemble's epoch 6 was the last to write its data.",
-        "mtime": "When its data were last written, 1 hour after it was created.",
-        "pzxid": "Transaction 9 of the ensemble's epoch 6 was the last to create or delete a child of it.",
-        "version": "Its data have been written 7 times since it was created.",
+        "czxid": "Transaction 3 of epoch 5 created this znode.",
+        "ctime": "Creation time, by the leader's clock.",
+        "mzxid": "Transaction 1 of epoch 6 last modified the data.",
+        "mtime": "Time of the last data change, 1 hour after creation.",
+        "pzxid": "Transaction 9 of epoch 6 last created or deleted a child.",
+        "version": "The data has been written 7 times since creation.",
         "cversion": "Children have been created or deleted 5 times: 4 created, 1 deleted.",
-        "aversion": "Its access rules have been set once since it was created.",
-        "ephemeralOwner": "0: no session owns it. It is persistent, a container or a TTL znode; ZooKeeper does "
-        "not say which.",
+        "aversion": "The ACL has been set once since creation.",
+        "ephemeralOwner": "0: not owned by a session. It is a persistent, container or TTL znode; ZooKeeper does "
+        "not report which.",
         "dataLength": "It has 1,234 bytes.",
         "numChildren": "It has 3 children.",
     }
@@ -85,18 +85,17 @@ def test_the_fields_in_words() -> None:
 @pytest.mark.parametrize(
     ("owner", "holder", "said"),
     [
-        (0x2A, "node-4", "Ephemeral: it belongs to session 0x2a (node-4), and is deleted when that session ends."),
+        (0x2A, "node-4", "Ephemeral: owned by session 0x2a (node-4), and deleted when that session closes or expires."),
         (
             0x2A,
             "",
-            "Ephemeral: it belongs to session 0x2a (a session of which Zooscope knows only the id), "
-            "and is deleted when that session ends.",
+            "Ephemeral: owned by session 0x2a (unknown client), and deleted when that session closes or expires.",
         ),
-        (CONTAINER_OWNER, "", "Container: ZooKeeper deletes it some time after its last child is gone."),
+        (CONTAINER_OWNER, "", "Container: ZooKeeper deletes it some time after its last child is deleted."),
         (
             -(1 << 56) | 48_000,
             "",
-            "TTL: ZooKeeper deletes it when it has no children and nobody has written it for 48 s.",
+            "TTL: ZooKeeper deletes it after 48 s without children or writes.",
         ),
     ],
 )
@@ -109,7 +108,7 @@ def test_a_locked_znode_says_so_and_nothing_else() -> None:
     world.tree.apply({"/secret": Kept(locked=True)})
     locked = look(world, "/secret")
     assert locked.locked and locked.stat is None and locked.data == ""
-    assert "may not read" in locked.summary
+    assert "no read access" in locked.summary
 
 
 def test_data_that_was_read_on_demand_is_shown() -> None:

@@ -24,17 +24,17 @@ others = st.builds(Ace, st.sampled_from(["world", "ip", "auth", "sasl", "x509", 
 @pytest.mark.parametrize(
     ("scheme", "id", "perms", "sentence"),
     [
-        ("world", "anyone", "cdrwa", "Anyone may do everything."),
-        ("world", "anyone", "r", "Anyone may read."),
-        ("digest", "bob:x", "rw", "User bob, by password, may read and write."),
-        ("digest", "nonsense", "r", "A user by password may read."),
-        ("ip", "10.0.0.1", "cdr", "Everybody from address 10.0.0.1 may create children, delete children and read."),
-        ("sasl", "ann", "a", "User ann, by SASL, may administer."),
-        ("auth", "", "r", "The creator of this ACL may read."),
-        ("x509", "CN=a", "r", "Everybody with a certificate for CN=a may read."),
-        ("world", "anyone", "", "Anyone may do nothing."),
-        ("custom", "x", "r", "x of scheme custom may read."),
-        ("super", "", "r", "The superuser may read."),
+        ("world", "anyone", "cdrwa", "Anyone has all permissions."),
+        ("world", "anyone", "r", "Anyone can read."),
+        ("digest", "bob:x", "rw", "User bob (digest) can read and write."),
+        ("digest", "nonsense", "r", "A digest user can read."),
+        ("ip", "10.0.0.1", "cdr", "Any client at 10.0.0.1 can create children, delete children and read."),
+        ("sasl", "ann", "a", "User ann (SASL) can administer."),
+        ("auth", "", "r", "The creator of this ACL can read."),
+        ("x509", "CN=a", "r", "Certificate CN=a can read."),
+        ("world", "anyone", "", "Anyone has no permissions."),
+        ("custom", "x", "r", "x (custom) can read."),
+        ("super", "", "r", "The superuser can read."),
     ],
 )
 def test_schemes_in_words(scheme: str, id: str, perms: str, sentence: str) -> None:
@@ -66,7 +66,7 @@ def test_a_mask_that_can_mean_two_digests_or_none_is_refused(ace: Ace, secret: s
     user = ace.id.rpartition(":")[0]
     other = Ace("digest", f"{user}:{secret}", "r")
     present = [ace, other] if other.id != ace.id else []
-    with pytest.raises(BadAcl, match="Entry 1"):
+    with pytest.raises(BadAcl, match="ACL entry 1"):
         unmasked([masked(ace)], present)
     with pytest.raises(BadAcl, match="password"):
         unmasked([masked(ace)], [Ace("digest", f"{user}:x", "r")])  # as a server tells it that hides it itself

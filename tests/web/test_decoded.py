@@ -101,7 +101,7 @@ async def test_bodies_that_are_none(viewer: Person, decoders: Decoders, body: ob
 
 async def test_a_decoder_that_is_none_is_told(viewer: Person, decoders: Decoders) -> None:
     found = (await viewer.post("/api/decode", {"data": A, "as": "cobol"})).json()
-    assert (found["text"], found["warning"]) == ("a", "There is no decoder with this name.")
+    assert (found["text"], found["warning"]) == ("a", "Unknown decoder.")
 
 
 async def test_too_many_are_told(viewer: Person, hub: FakeHub, decoders: Decoders) -> None:
@@ -133,5 +133,5 @@ async def test_a_text_is_written_in_the_encoding_it_was_read_in(viewer: Person, 
     assert written.json() == {"data": base64.b64encode("北京".encode("gbk")).decode()}
     refused = await viewer.post("/api/encode", {"text": "a\nb😀", "as": "text-gbk"})
     assert refused.status_code == 400
-    assert refused.json()["problem"]["message"] == "GBK does not have the character in line 2, column 2."
+    assert refused.json()["problem"]["message"] == "The character at line 2, column 2 cannot be encoded in GBK."
     assert (await viewer.post("/api/encode", {"text": "a", "as": "gzip"})).status_code == 400

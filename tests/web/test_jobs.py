@@ -83,12 +83,12 @@ async def upload(person: Person, address: str, text: bytes, **headers: str) -> A
 
 async def test_an_operator_deletes_a_subtree(operator: Person, hub: Forest) -> None:
     job = await finished(operator, "/api/jobs/delete", DELETE)
-    assert (job["state"], job["words"]) == ("done", "Removed all 8 znodes.")
+    assert (job["state"], job["words"]) == ("done", "Deleted all 8 znodes.")
     assert (job["done"], job["total"], job["kind"], job["who"]) == (8, 8, "subtree.delete", "operator")
     assert job["ended"] >= job["begun"] and hub.below("/a") == []
     [row] = await audit_rows()
     assert (row.action, row.target, row.result, row.code) == ("subtree.delete", "/a", "ok", "")
-    assert json.loads(row.response) == {"job": job["id"], "words": job["words"]}
+    assert json.loads(row.response) == {"job": job["id"], "message": job["words"]}
     assert json.loads(row.parameters) == {"path": "/a", "znodes": 8, "cap": 8}
 
 
@@ -178,7 +178,7 @@ async def test_a_job_is_cancelled_between_steps(operator: Person, hub: Forest) -
     await asyncio.sleep(0.1 * SCALE)  # its worker looks every 0.01 s
     gate.set()
     job = await ended(operator, ident)
-    assert (job["state"], job["words"]) == ("cancelled", "Removed 4 of 8 znodes. Then it was cancelled.")
+    assert (job["state"], job["words"]) == ("cancelled", "Deleted 4 of 8 znodes before the job was canceled.")
     assert (job["done"], len(hub.below("/a"))) == (4, 4)
     [row] = await audit_rows()
     assert (row.result, row.code) == ("failed", "cancelled")
@@ -189,7 +189,7 @@ async def test_a_lost_step_is_unknown_and_looked_after(operator: Person, hub: Fo
     job = await finished(operator, "/api/jobs/delete", DELETE)
     assert job["state"] == "unknown" and job["problem"]["code"] == "unknown"
     assert job["words"] == (
-        "Removed 2 of 8 znodes. The result of 2 more is not known. 4 znodes are at and below /a now."
+        "Deleted 2 of 8 znodes. The outcome for 2 more is unknown. /a now has 4 znodes, including itself."
     )
     [row] = await audit_rows()
     assert (row.result, row.code) == ("unknown", "unknown")
@@ -198,7 +198,7 @@ async def test_a_lost_step_is_unknown_and_looked_after(operator: Person, hub: Fo
 async def test_a_refusal_ends_it_with_what_was_done(operator: Person, hub: Forest) -> None:
     hub.denied = lambda op: op.path == "/a/b/d"
     job = await finished(operator, "/api/jobs/delete", DELETE)
-    assert (job["state"], job["problem"]["code"], job["words"]) == ("failed", "acl-denied", "Removed 5 of 8 znodes.")
+    assert (job["state"], job["problem"]["code"], job["words"]) == ("failed", "acl-denied", "Deleted 5 of 8 znodes.")
 
 
 async def test_what_nobody_foresaw_is_unknown(operator: Person, hub: Forest) -> None:
@@ -221,14 +221,14 @@ async def test_the_job_of_a_process_that_ended_is_found_out(operator: Person, hu
         done=3,
         worker="gone",
         cluster=HERE,
-        message="Removed 3 of 8 znodes",
+        message="Deleted 3 of 8 znodes",
         last_seen_at=timezone.now() - job_rows.LOST_AFTER - timedelta(seconds=1),
     )
     alive = await Job.objects.acreate(
         kind="subtree.copy", user="ann", path="/a", parameters="{}", worker="other", cluster=HERE
     )
     found = {each["id"]: each for each in (await operator.browser.get("/api/jobs")).json()["jobs"]}
-    assert found[str(job.pk)]["state"] == "unknown" and found[str(job.pk)]["words"] == "Removed 3 of 8 znodes"
+    assert found[str(job.pk)]["state"] == "unknown" and found[str(job.pk)]["words"] == "Deleted 3 of 8 znodes"
     assert found[str(job.pk)]["problem"]["code"] == "unknown" and found[str(alive.pk)]["state"] == "running"
     [row] = await audit_rows()
     assert (row.result, row.code) == ("unknown", "unknown")
@@ -273,7 +273,7 @@ async def test_a_job_waits_for_its_turn_and_can_be_cancelled_meanwhile(
         cancelled = await ended(operator, second)
         assert (cancelled["state"], hub.steps) == ("cancelled", [])
         waiting = (await operator.browser.get(f"/api/jobs/{first}")).json()["job"]
-        assert (waiting["state"], waiting["words"]) == ("running", "Waiting for its turn")
+        assert (waiting["state"], waiting["words"]) == ("running", "Queued")
     assert (await ended(operator, first))["state"] == "done"
 
 
@@ -295,7 +295,7 @@ async def test_only_ones_own_jobs_are_seen(operator: Person, viewer: Person, hub
     assert (response.status_code, problem(response)) == (404, "no-such-job")
     assert problem(await viewer.post(f"/api/jobs/{job['id']}/cancel")) == "no-such-job"
     compared = await finished(viewer, "/api/jobs/compare", {"left": "/a", "right": "/copy"})
-    assert compared["words"] == "Both are the same: 8 znodes."
+    assert compared["words"] == "No differences in 8 znodes."
     assert [row.action for row in await audit_rows()] == ["subtree.copy"]
     assert len((await operator.browser.get("/api/jobs")).json()["jobs"]) == 2, "who reads the audit log sees all"
     for unknown in (uuid4(), "x", "1", "%00", "a" * 36):
@@ -332,7 +332,7 @@ async def test_an_export_is_imported_again(operator: Person, hub: Forest) -> Non
     compared = await ended(
         operator, (await upload(operator, "/api/jobs/compare-file?path=/a", text)).json()["job"]["id"]
     )
-    assert compared["words"] == "Both are the same: 8 znodes."
+    assert compared["words"] == "No differences in 8 znodes."
     methods = [(row.action, row.result) for row in await audit_rows()]
     assert methods == [("subtree.export", "ok"), ("subtree.delete", "ok"), *[("subtree.import", "ok")] * 2]
     imported = json.loads((await audit_rows())[-1].parameters)
@@ -458,7 +458,7 @@ async def test_an_export_goes_where_it_was_unless_a_path_is_given(
     job = await ended(operator, (await upload(operator, "/api/jobs/import", text)).json()["job"]["id"])
     assert (job["state"], job["path"], job["parameters"]["path"]) == ("done", "/a/b", "/a/b") and "/a/b/c" in hub.nodes
     answer = await upload(operator, "/api/jobs/import", b"/a=b=c\n")
-    assert answer.json()["problem"]["message"] == "This file does not say where its znodes were."
+    assert answer.json()["problem"]["message"] == "This file does not record its original path."
     assert "Line 1: " in (await upload(operator, "/api/jobs/import", b"{}\n")).json()["problem"]["message"]
 
 

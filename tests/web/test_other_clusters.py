@@ -85,7 +85,7 @@ async def test_what_cannot_be_changed_or_seen_is_refused(operator: Person, clust
     response = await operator.post("/api/jobs/copy", {**COPY, "cluster": cluster})
     assert problem(response) == code
     words = response.json()["problem"]["message"]
-    assert code != "bad-request" or words == "There is no other cluster with this name that you may see."
+    assert code != "bad-request" or words == "The destination cluster does not exist, or you do not have access to it."
     assert not await AuditEntry.objects.aexists()
 
 
@@ -108,7 +108,7 @@ async def test_a_copy_into_itself_through_another_entry_ends(
     hub.page = 1
     monkeypatch.setattr("dashboard.jobs.context.MOST_OPS", 1)
     job = await finished(operator, "/api/jobs/copy", {**COPY, "to": "/a/b/c/x"})
-    assert job["state"] == "failed" and "grows while it is copied" in job["problem"]["message"]
+    assert job["state"] == "failed" and "keeps growing during the copy" in job["problem"]["message"]
     assert len(hub.nodes) < 40
 
 

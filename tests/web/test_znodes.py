@@ -241,7 +241,7 @@ async def test_another_znode_of_the_same_name_is_not_deleted(operator: Person, h
     hub.outcomes = {"znode.mark": {"stat": {"czxid": "0x1a"}}, "znode.delete": {"path": "/a", "zxid": "0x6"}}
     response = await operator.send("delete", f"{A}&version=0&czxid=0x19")
     assert (response.status_code, problem(response)) == (409, "wrong-version")
-    assert "another one was created" in response.json()["problem"]["message"] and not hub.asked_for("znode.delete")
+    assert "deleted and re-created" in response.json()["problem"]["message"] and not hub.asked_for("znode.delete")
     for seen in ("0x1a", "0x001a", ""):
         assert (await operator.send("delete", f"{A}&version=0&czxid={seen}")).status_code == 200
     assert hub.asked_for("znode.delete") == [{"path": "/a", "version": 0}] * 3
@@ -365,7 +365,7 @@ async def test_a_znode_is_read_without_anybodys_digest(viewer: Person, hub: Fake
     assert [entry["id"] for entry in read["acl"]] == ["anyone", "bob:•••"]
     acl = (await viewer.browser.get("/api/acl?path=%2Fa")).json()
     assert acl["aversion"] == 1 and acl["acl"] == read["acl"]
-    assert acl["acl"][1]["words"] == "User bob, by password, may read."
+    assert acl["acl"][1]["words"] == "User bob (digest) can read."
 
 
 async def test_what_is_not_there(viewer: Person, hub: FakeHub) -> None:

@@ -94,7 +94,7 @@ class CommandClient:
         why = f" {status.problem.message}" if status.problem is not None else ""
         what = "nothing could be read" if reading else "nothing was done"
         if status.state == "no-quorum":
-            does = "answers nothing" if reading else "accepts no changes"
+            does = "cannot serve reads" if reading else "cannot accept writes"
             raise Refused(
                 "no-quorum",
                 f"The ensemble {does} now, so {what}.{why}",
@@ -102,11 +102,11 @@ class CommandClient:
             )
         if status.state == "read-only":
             text = f"Zooscope is connected to {where}, which has no quorum and is read-only, so nothing was done."
-            raise Refused("read-only", text, "Changes are possible again as soon as there is a quorum.")
+            raise Refused("read-only", text, "Try again when the ensemble has a quorum.")
         raise Refused(
             "not-live",
-            f"Zooscope has no live connection to {where}, so {what}.{why}",
-            "Try again when the page says LIVE.",
+            f"Zooscope is not connected to {where}, so {what}.{why}",
+            "Try again when Zooscope has reconnected.",
         )
 
     async def read(self, *requests: Sent, deadline: float = PREPARE) -> list[Answer | ZooKeeperError]:
@@ -119,14 +119,14 @@ class CommandClient:
         except TimeoutError:
             raise Refused(
                 "not-live",
-                f"{self.session.server} did not answer within {deadline:g} s: nothing was done.",
-                "Try again when the page says LIVE.",
+                f"{self.session.server} did not respond within {deadline:g} s: nothing was done.",
+                "Try again when Zooscope has reconnected.",
             ) from None
         if any(isinstance(reply, ZooKeeperError) and reply.code in UNSURE for reply in replies):
             raise Refused(
                 "not-live",
                 f"The connection to {self.session.server} was lost: nothing was done.",
-                "Try again when the page says LIVE.",
+                "Try again when Zooscope has reconnected.",
             )
         return replies
 
@@ -143,7 +143,7 @@ class CommandClient:
         except TimeoutError:
             raise Refused(
                 "unknown",
-                f"{server} did not answer within {CHANGE:g} s: the change may or may not have happened.",
+                f"{server} did not respond within {CHANGE:g} s: the change may or may not have happened.",
                 "Check the current state before you try again.",
             ) from None
         except ZooKeeperError as refusal:
@@ -151,7 +151,7 @@ class CommandClient:
                 raise
             raise Refused(
                 "unknown",
-                f"The connection to {server} was lost before it answered: the change may or may not have happened.",
+                f"The connection to {server} was lost before it responded: the change may or may not have happened.",
                 "Check the current state before you try again.",
             ) from None
         if who := ASKER.get():
@@ -247,10 +247,12 @@ def _reject_quota_write(request: Sent) -> None:
 def too_large(length: int, refusing: Sequence[str]) -> Refused:
     """``refusing``: the servers that do not accept this length; empty if no server has answered."""
     why = (
-        f"{' and '.join(sorted(refusing))} would refuse it" if refusing else "no server says whether it would accept it"
+        f"{' and '.join(sorted(refusing))} would reject it"
+        if refusing
+        else "no server confirmed that it accepts this size"
     )
     return Refused(
         "too-large",
-        f"The request would have {length:,} bytes, and {why} (jute.maxbuffer). It was not sent.",
+        f"The request would be {length:,} bytes, and {why} (jute.maxbuffer). It was not sent.",
         "Split the data over several znodes, or raise jute.maxbuffer on every server and client.",
     )

@@ -163,7 +163,7 @@ def _accepting(accept: Callable[[], bool]) -> Handler:
     async def answer(asked: dict[str, Any]) -> Message:
         only(asked)
         if not accept():
-            words = "There is nothing to accept: as far as Zooscope knows, the ensemble has lost no changes."
+            words = "There is nothing to accept: Zooscope has not detected any lost changes."
             raise Refused("invalid-state", words)
         return Message()
 
@@ -187,14 +187,14 @@ class Dispatcher:
         except (Refused, LabError) as refused:
             problem = refused.problem
         except TimeoutError:
-            words = f"There was no answer within {deadline:g} s: the action may or may not have happened."
+            words = f"No response within {deadline:g} s: the action may or may not have happened."
             problem = Problem("unknown", words, "Check the current state before you try again.")
         except Exception:
             logger.exception("%s failed", call.method)
             problem = Problem(
                 "unknown",
-                "Zooscope failed while it did this: the action may or may not have happened.",
-                "Zooscope's log has the details.",
+                "Internal error: the action may or may not have happened.",
+                "See the Zooscope log for details.",
             )
         logger.info("%s by %s: %s", printable(call.method), printable(call.by), problem.code)
         return Result(call.id, problem=problem)
@@ -203,8 +203,8 @@ class Dispatcher:
         if call.method in ALLOWED and not self._allowed:
             raise Refused(
                 "not-permitted",
-                "This Zooscope was started without --allow-changes, so it changes nothing on the cluster.",
-                "Whoever runs Zooscope can start it with --allow-changes.",
+                "This cluster is read-only because Zooscope was started without --allow-changes.",
+                "An administrator can restart it with --allow-changes.",
             )
         if call.method in self._calls:
             params = {**call.params, "by": printable(call.by)} if call.method in BY else call.params
@@ -215,5 +215,5 @@ class Dispatcher:
             return begun
         if call.method not in METHODS:
             known = ", ".join((*METHODS, *self._calls, *self._scenarios))
-            raise Refused("no-such-method", f"There is no action {call.method[:80]!r}.", f"There are: {known}.")
+            raise Refused("no-such-method", f"Unknown action {call.method[:80]!r}.", f"Available actions: {known}.")
         return await self._lab.carry_out(call)

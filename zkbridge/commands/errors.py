@@ -57,7 +57,7 @@ def explain(error: int, change: Change, path: str, now: FoundAfterwards) -> Refu
         return _wrong_version(change, where, now.znode)
     if error == NODE_EXISTS:
         if path != change.path:
-            return Refused("exists", f"Somebody else has just created {where}, so nothing was done.", "Try again.")
+            return Refused("exists", f"Another client just created {where}. Nothing was changed.", "Try again.")
         return Refused("exists", f"{where} already exists.", "Choose another name, or edit the existing znode.")
     if error == NO_NODE:
         if isinstance(change, Create):
@@ -80,17 +80,17 @@ def explain(error: int, change: Change, path: str, now: FoundAfterwards) -> Refu
         return Refused(
             "ephemeral-parent",
             f"{short(parent)} is an ephemeral znode{owner}, and ephemeral znodes cannot have children.",
-            "Create it below a znode of another kind.",
+            "Choose a parent that is not ephemeral.",
         )
     if error == INVALID_ACL:
         return Refused(
             "bad-acl",
-            f"The ensemble does not accept this ACL for {where}.",
-            "Each entry needs a scheme that the servers know (world, auth, digest, ip, x509, sasl) and "
-            "an id that fits the scheme. 'auth' works only if the session has an identity.",
+            f"ZooKeeper rejected the ACL for {where} as invalid.",
+            "Each entry needs a scheme that the servers support (world, auth, digest, ip, x509, sasl) and a "
+            "valid id for that scheme. 'auth' requires an authenticated session.",
         )
     if error == NOT_HERE:
-        return Refused("not-permitted", f"Nobody can create {where} with Zooscope.", "Choose another path.")
+        return Refused("not-permitted", f"{where} cannot be created through Zooscope.", "Choose another path.")
     if error == UNIMPLEMENTED and isinstance(change, Create):
         return _unsupported(change)
     return _refused(error, where)
@@ -114,7 +114,7 @@ def _wrong_version(change: Change, where: str, now: Znode | None) -> Refused:
 def _versions(asked: int, now: int | None) -> str:
     """It may never have been at the version that somebody named."""
     if now is None:
-        return f"is not at version {asked}: it has another version now"
+        return f"is not at version {asked}"
     if ahead(now, asked) < 0:
         return f"is not at version {asked}: it is at version {now}"
     return f"is no longer at version {asked}: it is at version {now}"
@@ -128,8 +128,11 @@ def _denied(change: Change, path: str, identities: Identities) -> Refused:
 
 def denied(missing: str, path: str, identities: Identities) -> Refused:
     """Says that the ACL of ``path`` does not give the bridge the permission ``missing``."""
-    text = f"The ACL of {short(path)} does not give Zooscope the permission '{missing}'. {identity(identities)}"
-    hint = "Use a client with this permission, or give Zooscope an identity with it: see docs/operations/clusters.md."
+    text = f"The ACL of {short(path)} does not grant Zooscope the '{missing}' permission. {identity(identities)}"
+    hint = (
+        "Use a client that has this permission, or configure credentials for Zooscope (see "
+        "docs/operations/clusters.md)."
+    )
     return Refused("acl-denied", text, hint)
 
 
@@ -141,21 +144,18 @@ def may_be_super(identities: Identities) -> bool:
 def identity(identities: Identities) -> str:
     """A sentence with the identities of the bridge. Of digests only the user is shown."""
     if identities is None:
-        return "ZooKeeper before version 3.7 does not say which identity Zooscope has."
+        return "ZooKeeper versions before 3.7 do not report Zooscope's identity."
     known = [f"{scheme}:{name.partition(':')[0] if scheme == 'digest' else name}" for scheme, name in identities]
-    return f"ZooKeeper knows Zooscope as {' and '.join(known[:8]) or 'nobody in particular'}."
+    return f"Zooscope is authenticated as {' and '.join(known[:8]) or 'anonymous'}."
 
 
 def _unsupported(change: Create) -> Refused:
     if change.kind == "ttl":
-        text = (
-            "The ensemble cannot create TTL znodes, because its extended types are off "
-            "(zookeeper.extendedTypesEnabled)."
-        )
-        return Refused("unsupported", text, f"Choose another kind. {ZOO_CFG}")
+        text = "TTL znodes are disabled on this ensemble (zookeeper.extendedTypesEnabled)."
+        return Refused("unsupported", text, f"Choose another type. {ZOO_CFG}")
     return Refused(
         "unsupported",
-        f"The server cannot create znodes of kind '{change.kind}'.",
+        f"The server does not support znodes of type '{change.kind}'.",
         "Containers need ZooKeeper 3.5.1 or newer, and TTL znodes need 3.5.4.",
     )
 
@@ -165,39 +165,39 @@ def _refused(error: int, where: str) -> Refused:
     if error in (SESSION_EXPIRED, SESSION_MOVED):
         return Refused(
             "not-live",
-            f"Zooscope's session has ended or moved to another server ({name}), so nothing was done.",
-            "Try again when the page says LIVE.",
+            f"Zooscope's session expired or moved to another server ({name}). Nothing was changed.",
+            "Try again when Zooscope has reconnected.",
         )
     if error == NOT_READ_ONLY:
         return Refused(
             "read-only",
-            "The server has no quorum and is read-only, so nothing was done.",
-            "Changes are possible again as soon as there is a quorum.",
+            "The server has lost quorum and is read-only. Nothing was changed.",
+            "Try again when the ensemble has a quorum.",
         )
     if error == QUOTA_EXCEEDED:
         return Refused(
             "invalid-state",
-            f"A quota above {where} is used up ({name}), so nothing was done.",
-            "Delete something below it, or raise the quota.",
+            f"A quota on an ancestor of {where} is exceeded ({name}). Nothing was changed.",
+            "Delete znodes under the quota path, or raise the quota.",
         )
     if error == THROTTLED_OP:
-        return Refused("invalid-state", f"The server is overloaded ({name}), so nothing was done.", "Try again later.")
+        return Refused("invalid-state", f"The server is overloaded ({name}). Nothing was changed.", "Try again later.")
     if error == EPHEMERAL_ON_LOCAL_SESSION:
         return Refused(
             "unsupported",
             f"Zooscope's session is a local session, and local sessions cannot own ephemeral znodes ({name}).",
-            "Choose another kind, or set localSessionsUpgradingEnabled=true on the servers.",
+            "Choose another type, or set localSessionsUpgradingEnabled=true on the servers.",
         )
     if error == BAD_ARGUMENTS:
         return Refused(
             "bad-request",
-            f"The server does not accept this for {where} ({name}).",
-            "Check the path, the kind and the TTL.",
+            f"The server rejected the arguments for {where} ({name}).",
+            "Check the path, type and TTL.",
         )
     return Refused(
         "failed",
-        f"The ensemble refused to change {where}: {name}. Nothing was done.",
-        "The servers' logs may say more.",
+        f"ZooKeeper rejected the change to {where}: {name}. Nothing was changed.",
+        "Check the server logs.",
     )
 
 

@@ -122,7 +122,7 @@ class HistoryCommand:
         check(wanted.path)
         before = _place(wanted.before, 0)
         if before is None:
-            raise Refused("bad-request", "The subtree needs the change before which it is wanted.")
+            raise Refused("bad-request", "'before' must be the id or zxid of a change.")
         found = await self._recorder.read_subtree(ReadSubtree(wanted.path, before, wanted.after))
         znodes = [znode for znode in found.znodes if not self._hidden.hides(znode.path)]
         await self._check({znode.path for znode in znodes})
@@ -133,12 +133,12 @@ class HistoryCommand:
         wanted = read_params(params, protocol.ReadDifferences)
         check(wanted.path)
         if not 0 <= wanted.since <= wanted.until <= 1e15:
-            raise Refused("bad-request", "The first moment must come before the second one.")
+            raise Refused("bad-request", "The start time must be before the end time.")
         question = ReadDifferences(wanted.path, int(wanted.since), int(wanted.until), wanted.after)
         found = await self._recorder.read_differences(question)
         if wanted.since < found.since:
-            words = "The history begins after the first of these moments."
-            raise Refused("bad-request", words, "Choose a later one.")
+            words = "The start time is before the beginning of the history."
+            raise Refused("bad-request", words, "Choose a later start time.")
         pairs = [
             (path, then, now)
             for then, now in found.pairs
@@ -156,8 +156,8 @@ class HistoryCommand:
     async def _check(self, paths: Collection[Path]) -> None:
         """Raise `Refused` if it is not known now which of these znodes Zooscope may read."""
         if not await self._rights.checked(paths, CHECK_ALL):
-            words = "Zooscope cannot check now whether it may read these znodes."
-            raise Refused("not-live", words, "Try again when the page says LIVE.")
+            words = "Zooscope cannot verify its read access to these znodes right now."
+            raise Refused("not-live", words, "Try again when Zooscope has reconnected.")
 
     def _entry(self, znode: PastZnode, closed: Mapping[Path, int]) -> Entry:
         path, data, ephemeral = znode.path, znode.data, znode.kind == "ephemeral"
@@ -221,5 +221,5 @@ def _place(ident: str, whole: int) -> Place | None:
     found = _ID.fullmatch(ident)
     zxid = int(found[1] or found[2], 16) if found is not None else 0
     if found is None or zxid >= 1 << 63:
-        raise Refused("bad-request", "This is not the id of a change.", "Take 'id' or 'zxid' from an earlier answer.")
+        raise Refused("bad-request", "Invalid change id.", "Use an 'id' or 'zxid' from an earlier response.")
     return zxid, int(found[3], 16) if found[3] else whole

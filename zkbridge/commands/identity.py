@@ -95,10 +95,14 @@ class IdentityCommand:
                 await heard.ready.wait()
             if not session.connected:
                 why = session.problem.message if session.problem is not None else ""
-                raise Refused("acl-denied", f"No server accepts this user and password. {why}", "Check both.")
+                raise Refused(
+                    "acl-denied", f"No server accepted these credentials. {why}", "Check the username and password."
+                )
             yield ours.on(session)
         except TimeoutError:
-            raise Refused("not-live", "No server has opened a session for this.", "Try again soon.") from None
+            raise Refused(
+                "not-live", "Timed out opening a session for this identity.", "Try again in a few seconds."
+            ) from None
         finally:
             await session.close()
             trying.cancel()

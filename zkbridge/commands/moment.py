@@ -101,7 +101,7 @@ class MomentCommand:
     async def _read(self, wanted: ReadDirectory) -> PastDirectory:
         found = await self._recorder.read_directory(wanted)
         if wanted.at < found.since:
-            raise Refused("no-recording", "This moment is before the first recorded one.")
+            raise Refused("no-recording", "This time is before the beginning of the history.")
         return found
 
     def _tree(self, directories: Iterable[PastDirectory]) -> Tree:

@@ -51,7 +51,7 @@ def judge(change: Change, mark: Mark, now: Evidence) -> Verdict:
     if znode is None or mark.stat is None or not _same(znode, mark.stat):
         if znode is None and mark.stat is None and made_since(change.path, mark, now) == 0:
             return _not(f"{where} did not exist before, and does not exist now.")
-        return _open(f"{where} was deleted or created since then, so the result cannot be known.")
+        return _open(f"{where} was deleted or created after the request, so the outcome cannot be determined.")
     return _set(change, mark, znode) if isinstance(change, SetData) else _acl(change, mark.stat, znode, now.acl)
 
 
@@ -81,20 +81,22 @@ def _set(change: SetData, mark: Mark, znode: Znode) -> Verdict:
     where, before = short(change.path), mark.stat.version
     expected = before if change.version == -1 else change.version
     if znode.mzxid <= int(mark.zxid, 16):
-        return _not(f"{where} was not written since then. It has version {znode.version}.")
+        return _not(f"{where} has not been written since the request. It is at version {znode.version}.")
     writes = ahead(znode.version, expected)
     if ahead(before, expected) > 0 or writes <= 0:
-        return _not(f"{where} has version {znode.version}, and nobody has written it at version {expected} since then.")
+        return _not(
+            f"{where} is at version {znode.version}, and no write was applied to version {expected} after the request."
+        )
     if writes > 1:
         return _open(
             f"{where} was written {writes} times after version {expected}. The first of these writes may "
             "have been this one."
         )
     if znode.locked:
-        return _open(f"{where} was written once after version {expected}, but Zooscope may not read it.")
+        return _open(f"{where} was written once after version {expected}, but Zooscope cannot read it.")
     if znode.data == change.data:
-        return _yes(f"{where} has version {znode.version} and holds the new data.")
-    return _not(f"{where} has version {znode.version}, but holds other data.")
+        return _yes(f"{where} is at version {znode.version} and contains the new data.")
+    return _not(f"{where} is at version {znode.version}, but contains different data.")
 
 
 def _acl(change: SetAcl, before: Stat, znode: Znode, acl: list[Ace] | None) -> Verdict:
@@ -103,8 +105,8 @@ def _acl(change: SetAcl, before: Stat, znode: Znode, acl: list[Ace] | None) -> V
     changes = ahead(znode.aversion, expected)
     if ahead(before.aversion, expected) > 0 or changes <= 0:
         return _not(
-            f"The ACL of {where} has version {znode.aversion}, and nobody has changed it at version "
-            f"{expected} since then."
+            f"The ACL of {where} is at version {znode.aversion}, and no change was applied to version "
+            f"{expected} after the request."
         )
     if changes > 1:
         return _open(
@@ -117,8 +119,8 @@ def _acl(change: SetAcl, before: Stat, znode: Znode, acl: list[Ace] | None) -> V
             "it with the ACL that was sent."
         )
     if _entries(acl) == _entries(change.acl):
-        return _yes(f"The ACL of {where} has version {znode.aversion} and is the new one.")
-    return _not(f"The ACL of {where} has version {znode.aversion}, but it is not the one that was sent.")
+        return _yes(f"The ACL of {where} is at version {znode.aversion} and matches the request.")
+    return _not(f"The ACL of {where} is at version {znode.aversion}, but does not match the request.")
 
 
 def _delete(change: Delete, mark: Mark, now: Evidence) -> Verdict:
@@ -127,44 +129,48 @@ def _delete(change: Delete, mark: Mark, now: Evidence) -> Verdict:
     if before is None:
         if znode is None and made == 0:
             return _not(f"{where} did not exist before, and does not exist now.")
-        return _open(f"{where} did not exist just before. It may have been created and deleted since then.")
+        return _open(f"{where} did not exist before the request. It may have been created and deleted since.")
     if znode is not None and _same(znode, before):
         return _not(f"{where} still exists.")
     if change.version not in (-1, before.version):
         if ahead(before.version, change.version) > 0 and made == 0:
             return _not(
-                f"{where} is gone, but it already had version {before.version} before: somebody else deleted it."
+                f"{where} was already at version {before.version} before the request, so another client deleted it."
             )
-        return _open(f"{where} is gone, but it had version {before.version} before: others have changed it too.")
+        return _open(
+            f"{where} was deleted, but it was at version {before.version} before the request, so other clients "
+            "also changed it."
+        )
     if int(before.owner, 16):
-        return _open(f"{where} is gone, but it was ephemeral, so it may have ended with its session.")
-    again = " (a new one was created since then)" if znode is not None else ""
-    return _yes(f"{where} is gone{again}. It was deleted by this request, or by somebody else at the same time.")
+        return _open(f"{where} was deleted, but it was ephemeral and may have been removed with its session.")
+    again = " (and has since been re-created)" if znode is not None else ""
+    return _yes(f"{where} was deleted{again}, either by this request or concurrently by another client.")
 
 
 def _create(change: Create, mark: Mark, now: Evidence) -> Verdict:
     where, znode = short(change.path), now.znode
     if znode is None:
         if made_since(change.path, mark, now) == 0:
-            return _not(f"{where} does not exist, and nothing was created there since then.")
+            return _not(f"{where} does not exist, and nothing was created under its parent after the request.")
         return _open(
-            f"{where} does not exist. But others created znodes beside it since then, so it may have "
-            "existed for a while."
+            f"{where} does not exist, but siblings were created after the request, so it may have existed briefly."
         )
     if znode.czxid <= int(mark.zxid, 16):
-        return _not(f"{where} existed before.")
-    other = "its owner is another one" if znode.owner != _owner(change, mark) else ""
+        return _not(f"{where} existed before the request.")
+    other = "it has a different owner" if znode.owner != _owner(change, mark) else ""
     if not other and znode.version:
-        return _open(f"{where} was created and then written since then, so its first data are not known.")
+        return _open(f"{where} was created and then modified after the request, so its initial data is unknown.")
     if not other and not _may_hold(znode, change.data):
-        other = "it holds other data"
+        other = "it contains different data"
     if other and made_since(change.path, mark, now) == 1:
-        return _not(f"Somebody else created {where} since then: {other}.")
+        return _not(f"Another client created {where} after the request: {other}.")
     if other:
-        return _open(f"Somebody else created {where} since then: {other}. This request may have created it before.")
+        return _open(
+            f"Another client created {where} after the request: {other}. This request may have created it first."
+        )
     if znode.locked:
-        return _open(f"{where} was created since then, but Zooscope may not read it.")
-    return _yes(f"{where} exists and holds the data that were sent.")
+        return _open(f"{where} was created after the request, but Zooscope cannot read it.")
+    return _yes(f"{where} exists and contains the data that was sent.")
 
 
 def _sequential(change: Create, mark: Mark, now: Evidence) -> Verdict:
@@ -173,7 +179,7 @@ def _sequential(change: Create, mark: Mark, now: Evidence) -> Verdict:
     if paths is None:
         if now.parent is None and made_since(change.path, mark, now) == 0:
             return _not(f"The parent {short(parent_of(change.path))} does not exist.")
-        return _open(f"Too much has changed beside {where} since then to find it.")
+        return _open(f"Too many siblings of {where} changed after the request to identify it.")
     zxid, owner = int(mark.zxid, 16), _owner(change, mark)
     sure: list[Path] = []
     maybe: list[Path] = []
@@ -187,16 +193,18 @@ def _sequential(change: Create, mark: Mark, now: Evidence) -> Verdict:
         else:
             (maybe if znode.version or znode.locked else sure).append(path)
     if len(sure) == 1 and not maybe:
-        return _yes(f"It is {short(sure[0])}.")
+        return _yes(f"The request created {short(sure[0])}.")
     if sure or maybe:
-        return _open(f"It may be {short((sure + maybe)[0])}. {len(sure + maybe)} znodes look like it.")
+        return _open(f"The request may have created {short((sure + maybe)[0])}. {len(sure + maybe)} znodes match it.")
     if others == len(paths):
         return _not(
-            f"{len(paths)} znodes were created as {where} since then, and none of them is this one."
+            f"{len(paths)} znodes with the prefix {where} were created after the request, and none matches it."
             if paths
-            else f"Nothing was created as {where} since then."
+            else f"No znode with the prefix {where} was created after the request."
         )
-    return _open(f"Some znodes that were created beside {where} since then are gone, or have another name.")
+    return _open(
+        f"Some siblings of {where} that were created after the request have been deleted or have a different prefix."
+    )
 
 
 def _may_hold(znode: Znode, data: bytes) -> bool:
@@ -283,7 +291,7 @@ class OutcomeCommand:
         if left > 0:
             raise Refused(
                 "invalid-state",
-                "The session that sent this change may still be alive, so the change may still happen.",
+                "The session that sent this change may still be alive, so the change may still be applied.",
                 f"Try again in {left / 1000:.0f} s.",
             )
 
@@ -346,7 +354,7 @@ def _exists(reply: Answer | ZooKeeperError) -> bool:
 def _answer(reply: Answer | ZooKeeperError) -> Answer:
     """A server that refuses to tell says nothing of what there is."""
     if isinstance(reply, ZooKeeperError):
-        raise Refused("invalid-state", f"The ensemble does not answer this: {name_of(reply.code)}.", "Try again.")
+        raise Refused("invalid-state", f"The verification read failed: {name_of(reply.code)}.", "Try again.")
     return reply
 
 

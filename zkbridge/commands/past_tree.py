@@ -94,8 +94,8 @@ class PastTreeCommand:
         ):
             if count > most:
                 # Without the tree, nobody could tell what of the rest is public.
-                words = f"This time has {count:,} {what}, and a file can have {most:,}."
-                raise Refused("too-large", words, "Choose a shorter time." if what != "znodes" else "")
+                words = f"This time range has {count:,} {what}. The limit for a recording file is {most:,}."
+                raise Refused("too-large", words, "Choose a shorter time range." if what != "znodes" else "")
         verdicts = await self._judge(span, last)
         sessions = {row.session: hexadecimal(row.session) for row in (*span.tree, *span.rows) if row.session}
         names = {session: (self._called(key), self._name_sources(key)) for session, key in sessions.items()}

@@ -41,7 +41,7 @@ class SearchCommand:
     async def read(self, params: Params) -> Findings:
         asked = read_params(params, ReadSearch)
         if not 0 < asked.limit <= MOST:
-            raise Refused("bad-request", f"You can ask for 1 to {MOST:,} results.")
+            raise Refused("bad-request", f"The limit must be from 1 to {MOST:,}.")
         try:
             names, data = Query(asked.q, "path", asked.how), Query(asked.q, "data", asked.how)
         except BadTopic as bad:
@@ -115,7 +115,7 @@ class SearchCommand:
         absolute = self._asker.session.hosts.absolute
         (reply,) = await self._asker.read(MultiRead([absolute(path) for path in paths], preview=preview))
         if isinstance(reply, Exception):
-            raise Refused("failed", "The ensemble does not let Zooscope read the data now.", "Try again soon.")
+            raise Refused("failed", "Could not read the data from the ensemble.", "Try again in a few seconds.")
         data = [unpack(one).data if isinstance(one, bytes) else b"" for one in reply.value]
         async with self._turn:
             found = await asyncio.to_thread(list, in_data(query, data))

@@ -124,7 +124,7 @@ class Subtrees:
         asked = read_params(params, Names)
         check(asked.path)
         if not 0 < asked.limit <= MOST_NAMES:
-            raise Refused("bad-request", f"You can ask for 1 to {MOST_NAMES:,} names at a time.")
+            raise Refused("bad-request", f"The limit must be from 1 to {MOST_NAMES:,}.")
         self._asker.need_live(reading=True)
         if not asked.after:
             await self.catch_up(asked.path)
@@ -168,13 +168,15 @@ class Subtrees:
                 await self._mirrored(*paths)
         except TimeoutError:
             raise Refused(
-                "not-live", f"Zooscope did not catch up with {server} within {CATCH_UP:g} s.", "Try again soon."
+                "not-live",
+                f"Zooscope did not catch up with {server} within {CATCH_UP:g} s.",
+                "Try again in a few seconds.",
             ) from None
         except ZooKeeperError as refusal:
             raise Refused(
                 "not-live",
-                f"{server} does not answer: {errors.name_of(refusal.code)}.",
-                "Try again when the page says LIVE.",
+                f"The read from {server} failed: {errors.name_of(refusal.code)}.",
+                "Try again when Zooscope has reconnected.",
             ) from None
 
     async def _choose(self, asked: Page) -> tuple[list[Found], bool]:
@@ -210,7 +212,7 @@ class Subtrees:
             left = behind
         if left:
             text = f"The ACL of {left[0].path} changes faster than Zooscope can read it."
-            raise Refused("invalid-state", text, "Try again when it no longer changes.")
+            raise Refused("invalid-state", text, "Try again when the ACL is stable.")
 
     async def _read(self, found: Sequence[Found], preview: int) -> None:
         """Ask for so many bytes of the data of some znodes, and so whether they may be read."""
@@ -321,7 +323,7 @@ def _check_page(asked: Page) -> None:
     if asked.after:
         check(asked.after)
         if asked.after != asked.path and not asked.after.startswith(join(asked.path, "")):
-            raise Refused("bad-request", "The place to continue from is not in this subtree.")
+            raise Refused("bad-request", "The 'after' cursor is outside this subtree.")
     if not (0 < asked.bytes <= MOST_BYTES and 0 < asked.znodes <= MOST_ZNODES):
         raise Refused("bad-request", f"A page has 1 to {MOST_ZNODES:,} znodes and {MOST_BYTES:,} bytes.")
 
@@ -343,6 +345,6 @@ def _parts(found: Sequence[Found]) -> Iterator[Sequence[Found]]:
 def _untold(refusal: ZooKeeperError) -> Refused:
     return Refused(
         "failed",
-        f"The ensemble does not answer this: {errors.name_of(refusal.code)}.",
-        "The servers' logs may say more.",
+        f"The verification read failed: {errors.name_of(refusal.code)}.",
+        "Check the server logs.",
     )

@@ -64,7 +64,7 @@ class UsageCommand:
     async def read(self, params: Params) -> Usage:
         hours = read_params(params, ReadUsage).hours
         if not 0 <= hours <= LONGEST:
-            raise Refused("bad-request", f"You can ask for 0 to {LONGEST:,} hours.")
+            raise Refused("bad-request", f"'hours' must be from 0 to {LONGEST:,}.")
         async with self._turn:  # many may ask at once
             access_version = (self._tree.readings, len(self._tree.locked))
             if access_version != self._access_version:  # Cached answers may name znodes that are protected now.

@@ -133,8 +133,8 @@ class Znodes:
             )
         missing = above[:there][::-1]
         if missing and wanted.highest and not f"{missing[0]}/".startswith(f"{wanted.highest}/"):
-            text = f"{short(missing[0])} does not exist, and you may not create it."
-            raise Refused("not-permitted", text, "Ask somebody who may create it.")
+            text = f"{short(missing[0])} does not exist, and you do not have permission to create it."
+            raise Refused("not-permitted", text, "Ask an administrator to create it.")
         return missing
 
     async def _create_all(self, wanted: Create, missing: list[Path], make: Make) -> Done:
@@ -165,7 +165,7 @@ class Znodes:
         wanted = read_params(params, Delete)
         check(wanted.path)
         if wanted.path == "/":
-            raise Refused("bad-path", "The root of the tree cannot be deleted.", "Choose a znode below it.")
+            raise Refused("bad-path", "The root znode cannot be deleted.", "Choose one of its descendants.")
         answer = await self._change(Remove(self._absolute(wanted.path), wanted.version), wanted)
         return Done(wanted.path, zxid=hexadecimal(answer.zxid))
 
@@ -174,7 +174,7 @@ class Znodes:
         check(wanted.path)
         check_acl(wanted.acl)
         if not wanted.acl:
-            raise Refused("bad-acl", "An ACL without entries would lock everybody out.", "Add at least one entry.")
+            raise Refused("bad-acl", "An empty ACL would lock out all clients.", "Add at least one entry.")
         answer = await self._change(WriteAcl(self._absolute(wanted.path), wanted.acl, wanted.aversion), wanted)
         return Done(wanted.path, told(unpack(answer.value)), hexadecimal(answer.zxid))
 
@@ -331,7 +331,7 @@ def _znode(data: Answer | ZooKeeperError, stat: Answer | ZooKeeperError) -> Znod
         return Znode(locked=True)
     if data.code in (NO_AUTH, NO_NODE):
         return None
-    raise Refused("failed", f"The ensemble does not answer this: {errors.name_of(data.code)}.")
+    raise Refused("failed", f"The verification read failed: {errors.name_of(data.code)}.")
 
 
 def _above(path: Path) -> Iterator[Path]:
@@ -363,7 +363,7 @@ def check_acl(acl: list[Ace]) -> None:
         if not ace.scheme or set(ace.perms) - PERMS.keys():
             raise Refused(
                 "bad-acl",
-                f"This entry of the ACL is not valid: scheme {ace.scheme[:40]!r}, permissions {ace.perms[:20]!r}.",
+                f"Invalid ACL entry: scheme {ace.scheme[:40]!r}, permissions {ace.perms[:20]!r}.",
                 "Permissions are letters from 'cdrwa'.",
             )
 
@@ -378,8 +378,8 @@ def _check_new(wanted: Create) -> None:
             "Choose either a container or a sequential znode.",
         )
     if wanted.kind == "ttl" and not 0 < wanted.ttl <= MAX_TTL:
-        raise Refused("bad-request", f"A TTL must be from 1 to {MAX_TTL} ms.", "Give 'ttl' in milliseconds.")
+        raise Refused("bad-request", f"A TTL must be from 1 to {MAX_TTL} ms.", "Specify 'ttl' in milliseconds.")
     if wanted.kind != "ttl" and wanted.ttl:
         raise Refused(
-            "bad-request", "Only a znode of kind 'ttl' can have a 'ttl'.", "Choose kind 'ttl', or leave 'ttl' out."
+            "bad-request", "Only a znode of kind 'ttl' can have a 'ttl'.", "Choose kind 'ttl', or omit 'ttl'."
         )

@@ -142,7 +142,7 @@ class Worker:
             logger.exception("the history query %s failed", type(request).__name__)
             # Other messages can quote paths and values that the user is not allowed to see.
             is_memory_error = isinstance(error.__cause__ or error, duckdb.OutOfMemoryException | MemoryError)
-            reason = "it needs more memory than the history may use" if is_memory_error else "see Zooscope's log"
+            reason = "it exceeded the history's memory limit" if is_memory_error else "see Zooscope's log"
             return QueryFailed(reason, isinstance(request, messages.LONG))
 
     def _run_long_reads(self) -> None:

@@ -103,8 +103,8 @@ SHARE = 0.7
 """The part of the allowed size that changes may have. `zkbridge.history.recording` has the rest."""
 
 CODE = "not-recorded"
-ENDED = "the history's process has ended, and Zooscope's log says why"
-HINT = "Check the folder in the setting 'history', and its disk. Zooscope tries again by itself."
+ENDED = "the history process exited (see the Zooscope log)"
+HINT = "Check the history directory and its free disk space. Zooscope retries automatically."
 
 logger = logging.getLogger(__name__)
 
@@ -436,14 +436,14 @@ class Recorder:
 
     async def _answer(self, question: messages.Question, patience: float) -> messages.Answer:
         if not self._kept:
-            words = "This Zooscope keeps no history."
-            raise Refused("no-recording", words, "Whoever runs Zooscope can set 'history_size_mb'.")
+            words = "History is disabled."
+            raise Refused("no-recording", words, "An administrator can enable it with 'history_size_mb'.")
         try:
             async with asyncio.timeout(patience):
                 self._flush()
                 answer = await self._ask(question)
         except (TimeoutError, _Ended):
-            problem = self._problem or Problem(CODE, "The history does not answer now.", "Try again soon.")
+            problem = self._problem or Problem(CODE, "The history is not responding.", "Try again in a few seconds.")
             raise Refused(problem.code, problem.message, problem.hint) from None
         if isinstance(answer, QueryFailed):
             message = f"The history query failed: {answer.reason}."
@@ -468,7 +468,7 @@ class Recorder:
             except (_Ended, OSError) as ended:
                 self._fail(str(ended))
             except Exception:
-                logger.exception("the history failed")
+                logger.exception("history recording failed")
                 self._fail(ENDED)
             await asyncio.sleep(AGAIN)
         await asyncio.Event().wait()
@@ -555,7 +555,7 @@ class Recorder:
                 ruled, self._ruled = self._ruled, None
                 await self._ask(ruled)
             if self._problem is not None:  # only now: a disk may have no room for what a comparison finds
-                logger.info("changes are recorded again")
+                logger.info("history recording resumed")
                 self._problem = None
                 self._tell(None)
             await asyncio.sleep(PERIOD)
@@ -649,9 +649,9 @@ class Recorder:
         writer.close()
 
     def _fail(self, why: str) -> None:
-        words = f"Changes are not recorded: {why}."
+        words = f"Changes are not being recorded: {why}."
         if self._problem is None or self._problem.message != words:
-            logger.warning("changes are not recorded in %s: %s", self._kept.folder, why)
+            logger.warning("cannot record history in %s: %s", self._kept.folder, why)
             self._problem = Problem(CODE, words, HINT)
             self._tell(self._problem)
 

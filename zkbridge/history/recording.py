@@ -182,7 +182,7 @@ class Recording:
                 await self._write()
         found = await self._asked(self._stretches.read, at)
         if found is None:
-            raise Refused(CODE, "Nothing is recorded yet.", "Try again soon.")
+            raise Refused(CODE, "Nothing has been recorded yet.", "Try again in a few seconds.")
         return found
 
     async def overview(self, wanted: ReadOverview) -> Overview:
@@ -195,7 +195,7 @@ class Recording:
     async def _asked(self, work: Callable[..., T], *arguments: object) -> T:
         if not self._kept:
             raise Refused(
-                "no-recording", "This Zooscope records nothing.", "Whoever runs it can set 'history_size_mb'."
+                "no-recording", "Recording is disabled.", "An administrator can enable it with 'history_size_mb'."
             )
         try:
             await self._withhold()
@@ -215,7 +215,7 @@ class Recording:
                 self._fail(str(unusable))
             except Exception:
                 logger.exception("the recording failed")
-                self._fail("Zooscope's log says why")
+                self._fail("see the Zooscope log")
             finally:
                 self._known = 0
             await asyncio.sleep(AGAIN)
@@ -251,7 +251,7 @@ class Recording:
             self._begin, self._frames, self._pieces = 0, [], []
             raise
         if self._problem is not None:
-            logger.info("what pages show is recorded again")
+            logger.info("time travel recording resumed")
             self._problem = None
             self._tell(None)
 
@@ -261,9 +261,9 @@ class Recording:
         self._stretches.close()
 
     def _fail(self, why: str) -> None:
-        words = f"What pages show is not recorded: {why}."
+        words = f"Time travel data is not being recorded: {why}."
         if self._problem is None or self._problem.message != words:
-            logger.warning("what pages show is not recorded: %s", why)
+            logger.warning("cannot record time travel data: %s", why)
             self._problem = Problem(CODE, words, HINT)
             self._tell(self._problem)
 

@@ -478,7 +478,7 @@ class Mirror:
         session, tree, now = self._session, self._tree, self._clock()
         if session.zxid < session.floor:
             session.drop(
-                "it is behind what Zooscope has already shown",
+                "its zxid is behind the state that Zooscope has already seen",
                 behind(session.server, session.zxid, session.floor),
                 hold=1.0,
             )
@@ -634,13 +634,13 @@ class Mirror:
         if error == 0 or error in but:
             return True
         if error != LOST:
-            self._session.drop(f"it answered with ZooKeeper's error {error}", hold=1.0)
+            self._session.drop(f"it returned ZooKeeper error {error}", hold=1.0)
         return False
 
     def _expect(self, *but: int) -> Callable[[Any, int], None]:
         def done(value: Any, error: int) -> None:
             if error == UNIMPLEMENTED and UNIMPLEMENTED in but:
-                text = f"{self._session.server} is older than ZooKeeper 3.6, so it has no persistent watches."
+                text = f"{self._session.server} is older than ZooKeeper 3.6 and does not support persistent watches."
                 self._session.drop("it is too old", Problem("too-old", text, "Upgrade it to 3.6 or newer."), hold=5.0)
             else:
                 self._fine(error, *but)
@@ -668,7 +668,9 @@ class Mirror:
         elif chroot:
             text = f"The chroot {chroot} does not exist."
             self._session.trouble(
-                Problem("no-chroot", text, "Check its spelling, or create it. Zooscope then shows it at once.")
+                Problem(
+                    "no-chroot", text, "Check the spelling, or create the znode. Zooscope detects it automatically."
+                )
             )
 
     def _tell_progress(self) -> None:

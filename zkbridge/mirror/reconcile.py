@@ -415,7 +415,9 @@ def _bound(entries: Sequence[Entry], zxid: int) -> None:
 OWN = "/zookeeper"
 """Each server writes to this path and below it by itself."""
 
-HINT = f"It was restored or set up again, or its servers lost their disks. Zooscope shows its current state. {ACCEPT}"
+HINT = (
+    f"The ensemble was restored from a backup, rebuilt, or lost its disks. Zooscope shows its current state. {ACCEPT}"
+)
 
 
 def rewound(differences: Sequence[Difference], get: Callable[[str], Znode | None]) -> Problem | None:
@@ -433,15 +435,16 @@ def rewound(differences: Sequence[Difference], get: Callable[[str], Znode | None
     first = min(lost, key=lambda each: (each.path.count("/"), each.path))
     old, new = first.old, first.new
     assert old is not None
-    more = f", and the same is true of {len(lost) - 1:,} more" if len(lost) > 1 else ""
+    more = f" ({len(lost) - 1:,} more affected)" if len(lost) > 1 else ""
     was = f"written at zxid {hexadecimal(old.mzxid)}"
     now = (
-        "deleted, though nothing in the tree shows a deletion"
+        "missing, with no evidence of a deletion"
         if new is None
-        else f"another one, of zxid {hexadecimal(new.mzxid)}"
+        else f"a different znode at zxid {hexadecimal(new.mzxid)}"
     )
     text = (
-        f"The ensemble has lost changes that Zooscope had shown: {first.path[:200]} was {was}, and is now {now}{more}."
+        f"The ensemble has lost changes that Zooscope had already seen: {first.path[:200]} was {was}, and is "
+        f"now {now}{more}."
     )
     return Problem("restored", text, HINT)
 

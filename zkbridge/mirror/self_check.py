@@ -120,7 +120,7 @@ class SelfCheck:
         wrong = [d.path for d in differences if self._is_mistaken(d)]
         if wrong:
             self.mismatches, self.last_mismatch = self.mismatches + len(wrong), now
-            log.warning("the tree had %d wrong znodes, among them %r; they were corrected", len(wrong), wrong[0])
+            log.warning("the consistency check corrected %d stale znodes, including %r", len(wrong), wrong[0])
 
     def _paths(self) -> Iterator[str]:
         """Every path of the tree once, one directory after the other. The tree may change during this."""

@@ -43,7 +43,7 @@ class Hidden:
         """The same for the other counts that include hidden znodes."""
         if not self.hidden:
             return details
-        lacks = (*details.lacks, Lack("hidden", "some znodes are hidden, and servers count them too"))
+        lacks = (*details.lacks, Lack("hidden", "server counts include hidden znodes"))
         return msgspec.structs.replace(details, watches=None, ephemerals=None, data_size=None, lacks=lacks)
 
     def lab(self, lab: LabFacts | None) -> LabFacts | None:

@@ -36,7 +36,7 @@ LARGEST = 5_000
 MEMORY = 2 << 20
 """Bytes of memory that RE2 can use for one."""
 
-HINTS = {"regular expression": "Use the syntax of RE2.", "glob": "It can have *, **, ?, [a-c] and [!a-c]."}
+HINTS = {"regular expression": "Use RE2 syntax.", "glob": "Globs support *, **, ?, [a-c] and [!a-c]."}
 
 _TOKEN = re.compile(r"\\Q.*?(?:\\E|$)|\\.|\[\^?\]?(?:\\.|\[:\w*:\]|[^\]\\])*\]|\(\?[a-zA-Z-]*|.", re.DOTALL)
 _ENDS = {"\\A": "^", "\\z": "$"}
@@ -52,11 +52,11 @@ class Query:
 
     def __init__(self, text: str, where: Where = "path", how: How = "substring") -> None:
         if not text:
-            raise bad("There is nothing to search for.")
+            raise bad("The query is empty.")
         if len(text) > LONGEST:
-            raise bad(f"The query has {len(text)} characters; {LONGEST:,} are allowed.")
+            raise bad(f"The query has {len(text)} characters. The limit is {LONGEST:,}.")
         if "\n" in text:
-            raise bad("The query has a line break. Names have no line breaks, and data are searched line by line.")
+            raise bad("The query cannot contain a line break. Data is searched one line at a time.")
         self.where: Where = where
         self._needle = text.encode(errors="surrogatepass") if how == "substring" else None
         self._after_slash = how == "glob" and where == "path" and not text.startswith("/")
@@ -96,7 +96,10 @@ def _compile(pattern: str, what: str = "regular expression") -> re2._Regexp:
     finally:
         re2.purge()  # the module would keep the last 128, with all their memory
     if compiled.programsize > LARGEST:
-        raise bad(f"The {what} is too complex: it has {compiled.programsize:,} steps, and {LARGEST:,} are allowed.")
+        raise bad(
+            f"The {what} is too complex: it compiles to {compiled.programsize:,} instructions, and the limit is "
+            f"{LARGEST:,}."
+        )
     return compiled
 
 
@@ -105,12 +108,10 @@ def _by_line(pattern: str) -> str:
     parts = _TOKEN.findall(pattern)
     for part in parts:
         if part == "\\C":
-            raise bad(
-                "The regular expression has \\C, which is a single byte. Only whole characters can be searched for."
-            )
+            raise bad("\\C (match a single byte) is not supported.")
         if part.startswith("(?") and "m" in part:
             raise bad(
-                "The regular expression sets the flag m.", "Leave it out: ^ and $ always match the ends of a line."
+                "The regular expression flag m is not supported.", "Remove it: ^ and $ always match at line boundaries."
             )
     return "".join(_ENDS.get(part, part) for part in parts)
 

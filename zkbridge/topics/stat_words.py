@@ -14,16 +14,14 @@ from zkbridge.zookeeper.requests import CONFIG
 
 _TTL_BITS = (1 << 40) - 1
 
-OVERFLOWED = "There were more changes than the counter can hold, so it has overflowed."
+OVERFLOWED = "This 32-bit counter has overflowed."
 
 
 def explain(path: str, znode: Znode, holder: str, kind: ShownKind) -> list[Explained]:
     """``holder`` is the name of the node that owns it, or ''."""
     explanations = [
-        Explained("czxid", hexadecimal(znode.czxid), _transaction(znode.czxid, "created it")),
-        Explained(
-            "ctime", _moment(znode.ctime), "When it was created, by the clock of the server that led the ensemble."
-        ),
+        Explained("czxid", hexadecimal(znode.czxid), _transaction(znode.czxid, "created this znode")),
+        Explained("ctime", _moment(znode.ctime), "Creation time, by the leader's clock."),
         Explained("mzxid", hexadecimal(znode.mzxid), _modified(znode)),
         Explained("mtime", _moment(znode.mtime), _written(znode)),
         Explained("pzxid", hexadecimal(znode.pzxid), _parented(znode)),
@@ -43,7 +41,7 @@ def _explain_builtin(path: str, znode: Znode) -> dict[str, str]:
     overrides = {}
     if znode.ctime == 0:
         overrides["ctime"] = "ZooKeeper records no creation time for its built-in znodes."
-        overrides["mtime"] = "When its data were last written." if znode.mtime else "Its data have never been written."
+        overrides["mtime"] = "Time of the last data change." if znode.mtime else "The data has never been modified."
     if path == CONFIG and znode.version == -1:
         overrides["mzxid"] = "The version of the ensemble's configuration."
         overrides["version"] = "Always -1: servers do not count writes to the configuration."
@@ -55,7 +53,7 @@ def _explain_builtin(path: str, znode: Znode) -> dict[str, str]:
 def _transaction(zxid: int, did: str) -> str:
     if zxid == 0:
         return "ZooKeeper created it before any transaction."
-    return f"Transaction {zxid & 0xFFFFFFFF:,} of the ensemble's epoch {zxid >> 32} {did}."
+    return f"Transaction {zxid & 4294967295:,} of epoch {zxid >> 32} {did}."
 
 
 def _moment(ms: int) -> str:
@@ -69,19 +67,19 @@ def _moment(ms: int) -> str:
 
 def _modified(znode: Znode) -> str:
     if znode.mzxid == znode.czxid:
-        return "The same as czxid: nobody has written its data since it was created."
-    return _transaction(znode.mzxid, "was the last to write its data")
+        return "Same as czxid: the data has not changed since creation."
+    return _transaction(znode.mzxid, "last modified the data")
 
 
 def _written(znode: Znode) -> str:
     if znode.mzxid == znode.czxid:
-        return "The same time as ctime: nobody has written it since."
-    return f"When its data were last written, {_after(znode.mtime - znode.ctime)} it was created."
+        return "Same as ctime: the data has not changed since creation."
+    return f"Time of the last data change, {_after(znode.mtime - znode.ctime)} creation."
 
 
 def _after(ms: int) -> str:
     if ms < 0:
-        return "by the servers' clocks before"
+        return "which clock skew places before"
     for size, word in ((86_400_000, "day"), (3_600_000, "hour"), (60_000, "minute"), (1000, "second")):
         if ms >= size:
             return count(ms // size, word) + " after"
@@ -90,16 +88,16 @@ def _after(ms: int) -> str:
 
 def _parented(znode: Znode) -> str:
     if znode.pzxid == znode.czxid:
-        return "The same as czxid: it has never had a child."
-    return _transaction(znode.pzxid, "was the last to create or delete a child of it")
+        return "Same as czxid: this znode has never had children."
+    return _transaction(znode.pzxid, "last created or deleted a child")
 
 
 def _version(znode: Znode) -> str:
     if znode.version == 0:
-        return "Nobody has written its data since it was created."
+        return "The data has not changed since creation."
     if znode.version < 0:
         return OVERFLOWED
-    return f"Its data have been written {_times(znode.version)} since it was created."
+    return f"The data has been written {_times(znode.version)} since creation."
 
 
 def _times(number: int) -> str:
@@ -122,27 +120,27 @@ def _children_version(znode: Znode) -> str:
 
 def _acl_version(znode: Znode) -> str:
     if znode.aversion == 0:
-        return "Its access rules have not been set again since it was created."
+        return "The ACL has not changed since creation."
     if znode.aversion < 0:
         return OVERFLOWED
-    return f"Its access rules have been set {_times(znode.aversion)} since it was created."
+    return f"The ACL has been set {_times(znode.aversion)} since creation."
 
 
 def _owner(znode: Znode, holder: str, kind: ShownKind) -> str:
     if znode.kind == "ephemeral":
-        whose = holder or "a session of which Zooscope knows only the id"
+        whose = holder or "unknown client"
         return (
-            f"Ephemeral: it belongs to session {hexadecimal(znode.owner)} ({whose}), and is deleted when "
-            "that session ends."
+            f"Ephemeral: owned by session {hexadecimal(znode.owner)} ({whose}), and deleted when that session "
+            "closes or expires."
         )
     if znode.kind == "container":
-        return "Container: ZooKeeper deletes it some time after its last child is gone."
+        return "Container: ZooKeeper deletes it some time after its last child is deleted."
     if znode.kind == "ttl":
         seconds = (znode.owner & _TTL_BITS) / 1000
-        return f"TTL: ZooKeeper deletes it when it has no children and nobody has written it for {seconds:g} s."
+        return f"TTL: ZooKeeper deletes it after {seconds:g} s without children or writes."
     if kind == "persistent":
-        return "0: no session owns it. It stays until somebody deletes it."
-    return "0: no session owns it. It is persistent, a container or a TTL znode; ZooKeeper does not say which."
+        return "0: not owned by a session. It exists until it is deleted."
+    return "0: not owned by a session. It is a persistent, container or TTL znode; ZooKeeper does not report which."
 
 
 def _length(znode: Znode) -> str:

@@ -36,7 +36,7 @@ def value(path: str, data: bytes | None, tree: TreeReader, finder: Finder, holde
             True,
             locked=True,
             sequential=sequence_of(name_of(path)) is not None,
-            summary="Zooscope may not read this znode. It knows only that the znode exists.",
+            summary="This znode exists, but Zooscope has no read access to it.",
         )
     shown = (znode.data if data is None else data)[:PREVIEW]
     name = holder(znode.owner) if znode.kind == "ephemeral" else ""
@@ -67,10 +67,10 @@ def _summary(path: str, znode: Kept, holder: str, inside: Group | None, itself: 
     if path == "/":
         return f"The root of the tree, with {count(znode.num_children, 'child', 'children')}."
     if path == "/zookeeper" or path.startswith("/zookeeper/"):
-        return "It belongs to ZooKeeper, which keeps its configuration and quotas there."
+        return "Managed by ZooKeeper, which stores its configuration and quotas under /zookeeper."
     words = kind_words(name_of(path), znode)
     if znode.kind == "ephemeral":
-        words += f" of {clean(holder) or session_words(znode.owner)}"
+        words += f" owned by {clean(holder) or session_words(znode.owner)}"
     if znode.num_children:
         words += f" with {count(znode.num_children, 'child', 'children')}"
     if znode.data_length:
@@ -85,21 +85,21 @@ def _member(path: str, znode: Kept, holder: str, group: Group) -> str:
     place = order.index(path) + 1
     if group.kind == "registry":
         label = clean(group.members[place - 1].label)
-        return f"{who}'s entry in the registry at {where}" + (f": it says that {who} is at {label}." if label else ".")
+        return f"{who}'s entry in the registry at {where}" + (f", with the address {label}." if label else ".")
     if group.kind == "membership":
-        return f"{who}'s membership in the group at {where}, {count(len(order), 'member')} in all."
+        return f"{who}'s membership in the group at {where} ({count(len(order), 'member')})."
     if not group.line:
         leads = f" It is the {group.role}." if group.role and group.leader == path else ""
-        return f"{who}'s place in {clean(group.layout)} at {where}, {count(len(order), 'member')} in all.{leads}"
+        return f"{who}'s entry in {clean(group.layout)} at {where} ({count(len(order), 'member')}).{leads}"
     if not znode.owner:
-        line = "the election" if group.kind == "election" else "the queue for the lock"
+        line = "the election" if group.kind == "election" else "the lock queue"
         return (
-            f"{ordinal(place)} in line in {line} at {where}. No session owns it, so it stays when its client has gone."
+            f"{ordinal(place)} in line in {line} at {where}. It is not ephemeral, so it remains after its client exits."
         )
-    word = "candidacy in the election" if group.kind == "election" else "place in the queue for the lock"
+    word = "candidacy in the election" if group.kind == "election" else "entry in the lock queue"
     doubt = "" if group.sure else " It could be an election or a lock; the tree does not show which."
     if group.leader == path:
-        stands = "it leads" if group.kind == "election" else "it holds the lock"
+        stands = "it is the leader" if group.kind == "election" else "it holds the lock"
     elif place == 1:
         stands = "1st in line"
     else:

@@ -157,7 +157,7 @@ export function kindWords(kind: keyof typeof KINDS, sequential = false): string 
 }
 
 /** Shown instead of data that the configuration hides from this person. */
-export const REDACTED = "Data of znodes here is not shown to you.";
+export const REDACTED = "The data of this znode is redacted.";
 
 /** With a capital letter at the beginning. */
 export function capital(words: string): string {

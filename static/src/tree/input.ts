@@ -160,8 +160,8 @@ export class Gestures {
     }
     const all = picks?.extend(found) ?? true;
     if (unknown || !all) {
-      const why = all ? `${plural(unknown, "row")} between them ${unknown === 1 ? "is" : "are"} not loaded yet. Scroll there first.` : "You cannot pick more at a time.";
-      tree.view?.znodes.toasts.add("note", `${plural(picks?.size ?? 0, "znode")} picked.`, why);
+      const why = all ? `${plural(unknown, "row")} in the range ${unknown === 1 ? "is" : "are"} not loaded yet. Scroll through the range first.` : "This is the selection limit.";
+      tree.view?.znodes.toasts.add("note", `${plural(picks?.size ?? 0, "znode")} selected.`, why);
     }
     tree.redraw();
   }

@@ -122,7 +122,7 @@ function ghostLooking({ ghost, path, depth }: Extract<Line, { kind: "ghost" }>, 
   const numerals = looks.numerals.get(path);
   const sequential = sequence(ghost.name) !== null;
   const face = (): Face => ({
-    label: `${visible(ghost.name)}, deleted${ghost.holder ? `, was held by ${ghost.holder}` : ""}${stepWords(numerals)}`,
+    label: `${visible(ghost.name)}, deleted${ghost.holder ? `, was owned by ${ghost.holder}` : ""}${stepWords(numerals)}`,
     content: html`
       <span class="ch">−</span>
       <span class="tw"></span>
@@ -202,26 +202,26 @@ function right(row: Row) {
 /** Its size would be of what is not shown. */
 function redacted(row: Row) {
   const before = row.children || row.leads || row.holder ? right(row) : "";
-  return before ? html`${before} <span class="unseen">data not shown</span>` : html`<span class="unseen">data not shown</span>`;
+  return before ? html`${before} <span class="unseen">data hidden</span>` : html`<span class="unseen">data hidden</span>`;
 }
 
 function discs(numerals: readonly number[] | undefined) {
-  return (numerals ?? []).map((n) => html`<span class="num" aria-hidden="true" title="Step ${n} of the headline">${n}</span>`);
+  return (numerals ?? []).map((n) => html`<span class="num" aria-hidden="true" title="Step ${n} of the summary">${n}</span>`);
 }
 
 function words(row: Row, path: string, changed: keyof typeof MARK_WORDS, numerals: readonly number[] | undefined): string {
   const children = row.children ?? 0;
   const parts = [visible(path.slice(path.lastIndexOf("/") + 1)), row.locked ? "locked" : kindWords(row.kind, row.sequential)].filter(Boolean);
-  if (row.redacted) parts.push("data not shown to you");
+  if (row.redacted) parts.push("data redacted");
   if (children) parts.push(children === 1 ? "1 child" : `${count(children)} children`);
-  if (row.holder) parts.push(`held by ${visible(row.holder)}`);
+  if (row.holder) parts.push(`owned by ${visible(row.holder)}`);
   if (row.leads) parts.push("leads");
   if (changed) parts.push(MARK_WORDS[changed]);
   return parts.join(", ") + stepWords(numerals);
 }
 
 function stepWords(numerals: readonly number[] | undefined): string {
-  return numerals?.length ? `, step ${numerals.join(" and ")} of the headline` : "";
+  return numerals?.length ? `, step ${numerals.join(" and ")} of the summary` : "";
 }
 
 // One element of the list. It is used for one row after another, because new elements are slow. It is not drawn again if nothing has

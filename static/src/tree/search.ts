@@ -200,7 +200,7 @@ export class Seek {
   private ask(): void {
     const { length } = [...this.text];
     if (length > LONGEST) {
-      this.problem = { code: "bad-query", message: `This has ${count(length)} characters. At most ${count(LONGEST)} are allowed.` };
+      this.problem = { code: "bad-query", message: `The query has ${count(length)} characters. The limit is ${count(LONGEST)}.` };
       return;
     }
     this.stops = this.places.map((place) => this.store.subscribe(this.topic(place), () => this.take()));
@@ -266,11 +266,11 @@ class Deleted {
 
 // The search panel `Find a znode`: the field, its options and the results.
 
-const NAMES: Record<Place, string> = { name: "names", data: "data" };
+const NAMES: Record<Place, string> = { name: "paths", data: "data" };
 const HOW: readonly [How, string, string][] = [
-  ["substring", "text", "exactly the text that you type"],
-  ["glob", "glob", "* ? [a-c], and ** for several levels"],
-  ["regex", "regex", "a regular expression, as RE2 takes it"],
+  ["substring", "text", "Case-sensitive substring"],
+  ["glob", "glob", "Glob: *, ?, [a-c], and ** for any depth"],
+  ["regex", "regex", "Regular expression (RE2 syntax)"],
 ];
 
 export function seekView(tree: Tree): TemplateResult {
@@ -282,8 +282,8 @@ export function seekView(tree: Tree): TemplateResult {
       <input
         name="path"
         role="combobox"
-        placeholder="Find a znode"
-        aria-label="Find a znode"
+        placeholder="Search znodes"
+        aria-label="Search znodes"
         aria-describedby="goto-said"
         aria-invalid=${failed || seek.problem ? "true" : nothing}
         aria-expanded=${seek.hits.length > 0}
@@ -302,15 +302,15 @@ export function seekView(tree: Tree): TemplateResult {
         : html`<kbd aria-hidden="true">/</kbd>`}
     </form>
     <div class="modes" @mousedown=${(event: Event) => event.preventDefault()}>
-      <span role="group" aria-label="Show what was found in">
+      <span role="group" aria-label="Search in">
         ${[null, ...PLACES].map((place) => mode(place ? NAMES[place] : "all", seek.only === place, "", () => seek.filter(place)))}
       </span>
-      <span role="group" aria-label="What is typed is">
+      <span role="group" aria-label="Match mode">
         ${HOW.map(([how, word, words]) => mode(word, seek.how === how, words, () => seek.choose(how)))}
       </span>
     </div>
     <p class="goto-said ${failed ? "failed" : ""}" id="goto-said" role="status">${finder.message}</p>
-    ${seek.wanted && tree.view?.past?.live ? html`<p class="seek-told">This searches the tree as it is now, and not as it was then.</p>` : nothing}
+    ${seek.wanted && tree.view?.past?.live ? html`<p class="seek-told">Search uses the live tree, not the selected point in time.</p>` : nothing}
     ${seek.goes && !finder.message ? html`<p class="seek-goes">Press Enter to go to this path.</p>` : nothing} ${seek.wanted ? results(tree) : nothing}
   </div>`;
 }
@@ -323,7 +323,7 @@ function results(tree: Tree): TemplateResult {
   const { seek } = tree;
   const hits = seek.hits;
   return html`<div class="seek-told" aria-live=${seek.busy ? "off" : "polite"} @mousedown=${(event: Event) => event.preventDefault()}>${told(tree)}</div>
-    <ol class="hits" id="hits" role="listbox" aria-label="Znodes found" ?hidden=${hits.length === 0}>
+    <ol class="hits" id="hits" role="listbox" aria-label="Search results" ?hidden=${hits.length === 0}>
       ${guard([seek.values, seek.whole, seek.only, seek.active], () => repeat(hits, ({ found, path }) => found + path, (hit, at) => hitView(hit, at, tree, hits)))}
     </ol>
     ${deletedView(tree)}
@@ -336,9 +336,9 @@ function deletedView({ view, seek, finder }: Tree): TemplateResult | typeof noth
   // A whole path is looked for once it turned out that nothing is there.
   const ready = seek.goes ? finder.failed : seek.how === "substring";
   deleted.follow(view, ready ? seek.sought.trim() : "");
-  if (deleted.busy) return html`<p class="seek-past">Searching deleted znodes.</p>`;
+  if (deleted.busy) return html`<p class="seek-past">Searching deleted znodes…</p>`;
   if (deleted.problem && deleted.problem.code !== "no-recording")
-    return html`<p class="seek-past failed">Deleted znodes were not searched. ${visible(deleted.problem.message)}</p>`;
+    return html`<p class="seek-past failed">Could not search deleted znodes. ${visible(deleted.problem.message)}</p>`;
   const found = deleted.found.filter(({ path }) => !seek.hits.some((hit) => hit.path === path)).slice(0, SHOWN);
   if (!found.length) return nothing;
   const open = (path: string) => () => view.send({ want: "select", what: { kind: "znode", path } });
@@ -364,14 +364,14 @@ function told(tree: Tree): TemplateResult {
   const where = (place: Place): string => (place === "data" && first && (!whole || whole.busy || whole.problem) ? `the first ${count(first)} bytes of data` : NAMES[place]);
   const found = places.map((place) => {
     const { length } = seek.in(place);
-    return `${values[place]?.more ? "the first " : ""}${length ? count(length) : "none"} in ${where(place)}`;
+    return `${values[place]?.more ? "first " : ""}${length ? count(length) : "none"} in ${where(place)}`;
   });
-  const words = seek.hits.length || seek.only ? found.join(", ") : `nothing found in ${places.map(where).join(" or ")}`;
+  const words = seek.hits.length || seek.only ? found.join(", ") : `no matches in ${places.map(where).join(" or ")}`;
   if (seek.busy)
     return html`<span>${seek.hits.length ? `${capital(words)}, ${far}` : capital(far)}</span>
-      <progress max=${slowest?.of || 1} value=${slowest?.searched ?? 0} aria-label="Searched so far"></progress>
+      <progress max=${slowest?.of || 1} value=${slowest?.searched ?? 0} aria-label="Search progress"></progress>
       <button type="button" class="seek-do" @click=${() => seek.cancel()}>Cancel</button>`;
-  return html`<span>${capital(words)}${seek.cancelled ? `, cancelled: ${far}` : ""}.</span>
+  return html`<span>${capital(words)}${seek.cancelled ? `, canceled: ${far}` : ""}.</span>
     ${seek.more && seek.hits.length < MANY ? html`<button type="button" class="seek-do" @click=${() => seek.showMore()}>Show ${count(MANY)}</button>` : nothing}
     ${seek.cancelled ? html`<button type="button" class="seek-do" @click=${() => seek.begin()}>Search again</button>` : nothing} ${beyond(tree)}
     ${places.map((place) => (values[place]?.left_out ? html`<span>${leftOut(place, values[place].left_out)}</span>` : nothing))}`;
@@ -382,16 +382,16 @@ function beyond({ seek, view }: Tree): TemplateResult | typeof nothing {
   const { whole, values } = seek;
   const bytes = values.data?.preview;
   if (!bytes) return nothing;
-  if (whole?.busy) return html`<span>Searching all data.</span><progress aria-label="Searching all data"></progress>`;
+  if (whole?.busy) return html`<span>Searching all data…</span><progress aria-label="Searching all data"></progress>`;
   if (whole?.problem) return html`<span class="failed">${visible(whole.problem.message)} ${whole.problem.hint ?? ""}</span>`;
-  if (whole) return html`<span>${whole.partly ? `Of ${plural(whole.partly, "znode")}, only the first ${count(bytes)} bytes were searched, because the rest takes too long.` : "All data were searched."}</span>`;
+  if (whole) return html`<span>${whole.partly ? `The search timed out. For ${plural(whole.partly, "znode")}, only the first ${count(bytes)} bytes were searched.` : "Searched all data."}</span>`;
   return view ? html`<button type="button" class="seek-do" @click=${() => void seek.further(view.znodes.actions)}>Search all data</button>` : nothing;
 }
 
 /** What may be there and was not searched, since the ensemble does not let Zooscope read it. */
 function leftOut(place: Place, znodes: number): string {
   const many = plural(znodes, "znode");
-  return place === "data" ? `Zooscope may not read the data of ${many}.` : `Zooscope may not list all children of ${many}.`;
+  return place === "data" ? `Zooscope has no read access to the data of ${many}.` : `Zooscope cannot list the children of ${many} (no read access).`;
 }
 
 function hitId(at: number): string {

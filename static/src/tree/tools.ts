@@ -12,7 +12,7 @@ import type { Tree } from "./tree";
 
 const ORDERS: readonly [ChildOrder, string][] = [
   ["name", "by name"],
-  ["number", "by number"],
+  ["number", "by sequence number"],
   ["newest", "newest first"],
   ["size", "largest first"],
 ];
@@ -27,11 +27,11 @@ export function toolsView(tree: Tree, parent: string, depth: number, top: number
   return html`<div
     class="tree-tools"
     role="group"
-    aria-label=${`Order and filter of ${name}`}
+    aria-label=${`Sort and filter ${name}`}
     style=${styles({ transform: `translateY(${top}px)`, "--in": String(Math.min(depth - 1, 24)) })}
   >
     <select
-      aria-label=${`Order of the children of ${name}`}
+      aria-label=${`Sort the children of ${name}`}
       .value=${live(order)}
       @change=${(event: Event) => tree.setOption(parent, { order: (event.target as HTMLSelectElement).value as ChildOrder })}
     >
@@ -39,7 +39,7 @@ export function toolsView(tree: Tree, parent: string, depth: number, top: number
     </select>
     <input
       type="search"
-      placeholder="name has …"
+      placeholder="Filter by name"
       aria-label=${`Filter the children of ${name} by name`}
       spellcheck="false"
       autocomplete="off"
@@ -79,17 +79,17 @@ export class Finder {
     const turn = this.begin();
     const wrong = fault(path);
     if (wrong) return this.say(wrong, true);
-    this.say(`Looking for ${visible(path)}`, false);
+    this.say(`Looking up ${visible(path)}`, false);
     const znode = await this.once<Znode>(znodeTopic(path));
     if (turn !== this.turn) return false;
-    if (!znode) return this.say("No answer. See the connection state at the top of the page.", true);
+    if (!znode) return this.say("No response. Check the connection status at the top of the page.", true);
     if (!znode.exists) {
       const near = await this.nearest(path, turn);
       if (turn !== this.turn) return false;
-      const blank = path.endsWith(" ") ? ", with a space at its end" : "";
+      const blank = path.endsWith(" ") ? " (with a trailing space)" : "";
       // Somebody may create it while this is still said.
       void this.once<Znode>(znodeTopic(path), ({ exists }) => exists, null).then((there) => there && turn === this.turn && this.say("", false));
-      return this.say(`There is no znode ${visible(path.trimEnd())}${blank}. The nearest above it is ${visible(near)}.`, true);
+      return this.say(`${visible(path.trimEnd())}${blank} does not exist. Its nearest ancestor is ${visible(near)}.`, true);
     }
     await this.open(path, turn);
     if (turn !== this.turn) return false;

@@ -52,10 +52,10 @@ export interface Usage {
 type Order = "size" | "children" | "growth" | "writes";
 
 const ORDERS: readonly { order: Order; words: string; column: string; of: (branch: Branch) => number }[] = [
-  { order: "size", words: "Largest", column: "In a snapshot", of: ({ bytes = 0 }) => bytes },
+  { order: "size", words: "Largest", column: "Snapshot size", of: ({ bytes = 0 }) => bytes },
   { order: "children", words: "Most children", column: "Children", of: ({ children = 0 }) => children },
-  { order: "growth", words: "Growing", column: "Grown by", of: ({ grown = 0 }) => grown },
-  { order: "writes", words: "Most written", column: "Writes", of: ({ writes = 0 }) => writes },
+  { order: "growth", words: "Fastest growing", column: "Growth", of: ({ grown = 0 }) => grown },
+  { order: "writes", words: "Most writes", column: "Writes", of: ({ writes = 0 }) => writes },
 ];
 
 /** Rows that are shown before somebody asks for all. */
@@ -123,32 +123,31 @@ export function usagePage(view: FullView): TemplateResult {
   const { value, problem } = reading;
   return html`<div class="us" ${ref(reading.attach)}>
     <h1 class="title">Usage</h1>
-    <p class="why">${value ? summary(value) : problem ? nothing : "Adding up."}</p>
+    <p class="why">${value ? summary(value) : problem ? nothing : "Calculating…"}</p>
     ${problemNote(problem)} ${value ? html`${tools(reading, value)} ${places(view, reading, value)}` : nothing}
   </div>`;
 }
 
 function summary({ whole, since, at }: Usage): TemplateResult {
   const { znodes = 0, bytes = 0, writes = 0, created = 0, deleted = 0 } = whole;
-  return html`${plural(znodes, "znode")} take ${size(bytes)} in a snapshot.
-  ${since === undefined ? nothing : html`Since ${moment(since, at)}: ${plural(writes, "write")} (${rate(writes, at - since)}), ${plural(created, "znode")} created, ${count(deleted)} deleted.`}`;
+  return html`${plural(znodes, "znode")}, ${size(bytes)} in a snapshot. ${since === undefined ? nothing : html`Since ${moment(since, at)}: ${plural(writes, "write")} (${rate(writes, at - since)}), ${plural(created, "znode")} created, ${count(deleted)} deleted.`}`;
 }
 
 function tools(reading: Reading, { problem, since, at }: Usage): TemplateResult {
   const { order, hours } = reading;
   const timed = order === "growth" || order === "writes";
   return html`<div class="us-tools">
-      <div class="segments" role="group" aria-label="Which places">
+      <div class="segments" role="group" aria-label="Sort by">
         ${ORDERS.map((one) => html`<button type="button" aria-pressed=${order === one.order} @click=${() => reading.choose({ order: one.order, all: false })}>${one.words}</button>`)}
       </div>
       ${problem
         ? nothing
-        : html`<div class="segments" role="group" aria-label="Changes of which time">
+        : html`<div class="segments" role="group" aria-label="Time range">
             ${spanButtons(hours, (chosen) => reading.choose({ hours: chosen }))}
           </div>`}
     </div>
     ${timed ? problemNote(problem ?? null) : nothing}
-    ${timed && since !== undefined && hours && at - since < hours * 3_500_000 ? html`<p class="us-note">The record begins ${duration(at - since)} ago.</p>` : nothing}`;
+    ${timed && since !== undefined && hours && at - since < hours * 3_500_000 ? html`<p class="us-note">The history starts ${duration(at - since)} ago.</p>` : nothing}`;
 }
 
 function places(view: FullView, reading: Reading, value: Usage): TemplateResult | typeof nothing {
@@ -162,9 +161,9 @@ function places(view: FullView, reading: Reading, value: Usage): TemplateResult 
   return html`<table class="us-table" data-order=${order}>
       <thead>
         <tr>
-          <th scope="col">Place, with all below it</th>
+          <th scope="col">Subtree</th>
           ${ORDERS.map((one) => html`<th scope="col" data-of=${one.order} aria-sort=${one.order === order ? "descending" : "none"}>${one.column}</th>`)}
-          <th scope="col" data-of="by">Written most by</th>
+          <th scope="col" data-of="by">Top writer</th>
         </tr>
       </thead>
       <tbody>${repeat(shown, ({ path }) => path, (branch) => row(view, value, branch, of(branch) / most))}</tbody>
@@ -182,21 +181,21 @@ function row(view: View, { whole, since, at }: Usage, branch: Branch, part: numb
   };
   return html`<tr>
     <th scope="row">
-      <button type="button" class="link" title="Show it in the tree" @click=${show}>${path === ROOT ? "/" : znodePath(path)}</button>
+      <button type="button" class="link" title="Show in the znode tree" @click=${show}>${path === ROOT ? "/" : znodePath(path)}</button>
       <i class="us-bar" aria-hidden="true" style=${styles({ width: `${(part * 100).toFixed(1)}%` })}></i>
     </th>
-    <td data-of="size" data-name="In a snapshot">${there ? html`<b>${size(bytes)}</b><small>${partOf(bytes, whole.bytes)}, ${plural(znodes, "znode")}</small>` : html`<small>deleted</small>`}</td>
-    <td data-of="children" data-name="Children">${there ? html`<b>${count(children)}</b>${children >= MANY && made === children ? html`<small>none was ever deleted</small>` : nothing}` : "—"}</td>
-    <td data-of="growth" data-name="Grown by">${known ? html`<b>${signed(grown)}</b>${created || deleted ? html`<small>${count(created)} created, ${count(deleted)} deleted</small>` : nothing}` : "—"}</td>
+    <td data-of="size" data-name="Snapshot size">${there ? html`<b>${size(bytes)}</b><small>${partOf(bytes, whole.bytes)}, ${plural(znodes, "znode")}</small>` : html`<small>deleted</small>`}</td>
+    <td data-of="children" data-name="Children">${there ? html`<b>${count(children)}</b>${children >= MANY && made === children ? html`<small>none ever deleted</small>` : nothing}` : "—"}</td>
+    <td data-of="growth" data-name="Growth">${known ? html`<b>${signed(grown)}</b>${created || deleted ? html`<small>${count(created)} created, ${count(deleted)} deleted</small>` : nothing}` : "—"}</td>
     <td data-of="writes" data-name="Writes">${known ? html`<b>${count(writes)}</b>${writes ? html`<small>${rate(writes, at - since)}</small>` : nothing}` : "—"}</td>
-    <td data-of="by" data-name="Written most by">${writers(branch)}</td>
+    <td data-of="by" data-name="Top writer">${writers(branch)}</td>
   </tr>`;
 }
 
 /** '41%' */
 function partOf(part: number, whole = 0): string {
   const percent = whole ? (part * 100) / whole : 0;
-  return percent && percent < 1 ? "under 1%" : `${Math.round(percent)}%`;
+  return percent && percent < 1 ? "<1%" : `${Math.round(percent)}%`;
 }
 
 const signed = (bytes: number): string => (bytes > 0 ? `+${size(bytes)}` : bytes < 0 ? `−${size(-bytes)}` : "0");
@@ -205,7 +204,7 @@ const signed = (bytes: number): string => (bytes > 0 ? `+${size(bytes)}` : bytes
 function writers({ by = [], writes = 0 }: Branch): TemplateResult | string {
   const [first, second] = by;
   if (!first || !writes) return "—";
-  const called = first.session ? visible(first.name || first.client || `session ${first.session}`) : "not known";
-  const others = second ? html`<small>${partOf(first.writes, writes)} of the writes</small>` : nothing;
-  return html`<span title=${first.session ? `Session ${first.session}` : "Zooscope did not hear who wrote this"}>${called}</span>${others}`;
+  const called = first.session ? visible(first.name || first.client || `session ${first.session}`) : "unknown";
+  const others = second ? html`<small>${partOf(first.writes, writes)} of writes</small>` : nothing;
+  return html`<span title=${first.session ? `Session ${first.session}` : "The writing session was not recorded"}>${called}</span>${others}`;
 }

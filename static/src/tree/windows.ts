@@ -115,7 +115,7 @@ export class ParentShelf implements Shelf {
       this.known = true;
       this.total = value.exists ? value.total : 0;
       if (this.filter === "") this.whole = this.total;
-      const none = this.total === 0 && this.filter !== "" ? "No child matches." : "";
+      const none = this.total === 0 && this.filter !== "" ? "No matching children." : "";
       this.note = value.unlisted ? unlisted(value.unlisted) : none;
     } else if (children !== undefined && !(this.known && this.windows.size > 0)) {
       this.whole = children;
@@ -182,7 +182,7 @@ export class ParentShelf implements Shelf {
 }
 
 function unlisted(count: number): string {
-  return `Zooscope may not list ${plural(count, "child", "children")} of this znode. Type a child’s path to open it.`;
+  return `Zooscope cannot list ${plural(count, "child", "children")} of this znode (no read access). Enter a child’s path to open it.`;
 }
 
 /** Whether two windows are of one moment, as far as what both hold can say. */

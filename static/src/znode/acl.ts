@@ -59,13 +59,13 @@ export function whoWords({ scheme, id, user = "" }: Ace & { user?: string }): st
     case "world":
       return id === "anyone" ? "Anyone" : id;
     case "auth":
-      return "Zooscope’s own user";
+      return "Zooscope’s identity";
     case "digest":
-      return `User ${user || userOf(id) || "of that digest"}`;
+      return `User ${user || userOf(id) || "(unknown)"}`;
     case "ip":
       return `Clients at ${id}`;
     case "x509":
-      return `Whoever has the certificate ${id}`;
+      return `Certificate ${id}`;
     case "sasl":
       return `SASL principal ${id}`;
     default:
@@ -76,10 +76,10 @@ export function whoWords({ scheme, id, user = "" }: Ace & { user?: string }): st
 /** What they may do: 'may do anything', 'may read its data, list its children and write its data', … */
 export function permWords(perms: string): string {
   const held = PERMS.filter(({ letter }) => perms.includes(letter));
-  if (held.length === 0) return "may do nothing";
-  if (held.length === PERMS.length) return "may do anything";
+  if (held.length === 0) return "has no permissions";
+  if (held.length === PERMS.length) return "has all permissions";
   const words = held.flatMap((perm) => perm.words);
-  return `may ${words.length === 1 ? words[0] : `${words.slice(0, -1).join(", ")} and ${words.at(-1)}`}`;
+  return `can ${words.length === 1 ? words[0] : `${words.slice(0, -1).join(", ")} and ${words.at(-1)}`}`;
 }
 
 /** What is wrong with an entry; '' for a good one. */
@@ -89,15 +89,15 @@ export function aceFault(draft: Draft): string {
   switch (scheme) {
     case "digest":
       if (isMasked(draft) && password === "") return "";
-      if (user === "") return "Type the user's name.";
-      if (user.includes(":")) return "A user name cannot contain ':'.";
-      return password === "" ? "Type the password. Only its digest is stored." : "";
+      if (user === "") return "Enter a username.";
+      if (user.includes(":")) return "A username cannot contain ':'.";
+      return password === "" ? "Enter a password. Only its digest is stored." : "";
     case "ip":
-      return /^[0-9a-f.:]+(\/\d{1,3})?$/i.test(id) && /[.:]/.test(id) ? "" : "Type an address or a network, such as 10.1.0.0/16.";
+      return /^[0-9a-f.:]+(\/\d{1,3})?$/i.test(id) && /[.:]/.test(id) ? "" : "Enter an IP address or CIDR range, such as 10.1.0.0/16.";
     case "x509":
-      return id === "" ? "Type the certificate's subject, such as CN=worker." : "";
+      return id === "" ? "Enter the certificate subject, such as CN=worker." : "";
     case "sasl":
-      return id === "" ? "Type the principal, such as worker@EXAMPLE.ORG." : "";
+      return id === "" ? "Enter a principal, such as worker@EXAMPLE.ORG." : "";
     default:
       return "";
   }
@@ -138,12 +138,12 @@ export function lockouts(entries: readonly Ace[], identities: Identities = null)
     return (["surely", "perhaps", "not"] as const).find((one) => holders.includes(one)) ?? "nobody";
   };
   const found: Lockout[] = [];
-  if (held("a") === "nobody") found.push({ who: "everybody", words: "Nobody could change this ACL again, except ZooKeeper's super user." });
-  if (held("r") === "nobody") found.push({ who: "everybody", words: "Nobody could read the data. Zooscope would show the znode as locked." });
-  else if (held("r") === "not") found.push({ who: "zooscope", words: "Zooscope shuts itself out: it could not read this znode again, and would show it as locked." });
-  else if (held("r") === "perhaps") found.push({ who: "perhaps", words: "Zooscope can read it only if one of these entries applies to Zooscope. Otherwise it shows the znode as locked." });
-  if (held("a") === "not") found.push({ who: "zooscope", words: "Zooscope shuts itself out: it could not change this ACL again." });
-  if (held("a") === "perhaps") found.push({ who: "perhaps", words: "Zooscope can change this ACL again only if one of these entries applies to Zooscope." });
+  if (held("a") === "nobody") found.push({ who: "everybody", words: "No entry grants ADMIN. Only the ZooKeeper superuser could change this ACL again." });
+  if (held("r") === "nobody") found.push({ who: "everybody", words: "No entry grants READ. No client, including Zooscope, could read the data." });
+  else if (held("r") === "not") found.push({ who: "zooscope", words: "Zooscope would lose read access to this znode." });
+  else if (held("r") === "perhaps") found.push({ who: "perhaps", words: "Zooscope keeps read access only if one of these entries matches its identity." });
+  if (held("a") === "not") found.push({ who: "zooscope", words: "Zooscope would lose ADMIN and could not change this ACL again." });
+  if (held("a") === "perhaps") found.push({ who: "perhaps", words: "Zooscope can change this ACL again only if one of these entries matches its identity." });
   return found;
 }
 
@@ -169,7 +169,7 @@ export interface Acl {
 export async function readAcl(actions: Actions, path: string): Promise<{ acl: Acl | null; problem: Problem | null }> {
   const { ok, problem, value } = await actions.request("GET", withQuery("/api/acl", { path }));
   const acl = ok ? aclIn(value) : null;
-  return { acl, problem: ok && !acl ? { code: "failed", message: "Zooscope could not read the answer.", hint: "" } : problem };
+  return { acl, problem: ok && !acl ? { code: "failed", message: "Could not parse the server’s response.", hint: "" } : problem };
 }
 
 /** An ACL in an answer, or in what a refusal says is there now. */
@@ -228,12 +228,12 @@ export class AclDraft {
 // The entries of an ACL as a form.
 
 const SCHEME_WORDS: Record<string, string> = {
-  world: "anyone (world)",
-  auth: "as Zooscope (auth)",
-  digest: "a user (digest)",
-  ip: "an address (ip)",
-  x509: "a certificate (x509)",
-  sasl: "a principal (sasl)",
+  world: "world (anyone)",
+  auth: "auth (Zooscope’s identity)",
+  digest: "digest (username and password)",
+  ip: "ip (address)",
+  x509: "x509 (certificate)",
+  sasl: "sasl (principal)",
 };
 
 /** `whole`: whether an ACL becomes these entries, so that whoever is not among them is shut out. `identities`: of Zooscope. */
@@ -246,7 +246,7 @@ export function aclForm(draft: AclDraft, changed: () => void, whole = true, iden
     ${draft.entries.map((entry, at) =>
       entryForm(entry, at, (what) => after(() => draft.change(at, what))(), after(() => draft.remove(at))),
     )}
-    <button type="button" class="zn-quiet" @click=${after(() => draft.add())}>${icon("i-plus")}Add an entry</button>
+    <button type="button" class="zn-quiet" @click=${after(() => draft.add())}>${icon("i-plus")}Add entry</button>
     ${draft.fault || !whole ? nothing : lockouts(draft.entries, identities).map(({ who, words }) => note(who === "perhaps" ? "unknown" : "problem", words))}
   </div>`;
 }
@@ -259,15 +259,15 @@ function entryForm(entry: Draft, at: number, change: (what: Partial<Draft>) => v
     <legend class="sr">Entry ${at + 1}</legend>
     <div class="ace-who">
       <select
-        aria-label="Who entry ${at + 1} is for"
+        aria-label="Scheme of entry ${at + 1}"
         @change=${(event: Event) => change({ scheme: (event.target as HTMLSelectElement).value, id: "", user: "", password: "" })}
       >
         ${schemes.map((scheme) => html`<option value=${scheme} .selected=${live(scheme === entry.scheme)}>${SCHEME_WORDS[scheme] ?? visible(scheme)}</option>`)}
       </select>
       ${identity(entry, at, change)}
-      <button type="button" class="icon-btn" aria-label=${`Remove entry ${at + 1}: ${who}`} title="Remove this entry" @click=${remove}>${icon("i-x")}</button>
+      <button type="button" class="icon-btn" aria-label=${`Remove entry ${at + 1}: ${who}`} title="Remove entry" @click=${remove}>${icon("i-x")}</button>
     </div>
-    <div class="ace-perms" role="group" aria-label=${`What entry ${at + 1} permits`}>
+    <div class="ace-perms" role="group" aria-label=${`Permissions of entry ${at + 1}`}>
       ${PERMS.map(
         ({ letter, word, words }) => html`<label title=${words.join(", ")}>
           <input type="checkbox" .checked=${live(entry.perms.includes(letter))} @change=${() => change({ perms: turned(entry.perms, letter) })} />${word}
@@ -294,8 +294,8 @@ function identity(entry: Draft, at: number, change: (what: Partial<Draft>) => vo
       return html`<span class="ace-fixed"></span>`;
     case "digest": {
       const kept = isMasked(entry);
-      return html`${line("User", entry.user, (user) => ({ user, id: "" }))}
-        ${line("Password", entry.password, (password) => ({ password }), "password", kept ? "as it is" : "password")}`;
+      return html`${line("Username", entry.user, (user) => ({ user, id: "" }))}
+        ${line("Password", entry.password, (password) => ({ password }), "password", kept ? "unchanged" : "password")}`;
     }
     default:
       return line("Identity", entry.id, (id) => ({ id }), "text", PLACEHOLDERS[entry.scheme]);
@@ -330,8 +330,8 @@ function letters(perms: string): string {
 // The ACL in the inspector. It is read when somebody looks at it, because ZooKeeper does not report changes of ACLs.
 
 /** Said to people who may change ACLs if an ACL does not let everybody read. */
-const SEEN_HERE = html`Zooscope may read this znode, so everybody who may look at this cluster here sees its data. To hide the data, add the path to <code>redacted</code>
-  in the configuration, as <code>docs/operations/clusters.md</code> says.`;
+const SEEN_HERE = html`Zooscope can read this znode, so every Zooscope user with access to this cluster can see its data. To hide the data, add the path to <code>redacted</code>
+  in the configuration (see <code>docs/operations/visibility.md</code>).`;
 
 /** What is known of one znode's ACL. */
 export class AclReading {
@@ -372,18 +372,18 @@ export class AclReading {
     const { acl, problem } = this;
     const can = (wanted: ZnodeActionId): boolean => target !== undefined && view.znodes.actionsFor([this.path]).some(({ id }) => id === wanted);
     const may = can("acl");
-    return html`${problemNote(problem)} ${acl ? aclList(acl.entries) : problem ? nothing : html`<p class="zn-empty">Reading.</p>`}
+    return html`${problemNote(problem)} ${acl ? aclList(acl.entries) : problem ? nothing : html`<p class="zn-empty">Loading…</p>`}
       ${acl
         ? html`<p class="acl-read">
-            ${view.past ? "This is the present ACL. The history tells how it changed." : nothing} Version ${acl.aversion}, read at ${timeOfDay(this.at)}. It is not updated live.
+            ${view.past ? "This is the current ACL. See the History tab for earlier changes." : nothing} Version ${acl.aversion}, loaded at ${timeOfDay(this.at)}. ACLs do not update live.
             <button type="button" class="zn-quiet" aria-busy=${this.busy} @click=${() => void this.read(view)}>Reload</button>
           </p>`
         : nothing}
       ${may && acl?.fixed ? note("plain", acl.fixed.message) : nothing}
       ${may && acl && target && !target.locked && !target.redacted && !acl.entries.some(({ scheme, perms }) => scheme === "world" && perms.includes("r")) ? note("plain", SEEN_HERE) : nothing}
       <div class="acl-acts">
-        ${may && !acl?.fixed ? html`<button type="button" class="btn-quiet" @click=${() => view.znodes.act("acl", [target!], view)}>Change ACL…</button>` : nothing}
-        ${can("identity") ? html`<button type="button" class="btn-quiet" @click=${() => view.znodes.act("identity", [target!], view)}>Look as somebody else…</button>` : nothing}
+        ${may && !acl?.fixed ? html`<button type="button" class="btn-quiet" @click=${() => view.znodes.act("acl", [target!], view)}>Edit ACL…</button>` : nothing}
+        ${can("identity") ? html`<button type="button" class="btn-quiet" @click=${() => view.znodes.act("identity", [target!], view)}>View as another identity…</button>` : nothing}
       </div>`;
   }
 }

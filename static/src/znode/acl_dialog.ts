@@ -38,7 +38,7 @@ export class AclDialog extends JobForm {
   override content(view: FullView): TemplateResult {
     const { acl, problem } = this;
     if (acl && !acl.fixed) return super.content(view);
-    return html`${pathHeading("ACL of", this.path)} ${acl ? html`<p>Zooscope cannot change this ACL.</p>${aclList(acl.entries)}` : problem ? nothing : html`<p>Reading.</p>`} ${problemNote(acl?.fixed ?? problem)}
+    return html`${pathHeading("ACL of", this.path)} ${acl ? html`<p>Zooscope cannot change this ACL.</p>${aclList(acl.entries)}` : problem ? nothing : html`<p>Loading…</p>`} ${problemNote(acl?.fixed ?? problem)}
       <div class="answers">${closeButton(() => this.context.close())}</div>`;
   }
 
@@ -49,12 +49,12 @@ export class AclDialog extends JobForm {
   protected fields(): TemplateResult {
     return html`${pathHeading("ACL of", this.path)}
       ${aclForm(this.draft!, () => this.change(() => {}), this.replaces, this.acl?.identities)}
-      ${this.grave ? tick("Change it anyway", "I know how to undo this.", this.sure, (sure) => this.change(() => (this.sure = sure))) : nothing}
+      ${this.grave ? tick("Apply anyway", "I understand that this can lock out clients.", this.sure, (sure) => this.change(() => (this.sure = sure))) : nothing}
       ${this.context.permits.may("subtree.acl", this.path, true) ? this.below() : nothing} ${this.conflict()}`;
   }
 
   protected submit(): Submit {
-    return { label: this.all ? "Change all" : this.theirs ? "Overwrite with mine" : "Change it", grave: this.all || this.grave || this.theirs !== null };
+    return { label: this.all ? "Apply recursively" : this.theirs ? "Overwrite" : "Save ACL", grave: this.all || this.grave || this.theirs !== null };
   }
 
   protected ready(): boolean {
@@ -78,17 +78,17 @@ export class AclDialog extends JobForm {
   protected override done(value: Outcome["value"]): void {
     if (this.all) return super.done(value);
     this.context.close();
-    this.context.toasts.add("done", `Changed the ACL of ${brief(this.path)}.`, "");
+    this.context.toasts.add("done", `Updated the ACL of ${brief(this.path)}.`, "");
     this.changed();
   }
 
   private below(): TemplateResult {
     const { path, mode, force } = this;
-    return html`${tick("Also all below", "One by one. If this stops early, some ACLs are already changed.", this.all, (all) => this.change(() => (this.all = all)))}
+    return html`${tick("Apply recursively", "Not atomic. If the job stops early, some ACLs will already have changed.", this.all, (all) => this.change(() => (this.all = all)))}
     ${this.all
-      ? html`${choices<Mode>("mode", "These entries", mode, MODES, (chosen) => this.change(() => (this.mode = chosen)))}
+      ? html`${choices<Mode>("mode", "Mode", mode, MODES, (chosen) => this.change(() => (this.mode = chosen)))}
           ${mode === "remove"
-            ? tick("Also remove the last entry that can change an ACL", "Otherwise such ACLs are left as they are and reported.", force, (on) => this.change(() => (this.force = on)))
+            ? tick("Allow removing the last ADMIN entry", "Otherwise, these ACLs are skipped and reported.", force, (on) => this.change(() => (this.force = on)))
             : nothing}
           ${confirmPath("To confirm, type the path", path, this.confirm, (confirm) => this.change(() => (this.confirm = confirm)))}`
       : nothing}`;
@@ -97,8 +97,8 @@ export class AclDialog extends JobForm {
   private conflict(): TemplateResult | typeof nothing {
     const { theirs } = this;
     if (!theirs) return nothing;
-    return html`${note("unknown", "Somebody has changed this ACL since you opened it. Your version is above, the current one below.")} ${aclList(theirs.entries)}
-      <button type="button" class="zn-quiet" @click=${() => this.start(theirs)}>Start again from the current version</button>`;
+    return html`${note("unknown", "This ACL changed after you opened it. Your version is above, and the current version is below.")} ${aclList(theirs.entries)}
+      <button type="button" class="zn-quiet" @click=${() => this.start(theirs)}>Reset to the current version</button>`;
   }
 
   /** Whether the entries are what an ACL becomes, not what is added to it or taken away. */

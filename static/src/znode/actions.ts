@@ -13,10 +13,10 @@ import type { ZnodeActionId } from "../lib/view";
 type Cost = "reads" | "adds" | "changes" | "deletes";
 
 const COSTS: readonly { cost: Cost; title: string; severity: number }[] = [
-  { cost: "reads", title: "Changes nothing", severity: 0 },
-  { cost: "adds", title: "Adds to the tree", severity: 1 },
-  { cost: "changes", title: "Changes znodes", severity: 2 },
-  { cost: "deletes", title: "Deletes data", severity: 3 },
+  { cost: "reads", title: "Read-only", severity: 0 },
+  { cost: "adds", title: "Create", severity: 1 },
+  { cost: "changes", title: "Modify", severity: 2 },
+  { cost: "deletes", title: "Delete", severity: 3 },
 ];
 
 /** A znode as far as an action must know it. */
@@ -47,72 +47,72 @@ export interface ZnodeAction {
   words(target: Target): string;
 }
 
-const NOT_ROOT = (target: Target): string => (target.path === ROOT ? "Not possible with the root." : "");
-const MAY_HAVE_CHILDREN = ({ ephemeral }: Target): string => (ephemeral ? "An ephemeral znode has no children." : "");
-const READABLE = ({ locked }: Target): string => (locked ? "Zooscope may not read it." : "");
-const SEEN = (target: Target): string => (target.redacted ? "Its data is not shown to you." : READABLE(target));
+const NOT_ROOT = (target: Target): string => (target.path === ROOT ? "Not available for the root znode." : "");
+const MAY_HAVE_CHILDREN = ({ ephemeral }: Target): string => (ephemeral ? "Ephemeral znodes cannot have children." : "");
+const READABLE = ({ locked }: Target): string => (locked ? "Zooscope has no read access." : "");
+const SEEN = (target: Target): string => (target.redacted ? "The data is redacted." : READABLE(target));
 
 const ACTIONS: readonly ZnodeAction[] = [
   {
     id: "copy-path", label: "Copy path", icon: "i-copy", cost: "reads", key: "", many: true,
-    permitted: () => true, hindered: () => "", words: () => "To the clipboard.",
+    permitted: () => true, hindered: () => "", words: () => "Copy the path to the clipboard.",
   },
   {
-    id: "compare", label: "Compare…", icon: "i-compare", cost: "reads", key: "", many: false,
-    permitted: () => true, hindered: READABLE, words: () => "With another subtree, an export, or an earlier time.",
+    id: "compare", label: "Diff…", icon: "i-compare", cost: "reads", key: "", many: false,
+    permitted: () => true, hindered: READABLE, words: () => "Against another subtree, an export, or an earlier time.",
   },
   {
-    id: "identity", label: "Look as somebody else…", icon: "i-eye", cost: "reads", key: "", many: false,
-    permitted: (permits) => permits.anywhere("identity.use"), hindered: () => "", words: () => "See what another user of ZooKeeper may do.",
+    id: "identity", label: "View as another identity…", icon: "i-eye", cost: "reads", key: "", many: false,
+    permitted: (permits) => permits.anywhere("identity.use"), hindered: () => "", words: () => "Check another ZooKeeper user’s permissions.",
   },
   {
     id: "export", label: "Export…", icon: "i-export", cost: "reads", key: "", many: true,
     permitted: (permits, path) => permits.may("subtree.export", path), hindered: READABLE,
-    words: ({ children }) => (children ? "Download it and all below." : "Download it."),
+    words: ({ children }) => (children ? "Download the subtree." : "Download the znode."),
   },
   {
     id: "create", label: "Create child…", icon: "i-plus", cost: "adds", key: "n", treeKey: "Ins", many: false,
-    permitted: (permits, path) => permits.may("znode.create", path), hindered: MAY_HAVE_CHILDREN, words: () => "Of any kind, with data and an ACL.",
+    permitted: (permits, path) => permits.may("znode.create", path), hindered: MAY_HAVE_CHILDREN, words: () => "Choose its type, data and ACL.",
   },
   {
     id: "copy", label: "Copy to…", icon: "i-copy", cost: "adds", key: "", many: false,
     permitted: (permits) => permits.anywhere("subtree.copy") || permits.copiesTo.length > 0, hindered: (target) => NOT_ROOT(target) || READABLE(target),
-    words: ({ children }) => (children ? "Copy it and all below." : "Copy it to another path."),
+    words: ({ children }) => (children ? "Copy the subtree to another path." : "Copy the znode to another path."),
   },
   {
     id: "import", label: "Import here…", icon: "i-import", cost: "adds", key: "", many: false,
-    permitted: (permits, path) => permits.may("subtree.import", path, true), hindered: MAY_HAVE_CHILDREN, words: () => "From an export. Starts with a dry run.",
+    permitted: (permits, path) => permits.may("subtree.import", path, true), hindered: MAY_HAVE_CHILDREN, words: () => "Load an export file, with a dry run first.",
   },
   {
     id: "edit", label: "Edit data", icon: "i-edit", cost: "changes", key: "e", treeKey: "", many: false,
-    permitted: (permits, path) => permits.may("znode.set", path), hindered: SEEN, words: () => "Saved only if nobody else has changed it.",
+    permitted: (permits, path) => permits.may("znode.set", path), hindered: SEEN, words: () => "Saves only if the version is unchanged.",
   },
   {
-    id: "acl", label: "Change ACL…", icon: "i-key", cost: "changes", key: "", many: true,
+    id: "acl", label: "Edit ACL…", icon: "i-key", cost: "changes", key: "", many: true,
     permitted: (permits, path) => permits.may("znode.acl", path), hindered: () => "",
-    words: ({ children }) => (children ? "Permissions for it, or for all below too." : "Permissions for it."),
+    words: ({ children }) => (children ? "Set permissions, optionally recursively." : "Set permissions."),
   },
   {
     id: "rename", label: "Rename…", icon: "i-rename", cost: "changes", key: "F2", many: false,
     permitted: (permits, path) => permits.may("subtree.move", path, true), hindered: (target) => NOT_ROOT(target) || READABLE(target),
-    words: () => "Copies it, then deletes the old one.",
+    words: () => "Copies, then deletes the original.",
   },
   {
     id: "move", label: "Move to…", icon: "i-move", cost: "changes", key: "m", treeKey: "", many: false,
     permitted: (permits, path) => permits.may("subtree.move", path, true), hindered: (target) => NOT_ROOT(target) || READABLE(target),
-    words: () => "Copies it, then deletes the old one.",
+    words: () => "Copies, then deletes the original.",
   },
   {
     id: "delete", label: "Delete…", icon: "i-x", cost: "deletes", key: "Del", many: true,
     permitted: (permits, path) => permits.may("znode.delete", path),
     hindered: (target) => NOT_ROOT(target) || (target.children ? `It has ${children(target.children)}.` : ""),
-    words: () => "Only if it has not changed.",
+    words: () => "Deletes only if the version is unchanged.",
   },
   {
-    id: "clear", label: "Delete with all below…", icon: "i-x", cost: "deletes", key: "", many: false,
+    id: "clear", label: "Delete recursively…", icon: "i-x", cost: "deletes", key: "", many: false,
     permitted: (permits, path) => permits.may("subtree.delete", path, true),
     hindered: (target) => NOT_ROOT(target) || (target.children ? "" : "It has no children."),
-    words: () => "Asks you to confirm the path.",
+    words: () => "Deletes the znode and all descendants.",
   },
 ];
 

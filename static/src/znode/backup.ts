@@ -11,7 +11,7 @@ import type { DialogContext } from "./dialog";
 /** Bytes that have the last line of an export. */
 const END = 400;
 
-const CUT: Problem = { code: "failed", message: "The export was cut off.", hint: "Nothing was deleted. Try again." };
+const CUT: Problem = { code: "failed", message: "The export is incomplete.", hint: "Nothing was deleted. Try again." };
 
 export class Backup {
   private state: "offered" | "running" | "saved" = "offered";
@@ -40,7 +40,7 @@ export class Backup {
     if (state === "saved") return note("plain", this.words);
     return html`<div class="backup">
       <button type="button" class="btn-quiet" aria-busy=${state === "running"} @click=${() => void this.load()}>
-        ${icon("i-export")}${state === "running" ? `Exporting, ${size(this.received)}` : "Export it first"}
+        ${icon("i-export")}${state === "running" ? `Exporting, ${size(this.received)}` : "Export a backup first"}
       </button>
       ${problemNote(this.problem)}
     </div>`;

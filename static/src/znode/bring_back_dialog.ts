@@ -10,7 +10,7 @@ import { Gaze } from "./live_znode";
 import { MISSING_VALUE_LABELS } from "./missing_value";
 import { TransferForm } from "./transfer_form";
 
-const LEFT_OUT: Record<string, string> = { ephemeral: "ephemeral", locked: "not readable", ...MISSING_VALUE_LABELS };
+const LEFT_OUT: Record<string, string> = { ephemeral: "ephemeral", locked: "unreadable", ...MISSING_VALUE_LABELS };
 
 export class BringBackDialog extends TransferForm {
   readonly kind = "bring-back";
@@ -39,13 +39,13 @@ export class BringBackDialog extends TransferForm {
   }
 
   protected get name(): string {
-    return `Bring back ${brief(this.path)}`;
+    return `Restore ${brief(this.path)}`;
   }
 
   protected fields(): TemplateResult {
     const { report, problem, parent } = this;
-    return html`${pathHeading("Bring back", this.path)}
-      ${parent.exists === false ? this.orphan() : report ? this.told(report) : problem ? nothing : html`<p role="status">Reading the history.</p>`}
+    return html`${pathHeading("Restore", this.path)}
+      ${parent.exists === false ? this.orphan() : report ? this.told(report) : problem ? nothing : html`<p role="status">Loading history…</p>`}
       ${counterWarning(report)}
       <details ?open=${this.options}>
         <summary>Options</summary>
@@ -59,18 +59,15 @@ export class BringBackDialog extends TransferForm {
       this.context.close();
       this.context.show(above);
     };
-    return note("unknown", html`${znodePath(above)} does not exist either. Bring that back first. <button type="button" class="link" @click=${show}>Show its history</button>`);
+    return note("unknown", html`The parent ${znodePath(above)} does not exist. Restore it first. <button type="button" class="link" @click=${show}>View its history</button>`);
   }
 
   private told({ counts, differences }: Report): TemplateResult {
     const { create = 0, overwrite = 0, same = 0, skip = 0, conflict = 0 } = counts;
-    const why = new Set(differences.filter(({ what }) => what === "skip").flatMap(({ differs }) => LEFT_OUT[differs[0] ?? ""] ?? (differs.length ? "there with other content" : "under a znode that is left out")));
-    return html`<p><b>${plural(create, "znode")}</b> ${create === 1 ? "comes" : "come"} back at this path, as before the deletion.
-        ${same ? `${plural(same, "znode")} ${same === 1 ? "is" : "are"} there already.` : nothing}
-        ${overwrite ? `${plural(overwrite, "znode")} ${overwrite === 1 ? "is" : "are"} overwritten.` : nothing}
-        ${skip ? `${plural(skip, "znode")} ${skip === 1 ? "is" : "are"} left out: ${listed([...why])}.` : nothing}</p>
-      ${conflict ? note("problem", `${plural(conflict, "znode")} ${conflict === 1 ? "exists" : "exist"} again, with other content. Choose what happens to existing znodes.`) : nothing}
-      ${this.rules.acl ? nothing : note("unknown", "They come back without their ACLs: anyone can change them until you set these.")}`;
+    const why = new Set(differences.filter(({ what }) => what === "skip").flatMap(({ differs }) => LEFT_OUT[differs[0] ?? ""] ?? (differs.length ? "exists with different content" : "parent skipped")));
+    return html`<p><b>${plural(create, "znode")}</b> will be restored to the state before the deletion. ${same ? `${plural(same, "znode")} ${same === 1 ? "is" : "are"} already identical.` : nothing} ${overwrite ? `${plural(overwrite, "znode")} will be overwritten.` : nothing} ${skip ? `${plural(skip, "znode")} will be skipped: ${listed([...why])}.` : nothing}</p>
+      ${conflict ? note("problem", `${plural(conflict, "znode")} already ${conflict === 1 ? "exists" : "exist"} with different content. Choose how to handle existing znodes.`) : nothing}
+      ${this.rules.acl ? nothing : note("unknown", "ACLs will not be restored. Any client can modify these znodes until you set their ACLs.")}`;
   }
 
   protected override rule(chosen: Partial<typeof this.rules>): void {
@@ -103,7 +100,7 @@ export class BringBackDialog extends TransferForm {
   private ask(dry: boolean): Promise<Outcome> {
     const { path, before, rules } = this;
     if (before) return this.begin("/api/jobs/bring-back", {}, { path, before, ...rules, dry_run: dry });
-    const problem = { code: "not-recorded", message: "The history does not have this deletion.", hint: "Zooscope may not have heard of it yet. Try again soon." };
+    const problem = { code: "not-recorded", message: "This deletion is not in the history.", hint: "It may not have been recorded yet. Try again in a few seconds." };
     return Promise.resolve({ ok: false, problem, value: {}, row: null });
   }
 
@@ -115,8 +112,8 @@ export class BringBackDialog extends TransferForm {
 
   protected submit(): Submit {
     const { report, problem, parent, written } = this;
-    const waits = report || problem || parent.exists === false ? "" : "Reading…";
-    return { label: written ? `Bring back ${plural(written, "znode")}` : "Bring back", grave: (report?.counts["overwrite"] ?? 0) > 0, focus: "submit", waits };
+    const waits = report || problem || parent.exists === false ? "" : "Loading…";
+    return { label: written ? `Restore ${plural(written, "znode")}` : "Restore", grave: (report?.counts["overwrite"] ?? 0) > 0, focus: "submit", waits };
   }
 
   protected ready(): boolean {

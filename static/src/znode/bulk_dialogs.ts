@@ -76,7 +76,7 @@ function words(problem: Problem | null): string {
 // The progress of a batch: the result of each znode, and one sentence about all.
 
 const SIGNS: Record<Step["state"], string> = { waiting: "", running: "i-play", done: "i-check", failed: "i-x", unknown: "i-warn" };
-const WORDS: Record<Step["state"], string> = { waiting: "not started", running: "running", done: "done", failed: "not done", unknown: "unknown" };
+const WORDS: Record<Step["state"], string> = { waiting: "pending", running: "running", done: "done", failed: "failed", unknown: "unknown" };
 
 /** Steps that are listed before it says 'and n more'. */
 const LISTED = 100;
@@ -133,7 +133,7 @@ abstract class BatchForm extends FormDialog {
     if (batch.state !== "running") return;
     batch.stopping = true;
     const { toasts } = this.context;
-    const toast = toasts.add("unknown", `${name}: stopping.`, "The current step is still finished.");
+    const toast = toasts.add("unknown", `${name}: stopping…`, "The current step will finish first.");
     void batch.over.then(() => {
       const rest = batch.steps.length - batch.count("done");
       toasts.amend(toast, rest ? "problem" : "done", `${name}: ${rest ? "stopped" : "done"}.`, batchWords(batch));
@@ -195,7 +195,7 @@ export class DeleteManyDialog extends BatchForm {
 
   protected get name(): string {
     const counted = this.agreed ?? this.counts.all;
-    return `Delete ${counted ? plural(sum(counted.values()).znodes, "znode") : plural(this.picks.size, "picked znode")}`;
+    return `Delete ${counted ? plural(sum(counted.values()).znodes, "znode") : plural(this.picks.size, "selected znode")}`;
   }
 
   protected fields(view: View): TemplateResult {
@@ -204,13 +204,13 @@ export class DeleteManyDialog extends BatchForm {
     const deep = deepIn(counted);
     const asks = deep.length > 0 || (!counted && [...this.picks.values()].some(({ children }) => children > 0));
     return html`<h2 id="dialog-title">${this.name}?</h2>
-      ${counted ? countedView(sum(counted.values()), view) : counts.problem ? problemNote(counts.problem) : html`<p class="counted" aria-busy="true">Counting.</p>`}
+      ${counted ? countedView(sum(counted.values()), view) : counts.problem ? problemNote(counts.problem) : html`<p class="counted" aria-busy="true">Counting…</p>`}
       ${this.backup.view()}
       <p>${this.words(deep.length)}</p>
       ${batchView(this.batch, (path) => said(counts.of(path)))}
       ${deep.length ? this.warning(deep) : nothing}
       ${asks
-        ? field({ label: "To confirm", value: this.confirm, mono: false, first: true, hint: counted ? `Type ${this.phrase}` : "", input: (confirm) => this.change(() => (this.confirm = confirm)) })
+        ? field({ label: "Confirmation", value: this.confirm, mono: false, first: true, hint: counted ? `Type ${this.phrase}` : "", input: (confirm) => this.change(() => (this.confirm = confirm)) })
         : nothing}`;
   }
 
@@ -251,13 +251,13 @@ export class DeleteManyDialog extends BatchForm {
 
   private warning(deep: readonly string[]): TemplateResult {
     const barred = deep.find((path) => !this.context.permits.may("subtree.delete", path, true));
-    if (barred !== undefined) return note("problem", html`You do not have permission to delete the znodes below ${znodePath(barred)}.`);
-    return note("problem", `${deep.length === 1 ? "1 of them has" : `${deep.length} of them have`} children, which are deleted too.`);
+    if (barred !== undefined) return note("problem", html`You do not have permission to delete ${znodePath(barred)} recursively.`);
+    return note("problem", `${deep.length === 1 ? "1 selected znode has" : `${deep.length} selected znodes have`} children, which will also be deleted.`);
   }
 
   private words(deep: number): string {
-    const single = "A znode without children is deleted only if it has not changed since you picked it.";
-    const below = "A znode with children is deleted with all below it, but never more znodes than were counted here.";
+    const single = "A znode without children is deleted only if it has not changed since you selected it.";
+    const below = "A znode with children is deleted recursively, up to the number of znodes counted here.";
     return deep === 0 ? single : deep === this.picks.size ? below : `${single} ${below}`;
   }
 
@@ -268,7 +268,7 @@ export class DeleteManyDialog extends BatchForm {
 
 /** What ZooKeeper takes for "any version", even where it is the znode's. */
 const ANY = -1;
-const UNGUARDED = { code: "unsupported", message: "Its version is -1, so ZooKeeper cannot check whether it has changed.", hint: "Delete it on its own." };
+const UNGUARDED = { code: "unsupported", message: "Its version is -1, so ZooKeeper cannot check whether it has changed.", hint: "Delete it individually." };
 const GONE = { code: "no-znode", message: "It was already deleted.", hint: "" };
 
 /** Those that have something below them. */
@@ -279,7 +279,7 @@ function deepIn(counted: ReadonlyMap<string, Counted> | null): string[] {
 /** What a picked znode stands for. */
 function said(counted: Counted | null): string {
   if (!counted) return "";
-  if (!counted.exists) return "It is gone.";
+  if (!counted.exists) return "Already deleted.";
   return counted.znodes > 1 ? `${plural(counted.znodes, "znode")}, ${size(counted.bytes)}` : "";
 }
 
@@ -298,14 +298,14 @@ export class AclManyDialog extends BatchForm {
 
   protected fields(): TemplateResult {
     return html`<h2 id="dialog-title">${this.name}</h2>
-      <p>Replaces the ACL of each znode with these entries. The znodes below them keep theirs.</p>
+      <p>Replaces the ACL of each selected znode with these entries. Descendants are not changed.</p>
       ${aclForm(this.draft, () => this.context.redraw())}
-      ${this.grave ? tick("Change it anyway", "I know how to undo this.", this.sure, (sure) => this.change(() => (this.sure = sure))) : nothing}
+      ${this.grave ? tick("Apply anyway", "I understand that this can lock out clients.", this.sure, (sure) => this.change(() => (this.sure = sure))) : nothing}
       ${batchView(this.batch)}`;
   }
 
   protected submit(): Submit {
-    return { label: `Change ${plural(this.batch.steps.length, "znode")}`, grave: true };
+    return { label: `Apply to ${plural(this.batch.steps.length, "znode")}`, grave: true };
   }
 
   protected ready(): boolean {

@@ -47,18 +47,18 @@ export class CompareDialog extends JobForm {
   }
 
   protected get name(): string {
-    return `Compare ${brief(this.path)}`;
+    return `Diff ${brief(this.path)}`;
   }
 
   protected fields(): TemplateResult {
     const { way, file } = this;
-    return html`${pathHeading("Compare", this.path)}
-      ${choices<With>("with", "With", way, WAYS, (chosen) => this.change(() => (this.way = chosen)))}
-      ${way === "path" ? this.other() : way === "past" ? this.moments() : fileField("The export to compare with", file, (chosen) => this.change(() => (this.file = chosen)))}`;
+    return html`${pathHeading("Diff", this.path)}
+      ${choices<With>("with", "Compare with", way, WAYS, (chosen) => this.change(() => (this.way = chosen)))}
+      ${way === "path" ? this.other() : way === "past" ? this.moments() : fileField("Export file", file, (chosen) => this.change(() => (this.file = chosen)))}`;
   }
 
   protected submit(): Submit {
-    return { label: "Compare" };
+    return { label: "Diff" };
   }
 
   protected ready(): boolean {
@@ -79,8 +79,8 @@ export class CompareDialog extends JobForm {
       return [...this.copyAll("left", right, left, differs + onRight), ...this.copyAll("right", left, right, differs + onLeft)];
     }
     if (state !== "done" || typeof from !== "number" || typeof to !== "number") return [];
-    const save = { label: "Save with data", look: "quiet" as const, act: () => location.assign(at(withQuery("/api/history/differences", { path, from, to }))) };
-    return [...(this.context.permits.may("subtree.export", path) ? [save] : []), { label: "Show each change", look: "quiet", act: () => this.single({ from, to }) }];
+    const save = { label: "Download diff", look: "quiet" as const, act: () => location.assign(at(withQuery("/api/history/differences", { path, from, to }))) };
+    return [...(this.context.permits.may("subtree.export", path) ? [save] : []), { label: "View history", look: "quiet", act: () => this.single({ from, to }) }];
   }
 
   private copyAll(side: string, from: string, to: string, differences: number): readonly Next[] {
@@ -110,19 +110,19 @@ export class CompareDialog extends JobForm {
   }
 
   private moments(): TemplateResult {
-    const begins = this.begins ? `The history begins at ${moment(this.begins, Date.now())}.` : "";
+    const begins = this.begins ? `The history starts at ${moment(this.begins, Date.now())}.` : "";
     const early = new Date(this.from).getTime() < this.begins;
-    const fault = this.span ? "" : early ? begins : "This is not before the second time.";
+    const fault = this.span ? "" : early ? begins : "The start time must be before the end time.";
     const each = (): void => this.single(this.span ?? { from: this.begins, to: Date.now() });
     return html`${field({ label: "From", type: "datetime-local", value: this.from, first: true, hint: begins, fault, input: (from) => this.change(() => (this.from = from)) })}
-    ${field({ label: "To", type: "datetime-local", value: this.to, hint: "Empty: now.", input: (to) => this.change(() => (this.to = to)) })}
-    ${note("plain", html`Only the difference between the two moments is shown. What came and went in between is not. <button type="button" class="link" @click=${each}>Show each change instead</button>`)}`;
+    ${field({ label: "To", type: "datetime-local", value: this.to, hint: "Leave empty for now.", input: (to) => this.change(() => (this.to = to)) })}
+    ${note("plain", html`The diff shows net changes. Znodes created and deleted within the range are omitted. <button type="button" class="link" @click=${each}>View every change</button>`)}`;
   }
 
   private other(): TemplateResult {
     const wrong = this.right === "" ? "" : fault(this.right) || (this.target.exists === false ? "There is no znode at this path." : "");
     return field({
-      label: "The other path", value: this.right, first: true, fault: wrong, hint: "Znodes with the same name are compared by kind, data and ACL.",
+      label: "Other path", value: this.right, first: true, fault: wrong, hint: "Znodes with the same relative path are compared by type, data and ACL.",
       input: (right) => {
         this.change(() => (this.right = right));
         this.target.soon(fault(right) ? "" : right);
@@ -138,6 +138,6 @@ function localTime(ms: number): string {
 
 const WAYS = [
   { value: "path" as const, label: "another subtree", words: "In this cluster." },
-  { value: "file" as const, label: "an export", words: "A file that was exported here or in another Zooscope." },
-  { value: "past" as const, label: "an earlier time", words: "What was created, changed and deleted between two moments." },
+  { value: "file" as const, label: "an export file", words: "Exported from any Zooscope instance." },
+  { value: "past" as const, label: "an earlier time", words: "Znodes created, changed or deleted in a time range." },
 ];

@@ -27,12 +27,12 @@ const LONGEST = 16_000_000;
 export function content(base64: string, cut: boolean): Content {
   const bytes = Uint8Array.from(atob(base64), (c) => c.charCodeAt(0));
   const text = decode(bytes, cut);
-  if (text === null) return { bytes, text, json: null, forms: ["hex"], words: "bytes, not UTF-8" };
+  if (text === null) return { bytes, text, json: null, forms: ["hex"], words: "binary (not UTF-8)" };
   const mark = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? " with a byte order mark" : "";
   const json = cut ? null : layOut(text);
   if (json !== null) return { bytes, text, json, forms: ["json", "text", "hex"], words: `JSON, UTF-8${mark}` };
   // eslint-disable-next-line no-control-regex
-  if (/[\u0000-\u0008\u000b\u000c\u000e-\u001f]/.test(text)) return { bytes, text, json, forms: ["hex", "text"], words: "bytes with control characters" };
+  if (/[\u0000-\u0008\u000b\u000c\u000e-\u001f]/.test(text)) return { bytes, text, json, forms: ["hex", "text"], words: "binary (control characters)" };
   return { bytes, text, json, forms: ["text", "hex"], words: `UTF-8 text${mark}` };
 }
 
@@ -390,6 +390,6 @@ export function kindLabel(znode: Pick<Znode, "path" | "kind" | "stat" | "sequent
   const kind = kindOf(znode);
   const words = kindWords(kind, znode.sequential);
   if (kind !== "unknown") return { words, why: "" };
-  const may = znode.sequential ? "It is persistent or has a TTL" : "It is persistent, a container, or has a TTL";
-  return { words: words || "not ephemeral", why: `${may}: ZooKeeper shows clients no difference.` };
+  const may = znode.sequential ? "It is a persistent or TTL znode" : "It is a persistent, container or TTL znode";
+  return { words: words || "not ephemeral", why: `${may}. ZooKeeper does not expose the type to clients.` };
 }

@@ -222,7 +222,7 @@ export class ZnodeController implements DialogContext {
     const done = await copy(paths.join("\n"));
     const what = paths.length === 1 ? "the path" : plural(paths.length, "path");
     if (done) this.toasts.add("done", `Copied ${what}.`, "");
-    else this.toasts.add("problem", "Not copied.", "The browser does not allow this page to use the clipboard.");
+    else this.toasts.add("problem", "Copy failed.", "The browser denied access to the clipboard.");
   }
 
   /** A job has ended: to its sheet, or where nobody looks at it, in a toast. */
@@ -234,8 +234,8 @@ export class ZnodeController implements DialogContext {
 
   /** Why it cannot be done to these now; '' where it can. */
   private off(action: ZnodeAction, targets: readonly Target[], view: View): string {
-    if (view.liveness.held && action.cost !== "reads") return "Not possible while the page is offline.";
-    if (targets.length > 1) return targets.some(({ path }) => path === ROOT) ? "Not possible with the root." : "";
+    if (view.liveness.held && action.cost !== "reads") return "Not available while disconnected.";
+    if (targets.length > 1) return targets.some(({ path }) => path === ROOT) ? "Not available for the root znode." : "";
     const [target] = targets;
     if (!target) return "";
     return (action.id === "edit" && this.shownAcl.whyDataFixed(target.path)) || action.hindered(target);

@@ -61,7 +61,7 @@ export class Count {
     const { hidden, more } = this.acls;
     if (!hidden) return nothing;
     const [whose, digests] = hidden === 1 ? ["ACL of 1 znode", "its password digest"] : [`ACLs of ${count(hidden)} znodes`, "their password digests"];
-    return note("unknown", `${more ? "Among the first 2,000 znodes, the" : "The"} ${whose} cannot be made again: ZooKeeper does not show Zooscope ${digests}.`);
+    return note("unknown", `${more ? "Among the first 2,000 znodes, the" : "The"} ${whose} cannot be restored, because ZooKeeper hides ${digests} from Zooscope.`);
   }
 
   /** Count now, and again and again while `wanted`: what a person has begun to agree to must not change. */
@@ -81,7 +81,7 @@ export class Count {
   view(view: View): TemplateResult {
     const { value, problem } = this;
     if (problem) return html`${problemNote(problem)}`;
-    if (!value) return html`<p class="counted" aria-busy="true">Counting.</p>`;
+    if (!value) return html`<p class="counted" aria-busy="true">Counting…</p>`;
     if (!value.exists) return html`<p class="counted">This znode no longer exists.</p>`;
     return html`${countedView(value, view)} ${this.aclNote()}`;
   }
@@ -90,10 +90,10 @@ export class Count {
 export function countedView(value: Counted, view: View): TemplateResult {
   const held = Object.entries(value.sessions).sort((a, b) => b[1] - a[1]);
   return html`<div class="counted">
-    <p><b>${plural(value.znodes, "znode")}</b> with ${size(value.bytes)} of data${value.locked ? html`; ${value.locked} cannot be read by Zooscope` : nothing}.</p>
-    ${value.unlisted ? html`<p>Zooscope cannot list the children of ${plural(value.unlisted, "znode")}. They are not counted.</p>` : nothing}
+    <p><b>${plural(value.znodes, "znode")}</b> with ${size(value.bytes)} of data${value.locked ? html`; ${value.locked} unreadable` : nothing}.</p>
+    ${value.unlisted ? html`<p>Zooscope cannot list the children of ${plural(value.unlisted, "znode")}, so they are not counted.</p>` : nothing}
     ${held.length
-      ? html`<p>${value.ephemerals === 1 ? "1 is ephemeral" : `${count(value.ephemerals)} are ephemeral`}, held by other sessions:</p>
+      ? html`<p>${value.ephemerals === 1 ? "1 is ephemeral" : `${count(value.ephemerals)} are ephemeral`}, owned by these sessions:</p>
           <ul>
             ${held.slice(0, NAMED).map(([session, znodes]) => html`<li><b>${visible(nodeOfSession(view, session)) || `session ${session}`}</b> ${plural(znodes, "znode")}</li>`)}
             ${held.length > NAMED ? html`<li>and ${plural(held.length - NAMED, "more session", "more sessions")}</li>` : nothing}

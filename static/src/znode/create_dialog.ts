@@ -74,7 +74,7 @@ export class NewZnode {
 
   /** What else keeps it from being sent; '' for nothing. */
   get fault(): string {
-    if (this.typed.kind === "ttl" && this.ttl === null) return "The time to live is not valid.";
+    if (this.typed.kind === "ttl" && this.ttl === null) return "The TTL is not valid.";
     return this.payload.fault || (this.typed.preset === "own" ? this.acl.fault : "");
   }
 
@@ -125,7 +125,7 @@ export class CreateDialog extends FormDialog {
   protected fields(): TemplateResult {
     const { znode } = this;
     const { typed, below } = znode;
-    return html`${pathHeading("Create below", below)}
+    return html`${pathHeading("Create a child of", below)}
       ${this.parent.exists === false ? note("unknown", html`${znodePath(below)} has been deleted.`) : nothing}
       ${field({
         label: "Name", before: znodePath(below === ROOT ? ROOT : `${below}/`), value: typed.name, first: true,
@@ -134,11 +134,11 @@ export class CreateDialog extends FormDialog {
       ${typed.name.includes("/") || typed.parents
         ? tick("Create missing parents", "As persistent znodes without data, with the same ACL.", typed.parents, (parents) => this.set({ parents }))
         : nothing}
-      ${choices<Kind>("kind", "Kind", typed.kind, KINDS, (kind) => this.set({ kind }))}
+      ${choices<Kind>("kind", "Type", typed.kind, KINDS, (kind) => this.set({ kind }))}
       ${typed.kind === "ttl" ? this.ttl() : nothing}
       ${typed.kind === "container"
         ? nothing
-        : tick("sequential", "The server adds a number to the name.", typed.sequential, (sequential) => this.set({ sequential }))}
+        : tick("sequential", "The server appends a sequence number to the name.", typed.sequential, (sequential) => this.set({ sequential }))}
       ${payloadView(znode.payload, () => this.set({}))}
       ${choices<Preset>("acl", "Permissions", typed.preset, presets(znode.signsIn), (preset) => this.set({ preset }))}
       ${typed.preset === "own" ? aclForm(znode.acl, () => this.set({})) : nothing}`;
@@ -168,8 +168,8 @@ export class CreateDialog extends FormDialog {
   private ttl(): TemplateResult {
     const { typed, ttl } = this.znode;
     return field({
-      label: "Time to live", value: typed.ttl, mono: false, fault: ttl === null ? "Type a time such as 90 s, 10 min, 2 h or 1 d." : "",
-      hint: "Starts again with each change. Does not apply while it has children.", input: (text) => this.set({ ttl: text }),
+      label: "Time to live", value: typed.ttl, mono: false, fault: ttl === null ? "Enter a duration such as 90 s, 10 min, 2 h or 1 d." : "",
+      hint: "Resets on every write. The znode does not expire while it has children.", input: (text) => this.set({ ttl: text }),
     });
   }
 
@@ -186,7 +186,7 @@ export class CreateDialog extends FormDialog {
   private get nameFault(): string {
     const fault = this.znode.nameFault(this.parent.znode, this.target.znode);
     const numbered = this.znode.typed.sequential ? "0" : "";
-    return fault || (this.context.permits.may("znode.create", this.znode.path + numbered) ? "" : "You do not have permission to create a znode there.");
+    return fault || (this.context.permits.may("znode.create", this.znode.path + numbered) ? "" : "You do not have permission to create a znode at this path.");
   }
 
   /** What the server will probably call it. */
@@ -195,21 +195,21 @@ export class CreateDialog extends FormDialog {
     if (!sequential) return nothing;
     // Several levels down nobody looks at the parent.
     const probable = name.includes("/") ? null : probableName(name, this.parent.znode?.stat);
-    return probable === null ? "The server adds a number." : html`Probably <bdi class="mono">${visible(probable)}</bdi>.`;
+    return probable === null ? "The server appends a sequence number." : html`Expected name: <bdi class="mono">${visible(probable)}</bdi>.`;
   }
 }
 
 const kind = (value: Kind, words: string) => ({ value, label: html`${glyph(value)}${kindWords(value)}`, words });
 
 const KINDS = [
-  kind("persistent", "Stays until it is deleted."),
-  kind("ephemeral", "Deleted when Zooscope’s session ends."),
+  kind("persistent", "Exists until it is deleted."),
+  kind("ephemeral", "Deleted when Zooscope’s session closes or expires."),
   kind("container", "Deleted about a minute after its last child is deleted."),
-  kind("ttl", "Deleted when it has not changed for a given time."),
+  kind("ttl", "Deleted if it is not modified within the TTL."),
 ];
 
 const presets = (signsIn: boolean) => [
-  { value: "open" as const, label: "open", words: "Anyone may do anything. This is ZooKeeper’s default." },
-  { value: "read-only" as const, label: "read-only", words: "Anyone may read. Only Zooscope’s user may do the rest.", off: signsIn ? "" : "Not available, because Zooscope does not log in to this ensemble. Nobody could change the znode." },
-  { value: "own" as const, label: "own entries", words: "Choose users and addresses." },
+  { value: "open" as const, label: "open", words: "world:anyone has all permissions (the ZooKeeper default)." },
+  { value: "read-only" as const, label: "read-only", words: "Anyone can read. Only Zooscope’s identity has the other permissions.", off: signsIn ? "" : "Not available: Zooscope does not authenticate to this ensemble, so no client could modify the znode." },
+  { value: "own" as const, label: "custom", words: "Define the ACL entries." },
 ];

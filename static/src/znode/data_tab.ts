@@ -24,7 +24,7 @@ export function copyButton(state: ZnodeState, what: string, label: string, text:
     state.change({ copied });
     setTimeout(() => state.copied === copied && state.change({ copied: null }), SAID_FOR);
   };
-  const said = !result ? label : result.done ? "Copied" : "Could not copy. Select the text instead";
+  const said = !result ? label : result.done ? "Copied" : "Copy failed. Select the text instead";
   return html`<button type="button" class="zn-quiet" data-copy=${what} @click=${click}>${result?.done ? icon("i-check") : nothing}<span aria-live="polite">${said}</span></button>`;
 }
 
@@ -78,7 +78,7 @@ function editButton(view: FullView, state: ZnodeState) {
   view.znodes.shownAcl.follow(view, state.path);
   const why = view.znodes.shownAcl.whyDataFixed(state.path);
   if (why) return html`<span class="zn-fixed">${icon("i-info")}${why}</span>`;
-  return html`<button type="button" class="btn-quiet zn-edit" ?disabled=${view.liveness.held} @click=${() => view.znodes.act("edit", targets, view)}>${icon("i-edit")}${hasDraft(state.path) ? "Go on editing" : "Edit"}</button>`;
+  return html`<button type="button" class="btn-quiet zn-edit" ?disabled=${view.liveness.held} @click=${() => view.znodes.act("edit", targets, view)}>${icon("i-edit")}${hasDraft(state.path) ? "Resume editing" : "Edit"}</button>`;
 }
 
 const said = (words: string) => (words ? html`<p class="zn-choice">${words}</p>` : nothing);
@@ -90,13 +90,13 @@ function guessed(state: ZnodeState) {
   const guess = state.decoded?.guess;
   if (!guess) return nothing;
   return html`<p class="zn-warning" role="status">
-    ${icon("i-info")}<span>This may be text in another encoding. Zooscope’s guess: <button type="button" class="link" @click=${() => state.choose(guess.name)}>show it as ${visible(guess.label)}</button></span>
+    ${icon("i-info")}<span>This may be text in another encoding: <button type="button" class="link" @click=${() => state.choose(guess.name)}>decode as ${visible(guess.label)}</button></span>
   </p>`;
 }
 
 function problem(state: ZnodeState): string {
   const found = state.problem;
-  return found ? `Not decoded: ${found.message}` : "";
+  return found ? `Decoding failed: ${found.message}` : "";
 }
 
 function exactly(bytes: number): string {
@@ -123,6 +123,6 @@ function hexView(state: ZnodeState, bytes: Uint8Array): TemplateResult {
 function more(state: ZnodeState, left: number, word: string) {
   if (left <= 0) return nothing;
   return html`<button type="button" class="zn-quiet" @click=${() => state.change({ all: true })}>
-    Show the other ${count(left)} ${word}${left === 1 ? "" : "s"}
+    Show ${count(left)} more ${word}${left === 1 ? "" : "s"}
   </button>`;
 }

@@ -43,16 +43,16 @@ export class DeleteSubtreeDialog extends JobForm {
   protected fields(view: View): TemplateResult {
     const { path, most } = this;
     const counted = this.count.value;
-    return html`${pathHeading("Delete", path, " with all below?")}
+    return html`${pathHeading("Delete", path, " recursively?")}
       ${this.count.view(view)} ${this.backup.view()}
-      <p>Deletes the children first, in batches. You can stop it.</p>
+      <p>Deletes in batches, children first. You can stop the job at any time.</p>
       ${confirmPath("To confirm, type the path", path, this.confirm, (confirm) => this.change(() => (this.confirm = confirm)), true)}
       ${field({
-        label: "Delete at most", value: this.cap, mono: false, fault: most === null ? "Type a number." : "",
-        placeholder: count(this.spare), hint: `Znodes that are created meanwhile are deleted too. The default allows ${count(this.spare - (counted?.znodes ?? 0))} of them.`,
+        label: "Maximum znodes to delete", value: this.cap, mono: false, fault: most === null ? "Enter a number." : "",
+        placeholder: count(this.spare), hint: `Znodes created during the job are also deleted. The default allows for ${count(this.spare - (counted?.znodes ?? 0))} of them.`,
         input: (cap) => this.change(() => (this.cap = cap)),
       })}
-      ${counted && most !== null && counted.znodes > most ? note("problem", `There are more: ${plural(counted.znodes, "znode")}.`) : nothing}`;
+      ${counted && most !== null && counted.znodes > most ? note("problem", `The subtree exceeds this limit: it has ${plural(counted.znodes, "znode")}.`) : nothing}`;
   }
 
   protected submit(): Submit {
@@ -75,7 +75,7 @@ export class DeleteSubtreeDialog extends JobForm {
 
   protected override next(job: Job): readonly Next[] {
     const undo = this.context.bringsBack(this.path);
-    return undo && job.state === "done" ? [{ label: "Undo…", look: "quiet", act: undo }] : [];
+    return undo && job.state === "done" ? [{ label: "Restore…", look: "quiet", act: undo }] : [];
   }
 
   /** As many as were counted, and a tenth more. */
@@ -134,9 +134,9 @@ export class DeleteDialog extends FormDialog {
     this.seen ??= now;
     const meanwhile = since(this.seen, now);
     return html`${pathHeading("Delete", this.path, "?")}
-      ${znode ? this.words(view, znode) : html`<p>Reading.</p>`} ${this.count.aclNote()} ${this.below ? nothing : this.backup.view()}
+      ${znode ? this.words(view, znode) : html`<p>Loading…</p>`} ${this.count.aclNote()} ${this.below ? nothing : this.backup.view()}
       ${this.below ? this.full(this.below) : nothing}
-      ${meanwhile === "changed" ? note("unknown", `Somebody has just changed it. You saw version ${this.seen?.version}, and now it is version ${now?.version}.`) : nothing}
+      ${meanwhile === "changed" ? note("unknown", `The znode just changed from version ${this.seen?.version} to version ${now?.version}.`) : nothing}
       ${meanwhile === "anew" ? this.anew(now) : nothing}`;
   }
 
@@ -178,8 +178,8 @@ export class DeleteDialog extends FormDialog {
   private anew(now: Stamp | null): TemplateResult {
     return note(
       "unknown",
-      html`The znode that you saw was deleted, and a new one was created in its place. The details above describe the new one.
-        <button type="button" class="link" @click=${() => this.change(() => (this.seen = now))}>Continue with the new one</button>`,
+      html`This znode was deleted and re-created after you opened the dialog. The details above describe the new znode.
+        <button type="button" class="link" @click=${() => this.change(() => (this.seen = now))}>Continue with the new znode</button>`,
     );
   }
 
@@ -189,7 +189,7 @@ export class DeleteDialog extends FormDialog {
     return note(
       "problem",
       html`It has ${children(below)}. ZooKeeper only deletes znodes without children.
-        ${may ? html`<button type="button" class="link" @click=${() => context.open(new DeleteSubtreeDialog(context, path))}>Delete it with all below…</button>` : nothing}`,
+        ${may ? html`<button type="button" class="link" @click=${() => context.open(new DeleteSubtreeDialog(context, path))}>Delete recursively…</button>` : nothing}`,
     );
   }
 }

@@ -47,13 +47,13 @@ export class Destination {
   get fault(): string {
     const wrong = fault(this.path) || (this.cluster ? "" : this.wrong(this.path));
     if (wrong || this.cluster) return wrong;
-    if (!this.context.permits.may(this.permission, this.path, true)) return "You do not have permission to create znodes there.";
+    if (!this.context.permits.may(this.permission, this.path, true)) return "You do not have permission to create znodes at the destination.";
     if (this.parent.znode?.kind === "ephemeral") return "The parent is ephemeral and cannot have children.";
     return "";
   }
 
   field(more: Partial<Field> = {}): TemplateResult {
-    const hint = html`${this.parent.exists === false ? html`${znodePath(parentOf(this.path))} does not exist yet, and is created too. ` : nothing}${more.hint ?? nothing}`;
+    const hint = html`${this.parent.exists === false ? html`${znodePath(parentOf(this.path))} does not exist and will be created. ` : nothing}${more.hint ?? nothing}`;
     return field({ label: "To", value: this.path, input: (path) => this.type(path), ...more, fault: this.typed ? this.fault : "", hint });
   }
 

@@ -164,10 +164,10 @@ export function historyTab(view: FullView, state: ZnodeState) {
   const history = readingOf(view, state);
   const { rows, problem } = history;
   const head = choice(view, history);
-  if (!rows) return html`${head}${problem ? problemNote(problem) : html`<p class="zn-empty">Reading.</p>`}`;
+  if (!rows) return html`${head}${problem ? problemNote(problem) : html`<p class="zn-empty">Loading…</p>`}`;
   return html`${head}${problemNote(problem)}
     ${rows.length ? nothing : html`<p class="zn-empty">No changes were recorded in this time range.</p>`}
-    <ol class="history" aria-label="Changes, the newest first">
+    <ol class="history" aria-label="Changes, newest first">
       ${together(rows).map((some) => html`<li data-kind=${some[0].change.kind}>${some.length > 1 ? deletionsView(view, state, some) : rowView(view, state, some[0])}</li>`)}
     </ol>
     ${history.more ? html`<button type="button" class="btn-quiet" @click=${() => history.older(view)}>Show older changes</button>` : nothing}`;
@@ -215,16 +215,16 @@ function choice(view: FullView, history: HistoryReading) {
     view.send({ want: "redraw" });
   };
   return html`<div class="history-choice">
-    <div class="segments" role="group" aria-label="Changes of which znodes">
-      ${[false, true].map((one) => html`<button type="button" aria-pressed=${below === one} @click=${choose({ below: one })}>${one ? "With all below it" : "This znode"}</button>`)}
+    <div class="segments" role="group" aria-label="History scope">
+      ${[false, true].map((one) => html`<button type="button" aria-pressed=${below === one} @click=${choose({ below: one })}>${one ? "Include descendants" : "This znode"}</button>`)}
     </div>
     ${span ? html`<p>From ${moment(span.from, view.clock)} to ${moment(span.to, view.clock)}. <button type="button" class="link" @click=${choose({ span: null })}>Show all times</button></p>` : nothing}
   </div>`;
 }
 
 function gapView(view: FullView, { from, at }: Change): string {
-  if (!from) return `Zooscope has recorded changes since ${moment(at, view.clock)}.`;
-  return `From ${moment(from, view.clock)} to ${moment(at, view.clock)} Zooscope did not hear all changes.`;
+  if (!from) return `The history starts at ${moment(at, view.clock)}.`;
+  return `Gap from ${moment(from, view.clock)} to ${moment(at, view.clock)}: changes may be missing.`;
 }
 
 /** The change whose value a write replaced, or a deletion took away. A znode that is created again replaces nothing. */
@@ -237,7 +237,7 @@ const pathLink = (view: FullView, path: string) =>
   html`<button type="button" class="link" @click=${() => view.send({ want: "select", what: { kind: "znode", path } })}>${znodePath(path)}</button>`;
 
 const timeView = (view: FullView, change: Change) =>
-  html`<time datetime=${new Date(change.at).toISOString()} title=${`${new Date(change.at).toLocaleString()}, transaction ${zxidWords(change.zxid)}`}>${momentLink(view, change.at, changeTime(change, view.clock), true)}</time>`;
+  html`<time datetime=${new Date(change.at).toISOString()} title=${`${new Date(change.at).toLocaleString()}, zxid ${zxidWords(change.zxid)}`}>${momentLink(view, change.at, changeTime(change, view.clock), true)}</time>`;
 
 function rowView(view: FullView, state: ZnodeState, { change, lines }: Row) {
   const { kind, version, zxid, unseen, acl, path } = change;
@@ -249,8 +249,8 @@ function rowView(view: FullView, state: ZnodeState, { change, lines }: Row) {
   const current = zxid === znode?.stat?.mzxid;
   return html`<h3>${title}${timeView(view, change)}</h3>
     ${itself ? nothing : html`<p class="history-path">${pathLink(view, path)}</p>`}
-    <p class="history-who">${whoWords(view, change) ?? UNKNOWN}${change.writes > 1 ? ` ${plural(change.writes, "write")}, of which only the last is known.` : nothing}</p>
-    ${written ? valueView(state, change, lines) : nothing} ${kind === "deleted" && lines.length ? html`<p class="history-note">Its last content:</p>${linesView(state, change, lines)}` : nothing} ${acl && (kind === "acl" || kind === "created") ? aclView(acl, kind) : nothing}
+    <p class="history-who">${whoWords(view, change) ?? UNKNOWN}${change.writes > 1 ? ` ${plural(change.writes, "write")}; only the last value was recorded.` : nothing}</p>
+    ${written ? valueView(state, change, lines) : nothing} ${kind === "deleted" && lines.length ? html`<p class="history-note">Last value:</p>${linesView(state, change, lines)}` : nothing} ${acl && (kind === "acl" || kind === "created") ? aclView(acl, kind) : nothing}
     ${itself && written && !unseen && !current && znode?.exists ? putBack(view, state, change) : nothing}
     ${itself && kind === "deleted" ? bringBack(view, state, change) : nothing}`;
 }
@@ -260,23 +260,23 @@ function aclView(acl: readonly Ace[], kind: Change["kind"]) {
   return kind === "created" && sameAcl(acl, OPEN) ? nothing : aclList(acl);
 }
 
-export const UNKNOWN = "It is not known who did this.";
+export const UNKNOWN = "The author is unknown.";
 
 /** The person, the process or the session; null if none is known. People use Zooscope's own session, so its id says nothing more. */
 export function whoWords(view: FullView, { who, session, client }: Change) {
-  if (who && session === view.status?.session) return html`<b>${escaped(who)}</b>, through Zooscope`;
+  if (who && session === view.status?.session) return html`<b>${escaped(who)}</b>, via Zooscope`;
   const life = (): void => {
     view.znodes.session = { id: session, life: true };
     view.send({ want: "go", to: "sessions" });
   };
-  const id = session ? html`<button type="button" class="link" title="What else it did, and how it ended" @click=${life}>session ${session}</button>${client ? ` from ${visible(client)}` : " from an unknown address"}` : nothing;
+  const id = session ? html`<button type="button" class="link" title="View session activity" @click=${life}>session ${session}</button>${client ? ` from ${visible(client)}` : " from an unknown address"}` : nothing;
   if (who) return html`<b>${escaped(who)}</b>${session ? html`, ${id}` : nothing}`;
   return session ? id : null;
 }
 
 function valueView(state: ZnodeState, change: Change, lines: readonly Line[]) {
   if (change.unseen) return html`<p class="history-note">${MISSING_VALUE_MESSAGES[change.unseen]}</p>`;
-  if (!lines.length) return html`<p class="history-note">${change.data ? "The same data as before." : "No data."}</p>`;
+  if (!lines.length) return html`<p class="history-note">${change.data ? "Data unchanged." : "No data."}</p>`;
   return linesView(state, change, lines);
 }
 
@@ -286,8 +286,8 @@ function linesView(state: ZnodeState, change: Change, lines: readonly Line[]) {
     state.history.open.add(change.id);
     state.change({});
   };
-  return html`<pre class="history-lines" tabindex="0" aria-label="What changed">${shown.map(({ sign, text }) => html`<span data-sign=${sign}>${(inPieces(text)[0] ?? []).map(pieceView)}</span>`)}</pre>
-    ${lines.length > shown.length ? html`<button type="button" class="zn-quiet" @click=${all}>Show the other ${plural(lines.length - shown.length, "line")}</button>` : nothing}`;
+  return html`<pre class="history-lines" tabindex="0" aria-label="Diff">${shown.map(({ sign, text }) => html`<span data-sign=${sign}>${(inPieces(text)[0] ?? []).map(pieceView)}</span>`)}</pre>
+    ${lines.length > shown.length ? html`<button type="button" class="zn-quiet" @click=${all}>Show all (${plural(lines.length - shown.length, "line")} more)</button>` : nothing}`;
 }
 
 export interface Line {
@@ -333,7 +333,7 @@ function putBack(view: FullView, state: ZnodeState, change: Change) {
   const { znodes } = view;
   if (!znodes.edit || !znodes.permits.may("znode.set", state.path)) return nothing;
   const open = (): void => znodes.edit?.(state.path, fromBase64(change.data ?? ""));
-  return html`<button type="button" class="btn-quiet" ?disabled=${view.liveness.held} @click=${open}>Put this value back${now(view)}…</button>`;
+  return html`<button type="button" class="btn-quiet" ?disabled=${view.liveness.held} @click=${open}>Revert${now(view)}…</button>`;
 }
 
 /** What the page knows of the znode now, whatever moment it shows: what is done here is done to the present. */
@@ -342,11 +342,11 @@ function presentOf(view: FullView, { path, goneAt, last }: ZnodeState): Znode | 
 }
 
 /** In the past it is said that these two change the present. */
-const now = (view: FullView): string => (view.past ? " now" : "");
+const now = (view: FullView): string => (view.past ? " on the live cluster" : "");
 
 /** The button for a znode that this change has deleted. An ephemeral one could only come back in another session. */
 export function bringBack(view: FullView, state: ZnodeState, { id }: Change) {
   const open = view.znodes.bringsBack(state.path, id);
   if (!open || presentOf(view, state)?.exists || state.last?.kind === "ephemeral") return nothing;
-  return html`<button type="button" class="btn-quiet" ?disabled=${view.liveness.held} @click=${open}>Bring back${now(view)}…</button>`;
+  return html`<button type="button" class="btn-quiet" ?disabled=${view.liveness.held} @click=${open}>Restore${now(view)}…</button>`;
 }

@@ -65,13 +65,13 @@ export class IdentityDialog implements Dialog {
       this.problem = null;
       this.context.redraw();
     };
-    const fault = user.includes(":") ? "A user name cannot contain ':'." : "";
+    const fault = user.includes(":") ? "A username cannot contain ':'." : "";
     return form(
-      html`${pathHeading("Look at", this.path, " as somebody else")}
-        <p>Zooscope logs in to ZooKeeper as this user, and shows what the user sees. Only this page keeps the password, until you close or reload it.</p>
-        ${field({ label: "User", value: user, fault, first: true, input: (typed) => type({ user: typed }) })}
+      html`${pathHeading("View", this.path, " as another identity")}
+        <p>Zooscope authenticates to ZooKeeper with these digest credentials and shows what they can access. The password stays in this browser tab until you close or reload it.</p>
+        ${field({ label: "Username", value: user, fault, first: true, input: (typed) => type({ user: typed }) })}
         ${field({ label: "Password", value: password, type: "password", input: (typed) => type({ password: typed }) })} ${problemNote(this.problem)}
-        ${buttons({ label: "Look", off: !user || !password || fault !== "", busy: this.busy, cancel: () => this.context.close() })}`,
+        ${buttons({ label: "View", off: !user || !password || fault !== "", busy: this.busy, cancel: () => this.context.close() })}`,
       () => void (user && password && !fault && this.look(this.path)),
     );
   }
@@ -81,34 +81,34 @@ export class IdentityDialog implements Dialog {
     const user = visible(this.identity.user);
     const crumbs = [...above(path), path];
     return html`<header class="as-who">
-        <h2 id="dialog-title">${icon("i-eye")}You look as ${user}</h2>
-        <button type="button" autofocus class="btn-quiet" @click=${() => this.context.close()}>Back to your own view <kbd>Esc</kbd></button>
+        <h2 id="dialog-title">${icon("i-eye")}Viewing as ${user}</h2>
+        <button type="button" autofocus class="btn-quiet" @click=${() => this.context.close()}>Exit this view <kbd>Esc</kbd></button>
       </header>
       <nav class="as-path" aria-label="Path">${crumbs.map((one) => html`<button type="button" aria-current=${one === path ? "page" : nothing} @click=${() => void this.look(one)}>${one === ROOT ? "/" : escaped(nameOf(one))}</button>`)}</nav>
-      ${problemNote(problem)} ${seen?.path === path ? this.znode(seen.found, user) : problem ? nothing : html`<p role="status">${busy ? "Reading." : nothing}</p>`}
-      <p class="as-other"><button type="button" class="zn-quiet" @click=${() => this.forget()}>Look as another user</button></p>`;
+      ${problemNote(problem)} ${seen?.path === path ? this.znode(seen.found, user) : problem ? nothing : html`<p role="status">${busy ? "Loading…" : nothing}</p>`}
+      <p class="as-other"><button type="button" class="zn-quiet" @click=${() => this.forget()}>Switch identity</button></p>`;
   }
 
   private znode(found: Seen, user: string): TemplateResult {
     const { znode } = found;
     if (!znode.exists) return html`<p>There is no znode at this path.</p>`;
     return html`<p class="as-may" role="status">${verdict(found, user)}</p>
-      ${found.password === "right" ? nothing : found.password ? note("problem", `The ACL names ${user} with another password.`) : html`<p>Nothing here shows whether the password is right.</p>`}
-      ${found.not_named ? note("unknown", `The ACL does not name ${user}. This works only because of the address or certificate of Zooscope, or because the servers ignore ACLs.`) : nothing}
+      ${found.password === "right" ? nothing : found.password ? note("problem", `The ACL has an entry for ${user} with a different password.`) : html`<p>The password cannot be verified against this ACL.</p>`}
+      ${found.not_named ? note("unknown", `The ACL has no entry for ${user}. Access comes from Zooscope’s IP address or certificate, or the servers skip ACL checks.`) : nothing}
       <h3>Data</h3>
-      ${znode.redacted ? html`<p>${REDACTED}</p>` : znode.locked ? html`<p class="as-shut">${icon("i-unseen")}${user} may not read them.</p>` : data(znode.data ?? "", znode.length ?? 0)}
+      ${znode.redacted ? html`<p>${REDACTED}</p>` : znode.locked ? html`<p class="as-shut">${icon("i-unseen")}${user} cannot read the data.</p>` : data(znode.data ?? "", znode.length ?? 0)}
       <h3>Children</h3>
       ${this.children(found, user)}
       ${znode.acl ? html`<details><summary>ACL</summary>${aclList(znode.acl)}</details>` : nothing}`;
   }
 
   private children({ children, more }: Seen, user: string): TemplateResult {
-    if (!children) return html`<p class="as-shut">${icon("i-unseen")}${user} may not list them.</p>`;
+    if (!children) return html`<p class="as-shut">${icon("i-unseen")}${user} cannot list the children.</p>`;
     if (!children.length) return html`<p>None.</p>`;
     return html`<ul class="as-children">
         ${children.map(
           ({ name, locked }) => html`<li>
-            <button type="button" data-locked=${locked} @click=${() => void this.look(join(this.path, name))}><b>${escaped(name)}</b>${locked ? html`<small>${icon("i-unseen")}may not be read</small>` : nothing}</button>
+            <button type="button" data-locked=${locked} @click=${() => void this.look(join(this.path, name))}><b>${escaped(name)}</b>${locked ? html`<small>${icon("i-unseen")}no read access</small>` : nothing}</button>
           </li>`,
         )}
       </ul>
@@ -142,9 +142,9 @@ export class IdentityDialog implements Dialog {
 
 /** 'eve may read its data and list its children. …' */
 export function verdict({ may, perhaps, judged }: Pick<Seen, "may" | "perhaps" | "judged">, user: string): string {
-  const sure = may || judged ? `${user} ${permWords(may)}.` : `${user} may not read this znode.`;
-  if (!judged) return `${sure} What else is allowed is not known, because Zooscope may not see the ACL.`;
-  return perhaps ? `${sure} If the password is right, ${user} ${permWords(perhaps)} too.` : sure;
+  const sure = may || judged ? `${user} ${permWords(may)}.` : `${user} cannot read this znode.`;
+  if (!judged) return `${sure} Other permissions are unknown because Zooscope cannot read the ACL.`;
+  return perhaps ? `${sure} If the password is correct, ${user} ${permWords(perhaps).replace(/^can /, "can also ")}.` : sure;
 }
 
 function data(base64: string, length: number): TemplateResult {

@@ -10,14 +10,14 @@ const VERBS: Record<string, string> = {
   "subtree.delete": "Delete",
   "subtree.copy": "Copy",
   "subtree.move": "Move",
-  "subtree.acl": "Change ACLs below",
+  "subtree.acl": "Set ACLs under",
   "subtree.import": "Import into",
-  "subtree.compare": "Compare",
+  "subtree.compare": "Diff",
 };
 
 export function verbOf(job: Job): string {
   const dry = job.parameters["dry_run"] === true ? "Dry run: " : "";
-  const verb = isRename(job) ? "Rename" : job.parameters["before"] ? "Bring back" : (VERBS[job.kind] ?? job.kind);
+  const verb = isRename(job) ? "Rename" : job.parameters["before"] ? "Restore" : (VERBS[job.kind] ?? job.kind);
   return dry ? dry + verb.toLowerCase() : verb;
 }
 
@@ -39,10 +39,10 @@ export function titleOf(job: Job): string {
   return `${verbOf(job)} ${brief(job.path)}`;
 }
 
-const STATES: Record<Job["state"], string> = { running: "Running.", done: "Done.", failed: "Failed.", cancelled: "Stopped.", unknown: "Unknown." };
+const STATES: Record<Job["state"], string> = { running: "Running.", done: "Done.", failed: "Failed.", cancelled: "Stopped.", unknown: "Outcome unknown." };
 
 export function stateWords(job: Job): string {
-  return job.state === "running" && job.cancelling ? "Stopping." : STATES[job.state];
+  return job.state === "running" && job.cancelling ? "Stopping…" : STATES[job.state];
 }
 
 /**

@@ -195,7 +195,7 @@ export function counterWarning(report: Report | null): TemplateResult | typeof n
   if (!report?.counterResets.length) return nothing;
   const unlisted = report.counterResetCount - report.counterResets.length;
   const lines = report.counterResets.map(
-    ({ path, next, highest, breaks_order }) => html`<br /><span class="mono">${visible(path)}</span>: continues at ${count(next)} instead of ${count(highest + 1)}${breaks_order ? ", which breaks the order" : ""}.`,
+    ({ path, next, highest, breaks_order }) => html`<br /><span class="mono">${visible(path)}</span>: continues at ${count(next)} instead of ${count(highest + 1)}${breaks_order ? ", which breaks ordering" : ""}.`,
   );
   return note("unknown", html`<b>Sequence counters are reset.</b> Queues and locks rely on them. Before clients use these parents, advance each counter by creating and deleting children.${lines}${unlisted ? html`<br />And ${count(unlisted)} more.` : nothing}`);
 }
@@ -203,10 +203,10 @@ export function counterWarning(report: Report | null): TemplateResult | typeof n
 /** A sign and words for each kind of what was found, in the order in which they are told. */
 const KINDS: Record<string, { sign: string; words: string; done?: string }> = {
   conflict: { sign: "!", words: "in conflict" },
-  "no-acl": { sign: "!", words: "with hidden digests in the ACL" },
-  refused: { sign: "!", words: "refused" },
+  "no-acl": { sign: "!", words: "with hidden ACL digests" },
+  refused: { sign: "!", words: "rejected" },
   differs: { sign: "≠", words: "differ" },
-  locked: { sign: "?", words: "not readable" },
+  locked: { sign: "?", words: "unreadable" },
   "only-left": { sign: "−", words: "only on the left" },
   "only-right": { sign: "+", words: "only on the right" },
   create: { sign: "+", words: "to create", done: "created" },
@@ -216,7 +216,7 @@ const KINDS: Record<string, { sign: string; words: string; done?: string }> = {
   deleted: { sign: "−", words: "deleted" },
   moved: { sign: "→", words: "moved" },
   skip: { sign: "·", words: "skipped" },
-  same: { sign: "=", words: "the same" },
+  same: { sign: "=", words: "identical" },
 };
 
 /** `done`: it was carried out to the end; else it is what was planned. */
@@ -231,12 +231,12 @@ export function wasDone({ state, parameters }: Job): boolean {
 }
 
 const IN_WHAT: Record<string, string> = {
-  data: "data", acl: "ACL", kind: "kind", locked: "cannot be read", secret: "password digest not known", withheld: "password digest not permitted",
+  data: "data", acl: "ACL", kind: "kind", locked: "unreadable", secret: "password digest unknown", withheld: "no permission to copy the digest",
   digests: "password digest not compared",
-  written: "written, data not known",
+  written: "written, value not recorded",
   ...MISSING_VALUE_LABELS,
   // Why a move left it where it was.
-  differs: "exists with other content", ephemeral: "is ephemeral", below: "is below a znode that was left out", changed: "changed in the meantime",
+  differs: "exists with different content", ephemeral: "is ephemeral", below: "parent was skipped", changed: "changed during the job",
 };
 
 /** Lines that are shown before somebody asks for all. */
@@ -312,7 +312,7 @@ export class Reading {
     const found = report.differences.filter(({ what }) => this.only === "" || what === this.only);
     const shown = this.all ? found : found.slice(0, SOME);
     return html`<div class="report">
-      <div class="report-counts" role="group" aria-label="Filter by kind">${kinds.map((kind) => this.kind(kind, report, wasDone(job)))}</div>
+      <div class="report-counts" role="group" aria-label="Filter by status">${kinds.map((kind) => this.kind(kind, report, wasDone(job)))}</div>
       ${this.receipts.map(({ words, undo }) => html`<p class="said" role="status">${words} ${undo ? html`<button type="button" class="link" @click=${undo}>Undo…</button>` : nothing}</p>`)}
       ${shown.length
         ? html`<ul>
@@ -432,7 +432,7 @@ export class JobDialog implements Dialog {
     if (!job) return message("Not found", html`<p>This job is no longer listed. See the audit log for its result.</p>`, () => context.close());
     const runs = job.state === "running";
     const made = madeBy(job);
-    const next = runs ? [] : [...this.next(job), ...(made === null || !this.reaches(job) ? [] : [{ label: "Show it", look: "main", act: () => this.show(made) }])];
+    const next = runs ? [] : [...this.next(job), ...(made === null || !this.reaches(job) ? [] : [{ label: "Show in tree", look: "main", act: () => this.show(made) }])];
     return html`<div class="dialog-form">
       ${heading(job)}
       ${progress(job)}
@@ -453,7 +453,7 @@ export class JobDialog implements Dialog {
     const { actions, toasts, jobs } = this.context;
     const file = jobs.files.get(old);
     const outcome = await (file ? jobs.upload("/api/jobs/compare-file", { path }, file) : jobs.begin("/api/jobs/compare", {}, { left, right }));
-    if (!outcome.ok) return void tellFailure(actions, toasts, "Compare again", outcome);
+    if (!outcome.ok) return void tellFailure(actions, toasts, "Rerun diff", outcome);
     const id = (this.newest = jobId(outcome.value));
     await jobs.settled(id);
     if (this.newest === id) this.id = id;
@@ -495,7 +495,7 @@ function heading(job: Job): TemplateResult {
   if (typeof left !== "string") return pathHeading(verbOf(job), job.path, typeof cluster === "string" ? ` to ${visible(cluster)}` : "");
   return html`<h2 id="dialog-title">${verbOf(job)}</h2>
     <p class="dialog-about">Left: ${znodePath(left)}</p>
-    <p class="dialog-about">Right: ${typeof right === "string" ? znodePath(right) : "the export"}</p>`;
+    <p class="dialog-about">Right: ${typeof right === "string" ? znodePath(right) : "export file"}</p>`;
 }
 
 /** A form that begins a job. The job's dialog takes its place. */
@@ -574,7 +574,7 @@ function line(view: FullView, job: Job): TemplateResult {
     <button class="tray-title" @click=${() => znodes.openJob(job.id)}>${titleOf(job)}</button>
     ${job.state === "running"
       ? html`<button class="btn-quiet" ?disabled=${job.cancelling} aria-label="Stop: ${titleOf(job)}" @click=${() => void znodes.jobs.cancel(job.id)}>Stop</button>`
-      : job.ended === null ? nothing : html`<time title="When it ended">${momentWords(job.ended, view.clock)}</time>`}
+      : job.ended === null ? nothing : html`<time title="Finish time">${momentWords(job.ended, view.clock)}</time>`}
     ${job.state === "running" ? progress(job) : nothing}
     <p class="job-words" data-state=${job.state}><b>${stateWords(job)}</b> ${job.words}</p>
   </li>`;

@@ -67,8 +67,8 @@ export function nodeOfSession(view: View, session: string): string {
 /** What deleting an ephemeral znode means for the session that owns it. */
 export function holderWords(view: View, { stat, holder, leads }: Znode): string {
   const session = stat?.owner ?? "";
-  if (session && session === view.status?.session) return "It belongs to Zooscope’s own session.";
+  if (session && session === view.status?.session) return "It is owned by Zooscope’s session.";
   const name = visible(holder || nodeOfSession(view, session));
-  const who = name ? `It belongs to ${name}${leads ? ", the leader" : ""}` : `It belongs to session ${session}`;
+  const who = name ? `It is owned by ${name}${leads ? ", the leader" : ""}` : `It is owned by session ${session}`;
   return `${who}. The session stays alive, and its client may not notice that the znode is gone.`;
 }

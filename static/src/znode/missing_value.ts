@@ -27,6 +27,6 @@ export const MISSING_VALUE_LABELS: Partial<Record<MissingReason, string>> = {
   dropped: "dropped under load",
   "was-redacted": "redacted at the time",
   "was-unreadable": "not readable at the time",
-  "acl-denied": "not readable",
+  "acl-denied": "unreadable",
   redacted: "redacted",
 };

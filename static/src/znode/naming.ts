@@ -12,8 +12,8 @@ export interface Naming {
 
 /** What is wrong with a name below a parent, and what to do; '' for a good one. */
 export function nameFault(parent: string, name: string, { parents, sequential = false }: Naming = {}): string {
-  if (name === "" && !sequential) return "Type a name.";
-  if (name.startsWith("/")) return "A name does not start with '/'.";
+  if (name === "" && !sequential) return "Enter a name.";
+  if (name.startsWith("/")) return "A name cannot start with '/'.";
   if (name.includes("/") && !parents) return `A name cannot contain '/'${parents === undefined ? "." : ", unless you create missing parents."}`;
   return fault(join(parent, sequential ? name + "0".repeat(10) : name));
 }

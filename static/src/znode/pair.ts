@@ -71,14 +71,14 @@ export class Pair {
 
   view(): TemplateResult {
     const { sides, problem, busy } = this;
-    if (!sides) return html`<p class="said">Reading.</p>`;
+    if (!sides) return html`<p class="said">Loading…</p>`;
     const [left, right] = sides;
     const why = left.why || right.why;
     return html`<div class="pair" aria-busy=${busy}>
       <div class="pair-sides">
-        ${sides.map((side, at) => html`<div><p class=${at ? "is-mine" : "is-theirs"}>${side.when === "file" ? "The export" : html`<button type="button" class="link" @click=${() => this.show(side.path)}>${znodePath(side.path)}</button>`} ${side.of}</p>${why ? nothing : this.take(side, sides[1 - at]!)}</div>`)}
+        ${sides.map((side, at) => html`<div><p class=${at ? "is-mine" : "is-theirs"}>${side.when === "file" ? "Export file" : html`<button type="button" class="link" @click=${() => this.show(side.path)}>${znodePath(side.path)}</button>`} ${side.of}</p>${why ? nothing : this.take(side, sides[1 - at]!)}</div>`)}
       </div>
-      ${why ? html`<p class="said">${why}</p>` : equal(left.data, right.data) ? html`<p class="said">The data are the same.</p>` : this.host}
+      ${why ? html`<p class="said">${why}</p>` : equal(left.data, right.data) ? html`<p class="said">The data is identical.</p>` : this.host}
       ${left.exists && right.exists && !this.sameAcls(left, right) ? html`<div class="pair-acls">${sides.map(({ acl }) => aclList(acl))}</div>` : nothing}
       ${problemNote(problem)}
     </div>`;
@@ -92,10 +92,10 @@ export class Pair {
     if (to.when === "past") {
       if (from !== this.sides?.[0]) return nothing;
       const back = this.gone ? this.context.bringsBack(to.path) : edit && permits.may("znode.set", to.path) && (() => edit(to.path, from.data));
-      return back ? button(this.gone ? "Bring back…" : "Put the earlier value back…", back) : nothing;
+      return back ? button(this.gone ? "Restore…" : "Revert…", back) : nothing;
     }
     if (!permits.may(to.exists ? "znode.set" : "subtree.copy", to.path)) return nothing;
-    return button(to.exists ? `Write to ${brief(to.path)}` : `Copy to ${brief(to.path)}, with all below`, () => void this.write(from, to));
+    return button(to.exists ? `Write to ${brief(to.path)}` : `Copy recursively to ${brief(to.path)}`, () => void this.write(from, to));
   }
 
   private async write(from: Side, to: Side): Promise<void> {
@@ -128,11 +128,11 @@ export class Pair {
       this.wrote(`Saved ${brief(path)}.`, edit ? () => edit(path, to.data) : undefined);
     }
     if (this.sameAcls(from, to)) return null;
-    if (from.acl.some(isMasked)) return { code: "not-permitted", message: "Its ACL has passwords, which this page does not know.", hint: "Copy the subtree to take them over too." };
-    if (!permits.may("znode.acl", path)) return { code: "not-permitted", message: "You may not change its ACL.", hint: "" };
+    if (from.acl.some(isMasked)) return { code: "not-permitted", message: "Its ACL contains password digests, which are not sent to the browser.", hint: "Copy the subtree instead to preserve them." };
+    if (!permits.may("znode.acl", path)) return { code: "not-permitted", message: "You do not have permission to change its ACL.", hint: "" };
     const acl = from.acl.map(({ scheme, id, perms }) => ({ scheme, id, perms }));
     const { problem } = await actions.request("PUT", withQuery("/api/acl", { path }), { acl, aversion });
-    if (!problem) this.wrote(`Changed the ACL of ${brief(path)}.`);
+    if (!problem) this.wrote(`Updated the ACL of ${brief(path)}.`);
     return problem;
   }
 
@@ -163,9 +163,9 @@ export class Pair {
     const { text, base64, locked = false, acl } = found ?? {};
     const data = base64 ?? toBase64(new TextEncoder().encode(text ?? ""));
     // What is different is on both sides.
-    const why = !found && this.differs.length ? "The page shows only what is in exports of Zooscope." : "";
+    const why = !found && this.differs.length ? "Values can be previewed only for files in Zooscope’s export format." : "";
     const side = sideOf({ exists: found !== null, data, locked, acl: acl ?? [] }, path, why, "file");
-    return { ...side, of: found || why ? "" : "does not have it" };
+    return { ...side, of: found || why ? "" : "not in the file" };
   }
 
   private async past(path: string, at: number): Promise<Side> {

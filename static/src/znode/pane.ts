@@ -47,7 +47,7 @@ function deedBar(view: FullView, targets: readonly Target[]): TemplateResult | t
 function hindrance(permits: Permits, path: string): string {
   const { places } = permits;
   if (permits.guarded(path))
-    return path === ZOOKEEPER || isUnder(path, ZOOKEEPER) ? "These znodes belong to ZooKeeper and cannot be changed here." : "Zooscope’s configuration protects this znode from changes.";
+    return path === ZOOKEEPER || isUnder(path, ZOOKEEPER) ? "ZooKeeper manages these znodes. They are read-only here." : "This path is protected by the Zooscope configuration.";
   return places.length && !places.some((place) => place === path || isUnder(path, place)) ? `You can change znodes only ${placesWords(places)}.` : "";
 }
 
@@ -64,7 +64,7 @@ export function rootBar(view: FullView): TemplateResult | typeof nothing {
   };
   return html`<div class="root-bar">
     ${glyph("persistent")}<span>/</span>
-    <button type="button" class="icon-btn" aria-haspopup="menu" aria-label="Actions on the root" title="Actions on the root" @click=${open}>
+    <button type="button" class="icon-btn" aria-haspopup="menu" aria-label="Actions for the root znode" title="Actions for the root znode" @click=${open}>
       ${icon("i-more")}
     </button>
   </div>`;
@@ -119,13 +119,13 @@ function body(view: FullView, state: ZnodeState): TemplateResult {
   if (!last) return missing(view, state);
   if (last.locked) {
     view.znodes.shownAcl.follow(view, state.path);
-    return html`<p class="zn-why">This znode is locked. Its ACL does not allow Zooscope to read it.</p>
+    return html`<p class="zn-why">No read access. The ACL of this znode does not grant Zooscope READ.</p>
       ${view.znodes.shownAcl.view(view, targetOfZnode(state.path, last)[0])}`;
   }
   return html`
     ${goneAt === null ? nothing : goneNote(view, state, goneAt)}
     ${last.summary && goneAt === null ? html`<p class="zn-why">${escaped(last.summary)}</p>` : nothing} ${holder(view, state)}
-    <div class="zn-tabs" role="tablist" aria-label="About this znode" @keydown=${(event: KeyboardEvent) => arrows(event, state)}>
+    <div class="zn-tabs" role="tablist" aria-label="Znode details" @keydown=${(event: KeyboardEvent) => arrows(event, state)}>
       ${TABS.map(
         (tab) => html`<button
           type="button"
@@ -152,7 +152,7 @@ function goneNote(view: FullView, state: ZnodeState, goneAt: number): TemplateRe
   const when = deletion?.from ? changeTime(deletion, view.clock) : ago(Math.max(0, view.now - (deletion?.at ?? goneAt)));
   const who = deletion && whoWords(view, deletion);
   return html`<div class="zn-gone">
-    <p role="status"><b>Deleted ${when}</b>${who ? html` by ${who}` : nothing}. ${deletion && !who ? UNKNOWN : nothing} This is its last content.</p>
+    <p role="status"><b>Deleted ${when}</b>${who ? html` by ${who}` : nothing}. ${deletion && !who ? UNKNOWN : nothing} Showing its last value.</p>
     ${deletion ? bringBack(view, state, deletion) : nothing}
   </div>`;
 }
@@ -177,7 +177,7 @@ function missing(view: FullView, state: ZnodeState): TemplateResult {
   if (state.answered) return html`<p class="zn-why">There is no znode at this path.</p>${historyTab(view, state)}`;
   const problem = view.store.problem(znodeTopic(state.path));
   if (problem) return html`<p class="zn-why">${problem.message} ${problem.hint}</p>`;
-  return html`<p class="zn-why">Reading.</p>`;
+  return html`<p class="zn-why">Loading…</p>`;
 }
 
 /** The owner of an ephemeral znode, with one click to its session: to its row, or after the end to its life. */
@@ -193,13 +193,13 @@ function holder(view: FullView, state: ZnodeState) {
   };
   const session = id && html`<button type="button" class="link" @click=${show}>session ${id}</button>`;
   const name = state.last?.holder;
-  if (!name) return id ? html`<p class="zn-held">${gone ? "Was held by" : "Held by"} ${session}</p>` : nothing;
+  if (!name) return id ? html`<p class="zn-held">${gone ? "Was owned by" : "Owned by"} ${session}</p>` : nothing;
   const node = Object.values(view.stage?.nodes ?? {}).find((one) => one.name === name);
   const shown = node
     ? html`<button type="button" class="link" @click=${() => view.send({ want: "select", what: { kind: "node", id: node.id } })}>${visible(name)}</button>`
     : html`<b>${visible(name)}</b>`;
-  return html`<p class="zn-held">${state.goneAt === null ? "Held by" : "Was held by"} ${shown}${state.last?.leads && state.goneAt === null
-      ? html`<svg class="crown" aria-hidden="true"><use href="#i-crown"></use></svg>which leads`
+  return html`<p class="zn-held">${state.goneAt === null ? "Owned by" : "Was owned by"} ${shown}${state.last?.leads && state.goneAt === null
+      ? html`<svg class="crown" aria-hidden="true"><use href="#i-crown"></use></svg>the leader`
       : nothing}${session ? html`<span>in ${session}</span>` : nothing}</p>`;
 }
 

@@ -36,7 +36,7 @@ import {
 /** Decoders that this page has itself, by the form that they show. */
 const LOCAL: Record<Form, string> = { json: "json", text: "text", hex: "raw" };
 
-const LABELS: Record<string, string> = { json: "JSON", text: "text", raw: "bytes, in hex" };
+const LABELS: Record<string, string> = { json: "JSON", text: "text", raw: "hex" };
 
 export function chooser(chosen: string, content: Content, decoded: Decoded | null, all: readonly Described[], choose: (decoder: string) => void): TemplateResult {
   const likely = likelyOf(content, decoded);
@@ -47,9 +47,9 @@ export function chooser(chosen: string, content: Content, decoded: Decoded | nul
   const known = [...likely, ...others].some(({ name }) => name === chosen) || chosen === AUTO;
   const option = ({ name, label }: Choice): TemplateResult => html`<option value=${name} ?selected=${name === chosen}>${visible(LABELS[name] ?? label)}</option>`;
   return html`<label class="zn-shown">
-    <span>Shown as</span>
+    <span>Decode as</span>
     <select class="zn-select" .value=${chosen} @change=${(event: Event) => choose((event.currentTarget as HTMLSelectElement).value)}>
-      <option value=${AUTO} ?selected=${chosen === AUTO}>detect automatically</option>
+      <option value=${AUTO} ?selected=${chosen === AUTO}>auto-detect</option>
       ${known ? nothing : option({ name: chosen, label: chosen })} ${likely.map(option)}
       ${forms.length ? html`<optgroup label="Other forms">${forms.map(option)}</optgroup>` : nothing}
       ${encodings.length ? html`<optgroup label="Other encodings">${encodings.map(option)}</optgroup>` : nothing}

@@ -12,7 +12,7 @@ const ENCODINGS: readonly { encoding: Encoding; label: string }[] = [
   { encoding: "json", label: "JSON" },
   { encoding: "hex", label: "hex" },
   { encoding: "base64", label: "base64" },
-  { encoding: "file", label: "a file" },
+  { encoding: "file", label: "file" },
 ];
 
 /** Bytes that fit into one request to the web process, as base64 too. How many the servers take is up to their
@@ -45,7 +45,7 @@ export class Payload {
     const { encoding, text, file, checked } = this;
     if (checked?.encoding === encoding && checked.text === text && checked.file === file) return checked;
     const size = this.measure();
-    const over = `This has ${plural(size, "byte")}. At most ${count(LARGEST)} are allowed here. Use an import for more.`;
+    const over = `The data is ${plural(size, "byte")}. The limit here is ${count(LARGEST)} bytes. Use an import for larger values.`;
     const fault = this.misspelt() || (size > LARGEST ? over : "");
     this.checked = { encoding, text, file, size, fault };
     return this.checked;
@@ -95,7 +95,7 @@ export class Payload {
       case "file":
         return this.file ? "" : "Choose a file.";
       default:
-        return /\p{Cs}/u.test(text) ? "The text contains half a character, which cannot be saved." : "";
+        return /\p{Cs}/u.test(text) ? "The text contains an unpaired surrogate, which cannot be encoded as UTF-8." : "";
     }
   }
 }
@@ -105,7 +105,7 @@ function jsonFault(text: string): string {
     JSON.parse(text);
     return "";
   } catch (error) {
-    return text.trim() === "" ? "Type a JSON value, such as {}." : `This is not valid JSON: ${(error as Error).message}.`;
+    return text.trim() === "" ? "Enter a JSON value, such as {}." : `This is not valid JSON: ${(error as Error).message}.`;
   }
 }
 
@@ -117,7 +117,7 @@ function bare(text: string): string {
 
 const HINTS = {
   text: "",
-  json: '{"checked": "as you type, and written exactly so"}',
+  json: `{"key": "value"}`,
   hex: "de ad be ef",
   base64: "aGVsbG8=",
 } as const;
@@ -126,7 +126,7 @@ export function payloadView(payload: Payload, changed: () => void): TemplateResu
   const { encoding, fault } = payload;
   return html`<fieldset class="payload">
     <legend>Data</legend>
-    <div class="segments payload-forms" role="group" aria-label="Given as">
+    <div class="segments payload-forms" role="group" aria-label="Input format">
       ${ENCODINGS.map(
         (one) => html`<button
           type="button"
@@ -142,7 +142,7 @@ export function payloadView(payload: Payload, changed: () => void): TemplateResu
     </div>
     ${encoding === "file"
       ? html`<label class="payload-file"
-          ><input type="file" aria-label="File with the data" @change=${(event: Event) => void choose(event, payload, changed)} />
+          ><input type="file" aria-label="Data file" @change=${(event: Event) => void choose(event, payload, changed)} />
           <span>${payload.file ? `${visible(payload.file.name)}` : "No file selected."}</span></label
         >`
       : html`<textarea
@@ -168,7 +168,7 @@ function faulty({ fault, encoding, text, file }: Payload): boolean {
 }
 
 /** The limit of each server is known only once it is asked, which is when the data are sent. */
-const LIMIT = "ZooKeeper accepts about 1 MB, unless jute.maxbuffer is changed.";
+const LIMIT = "ZooKeeper accepts about 1 MiB by default (jute.maxbuffer).";
 
 function said(payload: Payload): string {
   if (payload.encoding === "file" && !payload.file) return LIMIT;

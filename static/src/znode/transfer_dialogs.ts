@@ -40,7 +40,7 @@ abstract class PreviewForm extends TransferForm {
       this.resumed();
     };
     const { create = 0, overwrite = 0, conflict = 0, "no-acl": impossible = 0 } = reportIn(job.report)?.counts ?? {};
-    const back = { label: "Change the options…", look: "quiet" as const, act: again };
+    const back = { label: "Change options…", look: "quiet" as const, act: again };
     if (job.state !== "done" || conflict || impossible || create + overwrite === 0) return [back];
     if (job.kind === "subtree.move") return [back, { label: "Move", look: "grave", act: () => (again(), void this.run(false)) }];
     const words = overwrite ? `Create ${count(create)}, overwrite ${count(overwrite)}` : `Create ${plural(create, "znode")}`;
@@ -112,7 +112,7 @@ export class TransferDialog extends PreviewForm {
       ${way !== "copy" && held && this.rules.ephemerals === "skip" ? this.stays(held) : nothing}
       ${this.aclField()}
       ${note("plain", CONSEQUENCES[way])}
-      ${way === "copy" ? nothing : confirmPath("To confirm, type the old path", path, this.confirm, (confirm) => this.change(() => (this.confirm = confirm)))}`;
+      ${way === "copy" ? nothing : confirmPath("To confirm, type the source path", path, this.confirm, (confirm) => this.change(() => (this.confirm = confirm)))}`;
   }
 
   protected submit(): Submit {
@@ -135,7 +135,7 @@ export class TransferDialog extends PreviewForm {
     const { permits } = this.context;
     const may = clusters.filter(({ name, here }) => (here ? permits.anywhere("subtree.copy") : permits.copiesTo.includes(name)));
     if (!may.some(({ here }) => !here)) return nothing;
-    const ways = may.map(({ name, title, label, here }) => ({ value: here ? "" : name, label: `${visible(title)}${here ? ", this cluster" : label && `, ${label}`}` }));
+    const ways = may.map(({ name, title, label, here }) => ({ value: here ? "" : name, label: `${visible(title)}${here ? " (this cluster)" : label && `, ${label}`}` }));
     // Nothing can be copied within a cluster that nobody may change.
     if (!this.to.cluster && !ways.some(({ value }) => !value)) this.to.cluster = ways[0]!.value;
     return select("Cluster", this.to.cluster, ways, (cluster) => this.change(() => ((this.to.cluster = cluster), this.to.aim(this.to.path))));
@@ -145,8 +145,7 @@ export class TransferDialog extends PreviewForm {
   private stays(ephemerals: number): TemplateResult {
     return note(
       "unknown",
-      html`${ephemerals === 1 ? "The ephemeral znode is" : `The ${count(ephemerals)} ephemeral znodes are`} not moved. The znodes above ${ephemerals === 1 ? "it" : "them"}, up to
-        ${znodePath(this.path)}, will exist in both places.`,
+      html`${ephemerals === 1 ? "The ephemeral znode is" : `The ${count(ephemerals)} ephemeral znodes are`} not moved. ${ephemerals === 1 ? "Its" : "Their"} ancestors, up to ${znodePath(this.path)}, will exist at both paths.`,
     );
   }
 
@@ -169,20 +168,20 @@ export class TransferDialog extends PreviewForm {
     const { path, way } = this;
     const name = way === "rename" ? nameFault(parentOf(path), this.newName) : "";
     if (name) return name;
-    if (to === path) return "This is the present path.";
-    if (insideItself(path, to)) return "A znode cannot be put into itself.";
-    return insideItself(to, path) ? "This would overwrite a parent of the znode." : "";
+    if (to === path) return "The destination is the same as the source.";
+    if (insideItself(path, to)) return "The destination cannot be inside the source.";
+    return insideItself(to, path) ? "The destination cannot be an ancestor of the source." : "";
   }
 }
 
 const MOVED =
-  "Up to 400 znodes are moved in one transaction. More are copied first, in batches, and then deleted here, except for " +
-  "those that have changed. Versions and times start again.";
+  "Up to 400 znodes are moved atomically. Larger subtrees are copied in batches and then deleted, except for " +
+  "znodes that changed in the meantime. Versions and timestamps are reset.";
 
 const CONSEQUENCES: Record<Transfer, string> = {
-  copy: "Copies the znodes in batches. If it stops early, run it again to continue.",
+  copy: "Copies in batches. If the job stops early, run it again to resume.",
   move: MOVED,
-  rename: `ZooKeeper cannot rename znodes, so this moves them. ${MOVED}`,
+  rename: `ZooKeeper has no rename operation, so this is a move. ${MOVED}`,
 };
 
 // The dialog that imports an export below a znode. A dry run first shows what would change.
@@ -223,11 +222,11 @@ export class ImportDialog extends PreviewForm {
     return html`${pathHeading("Import into", path)}
       <fieldset class="payload">
         <legend>File</legend>
-        ${fileField("The export to import", file, (chosen) => void this.choose(chosen))}
+        ${fileField("Export file to import", file, (chosen) => void this.choose(chosen))}
       </fieldset>
-      ${file ? this.to.field({ hint: this.whence(view) }) : note("plain", "An export of Zooscope, zkui or ZooNavigator.")}
+      ${file ? this.to.field({ hint: this.whence(view) }) : note("plain", "Accepts exports from Zooscope, zkui and ZooNavigator.")}
       ${this.existingField()} ${this.ephemeralsField()} ${this.aclField()}
-      ${note("plain", "Starts with a dry run, which shows what would change. Then you decide.")}`;
+      ${note("plain", "A dry run shows the changes before you apply them.")}`;
   }
 
   private async choose(file: File | null): Promise<void> {
@@ -242,10 +241,10 @@ export class ImportDialog extends PreviewForm {
   /** Where the file comes from, and one click to put it there. */
   private whence({ clock }: View): TemplateResult {
     const { origin, to } = this;
-    if (!origin) return html`The top of the export gets this path.`;
+    if (!origin) return html`The root of the export is imported at this path.`;
     const { top, first, cluster, at } = origin;
-    const from = top === first ? html`Exported from ${znodePath(top)}` : html`The file begins with ${znodePath(first)}`;
-    const back = top === to.path ? nothing : html` <button type="button" class="link" @click=${() => this.change(() => to.aim(top))}>${top === first ? "Put it back there" : "Put all back there"}</button>`;
+    const from = top === first ? html`Exported from ${znodePath(top)}` : html`The file starts with ${znodePath(first)}`;
+    const back = top === to.path ? nothing : html` <button type="button" class="link" @click=${() => this.change(() => to.aim(top))}>${top === first ? "Use the original path" : "Use the original paths"}</button>`;
     return html`${from}${cluster ? ` on ${visible(cluster)}` : nothing}${at === null ? nothing : `, ${moment(at, clock)}`}.${back}`;
   }
 
@@ -283,15 +282,15 @@ export class ExportDialog implements Dialog {
     const one = this.paths.length === 1 && only !== undefined;
     return html`<div class="dialog-form">
       ${one ? pathHeading("Export", only) : html`<h2 id="dialog-title">Export ${plural(this.paths.length, "subtree")}</h2>`}
-      <p>The file has a line of JSON for each znode, with its kind, data and ACL. You can import it here or elsewhere.</p>
-      ${tick("with ACLs", "ACLs contain password digests. Keep the file safe.", this.acl, (acl) => {
+      <p>The file has one JSON line per znode, with its type, data and ACL. You can import it into any cluster.</p>
+      ${tick("Include ACLs", "ACLs can contain password digests. Store the file securely.", this.acl, (acl) => {
         this.acl = acl;
         this.context.redraw();
       })}
       <ul class="exports">
         ${repeat(this.paths, (path) => path, (path) => this.line(view, path))}
       </ul>
-      ${note("plain", "Changes during the export may be missing from the file.")}
+      ${note("plain", "An export is not a snapshot. Concurrent changes may be missing.")}
       <div class="answers">
         ${closeButton(() => this.context.close())}
       </div>

@@ -13,14 +13,14 @@ interface Rules {
 }
 
 const EXISTING: readonly Choice<Existing>[] = [
-  { value: "fail", label: "refuse", words: "Stop if an existing znode is different." },
-  { value: "skip", label: "keep", words: "Keep existing znodes and create missing ones." },
+  { value: "fail", label: "abort", words: "Abort if an existing znode differs." },
+  { value: "skip", label: "skip", words: "Keep existing znodes and create missing ones." },
   { value: "overwrite", label: "overwrite", words: "Replace the data and ACL of existing znodes." },
 ];
 
 const EPHEMERALS: readonly Choice<Ephemerals>[] = [
-  { value: "skip", label: "leave out", words: "Do not copy them. They belong to other sessions." },
-  { value: "persistent", label: "as persistent", words: "Create persistent znodes instead." },
+  { value: "skip", label: "skip", words: "Do not copy ephemeral znodes." },
+  { value: "persistent", label: "make persistent", words: "Create persistent znodes instead." },
 ];
 
 export abstract class TransferForm extends JobForm {
@@ -42,7 +42,7 @@ export abstract class TransferForm extends JobForm {
   protected aclField(): TemplateResult {
     return html`<fieldset class="choices">
       <legend>ACLs</legend>
-      ${tick("with their ACLs", "Otherwise anyone may change the new znodes.", this.rules.acl, (acl) => this.rule({ acl }))}
+      ${tick("Include ACLs", "Otherwise, any client can modify the new znodes.", this.rules.acl, (acl) => this.rule({ acl }))}
     </fieldset>`;
   }
 }

@@ -73,12 +73,12 @@ const MOST = 200;
 
 export function watchPage(view: FullView, watching: Watching): TemplateResult {
   const { value, busy } = watching;
-  return html`<section class="ww" aria-label="Who watches what">
+  return html`<section class="ww" aria-label="Watches">
     <div class="ww-ask">
       <button type="button" class="btn-main" ?disabled=${view.liveness.held} aria-busy=${busy} @click=${() => void watching.ask(view.znodes.actions)}>
-        ${icon("i-bolt")}${busy ? "Asking all servers…" : value ? "Ask again" : "Ask who watches what"}
+        ${icon("i-bolt")}${busy ? "Querying servers…" : value ? "Refresh" : "List watches"}
       </button>
-      <p>${value ? told(view, value) : "Asks each server once. Each has to search all of its watches."}</p>
+      <p>${value ? told(view, value) : "Queries each server once. This is expensive on servers with many watches."}</p>
     </div>
     ${failed(watching)} ${value ? answer(view, watching, value) : nothing}
   </section>`;
@@ -89,11 +89,11 @@ export function watchersOf(view: FullView, watching: Watching, path: string): Te
   const { value, busy } = watching;
   return html`<div class="ww-one">
     <button type="button" class="btn-quiet" ?disabled=${view.liveness.held} aria-busy=${busy} @click=${() => void watching.ask(view.znodes.actions, { path })}>
-      ${icon("i-bolt")}${busy ? "Asking…" : value ? "Ask again" : "Who watches this?"}
+      ${icon("i-bolt")}${busy ? "Querying…" : value ? "Refresh" : "List watchers"}
     </button>
     ${failed(watching)}
     ${value
-      ? html`${value.paths[path] ? html`<ul class="ww-who">${value.paths[path].sessions.map((id) => html`<li>${sessionName(view, value, id)}</li>`)}</ul>` : html`<p class="ww-none">Nobody, as far as the servers report.</p>`}
+      ? html`${value.paths[path] ? html`<ul class="ww-who">${value.paths[path].sessions.map((id) => html`<li>${sessionName(view, value, id)}</li>`)}</ul>` : html`<p class="ww-none">The servers report no watchers.</p>`}
           <p class="ww-told">${told(view, value)}</p>
           ${servers(value)} ${notes(value)}`
       : nothing}
@@ -105,7 +105,7 @@ export function watchedBy(view: View, watching: Watching, id: string): TemplateR
   const { value } = watching;
   if (!value) return html`${failed(watching)}`;
   const own = value.sessions[id];
-  return html`${own ? html`<ul class="ww-paths">${own.paths.map((path) => html`<li>${pathLink(view, path)}</li>`)}</ul>${rest(own.count - own.paths.length)}` : html`<p class="ww-none">Nothing, as far as the servers report.</p>`}
+  return html`${own ? html`<ul class="ww-paths">${own.paths.map((path) => html`<li>${pathLink(view, path)}</li>`)}</ul>${rest(own.count - own.paths.length)}` : html`<p class="ww-none">The servers report no watches.</p>`}
     <p class="ww-told">${told(view, value)}</p>
     ${servers(value)}`;
 }
@@ -122,7 +122,7 @@ function failed({ problem }: Watching): TemplateResult | typeof nothing {
 function servers(value: Watches): TemplateResult | typeof nothing {
   const silent = value.servers.filter((one) => one.problem);
   if (!silent.length) return nothing;
-  return html`<ul class="ww-silent">${silent.map((one) => html`<li>${icon("i-warn")}<span><b>${/^\d+$/.test(one.server) ? `server ${one.server}` : visible(one.server)}</b> did not answer: ${visible(one.problem ?? "")}</span></li>`)}</ul>`;
+  return html`<ul class="ww-silent">${silent.map((one) => html`<li>${icon("i-warn")}<span><b>${/^\d+$/.test(one.server) ? `server ${one.server}` : visible(one.server)}</b> did not respond: ${visible(one.problem ?? "")}</span></li>`)}</ul>`;
 }
 
 function notes(value: Watches): TemplateResult | typeof nothing {
@@ -136,11 +136,11 @@ function answer(view: View, watching: Watching, value: Watches): TemplateResult 
   return html`
     ${servers(value)}
     <div class="ss-tools">
-      <label class="ss-find">${icon("i-search")}<span class="sr">Find in the watches</span><input type="search" placeholder="A path, a name, an id" .value=${filter} @input=${(event: Event) => watching.change({ filter: (event.target as HTMLInputElement).value })} /></label>
-      <div class="segments ss-seg" role="group" aria-label="Laid out">
+      <label class="ss-find">${icon("i-search")}<span class="sr">Filter watches</span><input type="search" placeholder="Path, name or session ID" .value=${filter} @input=${(event: Event) => watching.change({ filter: (event.target as HTMLInputElement).value })} /></label>
+      <div class="segments ss-seg" role="group" aria-label="Group by">
         ${(["znode", "session"] as const).map((one) => html`<button type="button" aria-pressed=${by === one} @click=${() => watching.change({ by: one })}>By ${one}</button>`)}
       </div>
-      ${asked.length ? html`<small class="ww-how">told by ${[...new Set(asked.map((one) => one.how))].join(" and ")} of ${plural(asked.length, "server")}</small>` : nothing}
+      ${asked.length ? html`<small class="ww-how">Source: ${[...new Set(asked.map((one) => one.how))].join(" and ")} on ${plural(asked.length, "server")}</small>` : nothing}
     </div>
     ${by === "znode" ? byZnode(view, value, filter.toLowerCase()) : bySession(view, value, filter.toLowerCase())}
     ${notes(value)}`;
@@ -148,7 +148,7 @@ function answer(view: View, watching: Watching, value: Watches): TemplateResult 
 
 function byZnode(view: View, value: Watches, wanted: string): TemplateResult {
   const found = Object.entries(value.paths).filter(([path, { sessions }]) => !wanted || path.toLowerCase().includes(wanted) || sessions.some((id) => fits(value, id, wanted)));
-  if (!found.length) return html`<p class="ww-none">${wanted ? "No watch matches." : "There are no watches, as far as the servers report."}</p>`;
+  if (!found.length) return html`<p class="ww-none">${wanted ? "No matching watches." : "The servers report no watches."}</p>`;
   return html`<ul class="ww-list">
       ${found.slice(0, MOST).map(
         ([path, { count, sessions }]) => html`<li>
@@ -162,7 +162,7 @@ function byZnode(view: View, value: Watches, wanted: string): TemplateResult {
 
 function bySession(view: View, value: Watches, wanted: string): TemplateResult {
   const found = Object.entries(value.sessions).filter(([id, { paths }]) => !wanted || fits(value, id, wanted) || paths.some((path) => path.toLowerCase().includes(wanted)));
-  if (!found.length) return html`<p class="ww-none">No session matches.</p>`;
+  if (!found.length) return html`<p class="ww-none">No matching sessions.</p>`;
   return html`<ul class="ww-list">
       ${found.slice(0, MOST).map(
         ([id, { count, paths }]) => html`<li>
@@ -180,7 +180,7 @@ function fits(value: Watches, id: string, wanted: string): boolean {
 
 function sessionName(view: View, value: Watches, id: string): TemplateResult {
   const { node, own, name } = value.sessions[id] ?? {};
-  const words = own ? "Zooscope itself" : name ? visible(name) : `session ${id}`;
+  const words = own ? "Zooscope" : name ? visible(name) : `session ${id}`;
   return node
     ? html`<button type="button" class="ww-name link" title=${id} @click=${() => view.send({ want: "select", what: { kind: "node", id: node } })}>${words}</button>`
     : html`<span class="ww-name" title=${id}>${words}</span>`;

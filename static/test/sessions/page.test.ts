@@ -266,10 +266,10 @@ describe("who watches what", () => {
     await room.draw();
     await room.press("Who watches what");
     expect(room.office.asked).toEqual([]);
-    await room.press("Ask who watches what");
+    await room.press("List watches");
     expect(room.office.asked.map(({ address }) => address)).toEqual(["/api/watches"]);
-    expect(room.text(".ww-silent")).toContain("server 3 did not answer");
-    expect(room.text(".ww-list")).toContain("Zooscope itself");
+    expect(room.text(".ww-silent")).toContain("server 3 did not respond");
+    expect(room.text(".ww-list")).toContain("Zooscope");
     expect(room.text(".ww-notes")).toContain("persistent recursive");
     await room.press("By session");
     expect(room.text(".ww-list li")).toContain("node-2");

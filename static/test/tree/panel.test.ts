@@ -187,7 +187,7 @@ test("a wide parent can be ordered and filtered", () => {
   input.value = "no such";
   input.dispatchEvent(new Event("input", { bubbles: true }));
   pass(600);
-  expect(root.querySelector(".row-note")?.textContent).toContain("No child");
+  expect(root.querySelector(".row-note")?.textContent).toContain("No matching children");
 });
 
 test("what comes, changes and goes is marked by sign as well as by colour", () => {
@@ -220,7 +220,7 @@ test("the story's numerals stand on its rows, also on one that is gone", () => {
   pass(12_000);
   expect(row("c_0000000000").querySelector(".num")?.textContent).toBe("1");
   expect(row("c_0000000001").querySelector(".num")?.textContent).toBe("2");
-  expect(row("c_0000000001").getAttribute("aria-label")).toContain("step 2 of the headline");
+  expect(row("c_0000000001").getAttribute("aria-label")).toContain("step 2 of the summary");
   view = { ...view, page: "tree" };
   pass(100);
   expect(root.querySelectorAll(".num"), "there is no headline on the page").toHaveLength(0);
@@ -272,14 +272,14 @@ test("where data is redacted, the line and the inspector say so", () => {
   forest.add("/vault", { redacted: true });
   forest.add("/vault/x", { redacted: true });
   pass();
-  expect(row("/keys").querySelector(".rt")!.textContent).toBe("data not shown");
-  expect(row("/keys").getAttribute("aria-label")).toContain("data not shown to you");
-  expect(row("/vault").querySelector(".rt")!.textContent).toBe("1 data not shown");
+  expect(row("/keys").querySelector(".rt")!.textContent).toBe("data hidden");
+  expect(row("/keys").getAttribute("aria-label")).toContain("data redacted");
+  expect(row("/vault").querySelector(".rt")!.textContent).toBe("1 data hidden");
   expect(row("/config").querySelector(".rt")!.textContent).not.toContain("shown");
   view = { ...view, selection: { kind: "znode", path: "/keys" } };
   pass();
   const panel = root.querySelector("#zn-panel")!;
-  expect(panel.textContent).toContain("Data of znodes here is not shown to you.");
+  expect(panel.textContent).toContain("The data of this znode is redacted.");
   expect(panel.querySelector(".code, .zn-edit")).toBeNull();
 });
 
@@ -337,7 +337,7 @@ test("a path that is bad or absent is refused in words", async () => {
   draw();
   pass();
   expect(await go("//wide")).toContain("contains '//'");
-  expect(await go("/wide/a/b")).toBe("There is no znode /wide/a/b. The nearest above it is /wide.");
+  expect(await go("/wide/a/b")).toBe("/wide/a/b does not exist. Its nearest ancestor is /wide.");
   expect(view.selection).toBeNull();
   for (const path of ["/wide/a", "/wide/a/b"]) forest.add(path, {}, "", false);
   for (let step = 0; step < 8; step += 1) {
@@ -358,7 +358,7 @@ test("a path is looked for as it was typed, with a space at its end and however 
     expect(await go(path)).toBe("");
     expect(view.selection).toEqual({ kind: "znode", path });
   }
-  expect(await go("/config ")).toBe("There is no znode /config, with a space at its end. The nearest above it is /.");
+  expect(await go("/config ")).toBe("/config (with a trailing space) does not exist. Its nearest ancestor is /.");
   expect(await go(" /config")).toBe("A path starts with '/': try /config.");
   expect(await go(`/${"é".repeat(3_000)}`)).toBe("The path is too long. It has 18,003 characters when percent-encoded, and 16,000 are allowed.");
   expect(root.querySelector(".goto input")!.hasAttribute("maxlength")).toBe(false);
@@ -439,7 +439,7 @@ describe("picking several", () => {
     expect(picked()).toEqual(["/config", "/election/c_0000000001"]);
     click("/wide", { shiftKey: true });
     expect(picked()).toEqual(["/config", "/election/c_0000000001", "/election/c_0000000002", "/wide"]);
-    expect(root.querySelector(".bulk")?.textContent).toContain("4 picked");
+    expect(root.querySelector(".bulk")?.textContent).toContain("4 selected");
     forest.add("/aaa", {}, "", false);
     forest.remove("/election/c_0000000002");
     pass();
@@ -474,7 +474,7 @@ describe("picking several", () => {
     hit("End");
     pass(3000);
     click("n-0000000998", { shiftKey: true });
-    expect(view.znodes.toasts.shown.at(-1)?.text).toMatch(/rows between them are not loaded/);
+    expect(view.znodes.toasts.shown.at(-1)?.text).toMatch(/rows in the range are not loaded/);
     expect(picked().length).toBeGreaterThan(100);
   });
 

@@ -74,9 +74,9 @@ test("a search begins when typing rests, shows first hits and how far it is, and
   expect(searches()).toEqual([]);
   pass(200);
   expect(searches()).toEqual([searchTopic("c_0", "path", "substring", 200), searchTopic("c_0", "data", "substring", 200)]);
-  expect(told()).toBe("3 in names, none in the first 1,024 bytes of data, searched 162 of 406 Cancel");
+  expect(told()).toBe("3 in paths, none in the first 1,024 bytes of data, searched 162 of 406 Cancel");
   pass(600);
-  expect(told()).toContain("3 in names, none in the first 1,024 bytes of data.");
+  expect(told()).toContain("3 in paths, none in the first 1,024 bytes of data.");
   expect(hits()).toEqual([0, 1, 2].map((at) => `/election/c_${digits(at)}`));
   expect(root.querySelector(".found mark")?.textContent).toBe("c_0");
   expect(field().getAttribute("aria-expanded")).toBe("true");
@@ -89,7 +89,7 @@ test("what is typed is searched for as it is: blanks count, and nothing is cut o
   expect(hits()).toEqual(["/two words"]);
   type("x".repeat(1_001));
   pass(400);
-  expect(told()).toContain("1,001 characters. At most 1,000");
+  expect(told()).toContain("1,001 characters. The limit is 1,000");
   expect(searches()).toEqual([]);
 });
 
@@ -108,7 +108,7 @@ test("a newer search ends the older one, and Escape ends all", () => {
 test("there can be more than are shown, and a thousand can be asked for", () => {
   type("item");
   pass(800);
-  expect(told()).toContain("The first 200 in names, none in the first 1,024 bytes of data. Show 1,000");
+  expect(told()).toContain("First 200 in paths, none in the first 1,024 bytes of data. Show 1,000");
   click("Show 1,000");
   pass(600);
   expect(hits()).toHaveLength(400);
@@ -121,7 +121,7 @@ test("a search can be cancelled, and begun again", () => {
   expect(told()).toContain("searched 162 of 406");
   click("Cancel");
   expect(searches()).toEqual([]);
-  expect(told()).toContain("cancelled: searched 162 of 406");
+  expect(told()).toContain("canceled: searched 162 of 406");
   expect(hits().length).toBeGreaterThan(100);
   click("Search again");
   expect(searches()).toHaveLength(2);
@@ -174,8 +174,8 @@ test("names and data are searched at once, and each hit says where it is", () =>
   forest.add("/never");
   type("never");
   pass(800);
-  expect(told()).toContain("1 in names, 1 in the first 1,024 bytes of data.");
-  expect([...root.querySelectorAll(".found-in")].map((one) => one.textContent?.trim())).toEqual(["In names", "In data"]);
+  expect(told()).toContain("1 in paths, 1 in the first 1,024 bytes of data.");
+  expect([...root.querySelectorAll(".found-in")].map((one) => one.textContent?.trim())).toEqual(["In paths", "In data"]);
   expect(hits()).toEqual(["/never", "/config"]);
   click("data");
   expect(hits()).toEqual(["/config"]);
@@ -184,7 +184,7 @@ test("names and data are searched at once, and each hit says where it is", () =>
   expect(root.querySelector(".seek-rest")?.textContent).toBe("All znodes");
   type("nowhere");
   pass(800);
-  expect(told()).toContain("Nothing found in names or the first 1,024 bytes of data.");
+  expect(told()).toContain("No matches in paths or the first 1,024 bytes of data.");
 });
 
 test("what is in data is text", () => {
@@ -206,7 +206,7 @@ test("the rest of long data is searched when somebody asks for it, and what stil
   click("Search all data");
   await settle(200);
   expect(hits()).toEqual(["/config", "/long"]);
-  expect(told()).toContain("None in names, 2 in data. Of 2 znodes, only the first 1,024 bytes were searched");
+  expect(told()).toContain("None in paths, 2 in data. The search timed out. For 2 znodes, only the first 1,024 bytes were searched");
 });
 
 test("hostile names are text, what cannot be seen is an escape", () => {
@@ -232,7 +232,7 @@ test("a paused page goes on searching", () => {
   forest.store.freeze();
   type("c_0");
   pass(800);
-  expect(told()).toContain("3 in names");
+  expect(told()).toContain("3 in paths");
   forest.store.thaw();
 });
 
@@ -264,7 +264,7 @@ test("the history is asked again by each search, and until it answers, the page 
   const listed = (): string[] => [...root.querySelectorAll(".seek-deleted bdi")].map((one) => one.textContent ?? "");
   type("order-0042");
   pass(800);
-  expect(root.textContent).toContain("Searching deleted znodes.");
+  expect(root.textContent).toContain("Searching deleted znodes…");
   type("");
   pass(800);
   deleted.push({ id: "1", zxid: "0x1", at: view.clock, kind: "deleted", path: "/orders/order-0042", session: "", who: "", writes: 1, unseen: "" });
@@ -275,5 +275,5 @@ test("the history is asked again by each search, and until it answers, the page 
     render(treePanel(view), root);
     expect(listed()).toEqual(["/orders/order-0042"]);
   }, 20_000);
-  expect(root.textContent).not.toContain("Searching deleted znodes.");
+  expect(root.textContent).not.toContain("Searching deleted znodes…");
 });

@@ -103,5 +103,5 @@ test("children that Zooscope may not list are told, beside those that it knows",
   shelf.windows.get(0)!.value!.unlisted = 2;
   shelf.refresh(3, NONE);
   expect(shown(shelf, 0, 2)).toEqual(["open", undefined]);
-  expect(shelf.note).toContain("may not list 2 children");
+  expect(shelf.note).toContain("cannot list 2 children");
 });

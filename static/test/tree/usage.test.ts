@@ -49,23 +49,23 @@ describe("what fills an ensemble", () => {
   it("lists the largest places first, and says what is never cleaned up", async () => {
     const room = new Room(USAGE);
     await room.draw();
-    expect(room.root.querySelector(".why")!.textContent).toContain("100,000 znodes take 47.7 MB in a snapshot");
+    expect(room.root.querySelector(".why")!.textContent).toContain("100,000 znodes, 47.7 MB in a snapshot");
     expect(room.rows()[0]).toContain("/jobs/done");
     expect(room.rows()[0]).toContain("80%");
-    expect(room.rows()[0]).toContain("none was ever deleted");
+    expect(room.rows()[0]).toContain("none ever deleted");
     expect(room.rows()).toHaveLength(2);
   });
 
   it("says who writes most, and that it is not known where it is not", async () => {
     const room = new Room(USAGE);
     await room.draw();
-    await room.press("Most written");
+    await room.press("Most writes");
     const [beat, jobs] = room.rows();
     expect(beat).toContain("/beat");
     expect(beat).toContain("20 a second");
-    expect(beat).toContain("not known99% of the writes");
+    expect(beat).toContain("unknown99% of writes");
     expect(jobs).toContain("worker-3");
-    await room.press("Growing");
+    await room.press("Fastest growing");
     expect(room.rows()).toHaveLength(1);
     expect(room.rows()[0]).toContain("+3.8 MB9,000 created, 0 deleted");
   });
@@ -80,11 +80,11 @@ describe("what fills an ensemble", () => {
 
   it("tells sizes without a history, and why there is none", async () => {
     const { since: _, ...rest } = USAGE;
-    const room = new Room({ ...rest, whole: { path: "/", bytes: 5, znodes: 1 }, places: [{ path: "/a", bytes: 5 }], problem: { code: "unsupported", message: "This Zooscope keeps no history." } });
+    const room = new Room({ ...rest, whole: { path: "/", bytes: 5, znodes: 1 }, places: [{ path: "/a", bytes: 5 }], problem: { code: "unsupported", message: "History is disabled." } });
     await room.draw();
     expect(room.rows()[0]).toContain("/a");
-    await room.press("Growing");
-    expect(room.root.textContent).toContain("keeps no history");
+    await room.press("Fastest growing");
+    expect(room.root.textContent).toContain("History is disabled");
     expect(room.rows()).toEqual([]);
   });
 });

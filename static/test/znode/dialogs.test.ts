@@ -32,7 +32,7 @@ describe("Create", () => {
     await bench.open("create", "/app");
     await bench.type("Name", "c_");
     await bench.tick("sequential");
-    expect(bench.text()).toContain("Probably c_0000000000.");
+    expect(bench.text()).toContain("Expected name: c_0000000000.");
     await bench.press("Create");
     expect(bench.znodes.dialog).toBeNull();
     expect(bench.shown).toEqual(["/app/c_0000000003"]);
@@ -75,7 +75,7 @@ describe("Create", () => {
     await bench.type("Name", "t");
     await bench.tick("TTL");
     await bench.type("Time to live", "soon");
-    expect(bench.faults[0]).toContain("a time such as");
+    expect(bench.faults[0]).toContain("a duration such as");
     await bench.type("Time to live", "2 h");
     await bench.tick("sequential");
     await bench.tick("container");
@@ -106,7 +106,7 @@ describe("Delete", () => {
     expect(bench.text()).toContain("with 3 B of data, version 0");
     bench.forest.write("/app", "two");
     await bench.pass();
-    expect(bench.text('[data-tone="unknown"]')).toContain("You saw version 0, and now it is version 1");
+    expect(bench.text('[data-tone="unknown"]')).toContain("changed from version 0 to version 1");
     await bench.press("Delete version 1");
     expect(bench.office.asked.at(-1)?.query.get("version")).toBe("1");
     expect(bench.znodes.dialog).toBeNull();
@@ -119,11 +119,11 @@ describe("Delete", () => {
     bench.forest.remove("/app");
     bench.forest.add("/app", {}, "other data", false);
     await bench.pass();
-    expect(bench.text('[data-tone="unknown"]')).toContain("The znode that you saw was deleted, and a new one was created");
+    expect(bench.text('[data-tone="unknown"]')).toContain("This znode was deleted and re-created");
     expect(bench.button("Delete").disabled).toBe(true);
     await bench.press("Delete");
     expect(bench.sent).toEqual([]);
-    await bench.press("Continue with the new one");
+    await bench.press("Continue with the new znode");
     expect(bench.text()).toContain("with 10 B of data, version 0");
     await bench.press("Delete");
     expect(bench.sent).toEqual(["DELETE /api/znodes"]);
@@ -147,8 +147,8 @@ describe("Delete", () => {
     bench.forest.add("/app/x");
     await bench.open("delete", "/app");
     expect(bench.text()).toContain("It has 1 child");
-    expect(bench.button("Delete").disabled || bench.button("Delete it with all below").disabled).toBe(false);
-    await bench.press("Delete it with all below");
+    expect(bench.button("Delete").disabled || bench.button("Delete recursively").disabled).toBe(false);
+    await bench.press("Delete recursively");
     await bench.pass();
     expect(bench.znodes.dialog?.kind).toBe("clear");
     expect(bench.sent).toEqual([]);
@@ -158,7 +158,7 @@ describe("Delete", () => {
     const bench = await Bench.operator(deleted);
     bench.forest.add("/e", { kind: "ephemeral", holder: "node-5", leads: true });
     await bench.open("delete", "/e");
-    expect(bench.text()).toContain("It belongs to node-5, the leader.");
+    expect(bench.text()).toContain("It is owned by node-5, the leader.");
   });
 
   it("says so when it is gone already", async () => {
@@ -174,7 +174,7 @@ describe("Delete", () => {
 const subtree = ({ address }: { address: string }) =>
   address === "/api/subtree" ? { exists: true, znodes: 431, bytes: 68_412, ephemerals: 3, locked: 0, sessions: { "0x20003a7c5e0015": 2, "0xbeef": 1 } } : undefined;
 
-describe("Delete with all below", () => {
+describe("Delete recursively", () => {
   const job = { id: "j1", kind: "subtree.delete", path: "/app", who: "ann", state: "running", done: 0, total: 431, words: "", problem: null, parameters: {}, report: null, cancelling: false };
 
   it("counts, names the holders, asks for the path and keeps to a cap", async () => {
@@ -182,18 +182,18 @@ describe("Delete with all below", () => {
     const session = Object.values(bench.view.stage?.nodes ?? {}).find(({ session: one }) => one)?.session ?? "";
     bench.office.answers.unshift(({ address }) => (address === "/api/subtree" ? { ...subtree({ address }), sessions: { [session]: 2, "0xbeef": 1 } } : undefined));
     await bench.open("clear", target("/app", { children: 9 }));
-    expect(bench.text()).toMatch(/431 znodes with 66.8 KB of data\. 3 are ephemeral, held by other sessions: node-\d 2 znodes ?session 0xbeef 1 znode/);
+    expect(bench.text()).toMatch(/431 znodes with 66.8 KB of data\. 3 are ephemeral, owned by these sessions: node-\d 2 znodes ?session 0xbeef 1 znode/);
     expect(bench.button("Delete 431 znodes").disabled).toBe(true);
     await bench.type("To confirm, type the path", "/ap");
     expect(bench.faults).toEqual([]);
     await bench.type("To confirm, type the path", "/apple");
     expect(bench.faults).toEqual(["This is not the path."]);
     await bench.type("To confirm, type the path", "/app");
-    await bench.type("Delete at most", "400");
-    expect(bench.text()).toContain("There are more: 431 znodes.");
+    await bench.type("Maximum znodes to delete", "400");
+    expect(bench.text()).toContain("The subtree exceeds this limit: it has 431 znodes.");
     await bench.press("Delete 431 znodes");
     expect(bench.sent).toEqual([]);
-    await bench.type("Delete at most", "");
+    await bench.type("Maximum znodes to delete", "");
     await bench.press("Delete 431 znodes");
     expect(bench.office.asked.find(({ verb }) => verb === "POST")?.body).toEqual({ path: "/app", confirm: "/app", znodes: 431, cap: 475 });
     expect(bench.znodes.dialog?.kind).toBe("job");
@@ -242,7 +242,7 @@ it.each(["export", "delete", "clear", "copy"] as const)("says before %s which AC
   const bench = await Bench.operator(({ address }) => (address === "/api/subtree/acls" ? { hidden: 3, more: true } : undefined), subtree);
   bench.forest.add("/app");
   await bench.open(id, target("/app", { children: id === "clear" ? 2 : 0 }));
-  await vi.waitFor(() => (bench.draw(), expect(bench.text()).toContain("Among the first 2,000 znodes, the ACLs of 3 znodes cannot be made again")));
+  await vi.waitFor(() => (bench.draw(), expect(bench.text()).toContain("Among the first 2,000 znodes, the ACLs of 3 znodes cannot be restored")));
 });
 
 describe("Copy, move, rename", () => {
@@ -251,18 +251,18 @@ describe("Copy, move, rename", () => {
     bench.forest.add("/app");
     bench.forest.add("/there");
     await bench.open("move", target("/app", { children: 9 }));
-    for (const [to, fault] of [["/app", "present path"], ["/app/x", "into itself"], ["/zookeeper/x", "do not have permission"], ["app", "starts with '/'"]] as const) {
+    for (const [to, fault] of [["/app", "same as the source"], ["/app/x", "inside the source"], ["/zookeeper/x", "do not have permission"], ["app", "starts with '/'"]] as const) {
       await bench.type("To", to);
       await vi.waitFor(() => expect(bench.faults[0] ?? "").toContain(fault));
     }
     await bench.type("To", "/none/x");
-    await vi.waitFor(() => expect(bench.text()).toContain("/none does not exist yet, and is created too."));
+    await vi.waitFor(() => expect(bench.text()).toContain("/none does not exist and will be created."));
     await bench.type("To", "/there");
     await vi.waitFor(() => expect(bench.text()).toContain("Existing znodes"));
     await bench.type("To", "/new");
     await vi.waitFor(() => expect(bench.text()).not.toContain("Existing znodes"));
     expect(bench.button("Move").disabled).toBe(true);
-    await bench.type("To confirm, type the old path", "/app");
+    await bench.type("To confirm, type the source path", "/app");
     expect(bench.button("Move").disabled).toBe(false);
     await bench.press("Move");
     expect(bench.office.asked.at(-1)?.body).toEqual({ path: "/app", to: "/new", confirm: "/app", existing: "fail", ephemerals: "skip", acl: true, parents: true });
@@ -275,7 +275,7 @@ describe("Copy, move, rename", () => {
     bench.view = { ...bench.view, clusters };
     await bench.open("copy", "/app");
     const choice = bench.root.querySelector("select")!;
-    expect([...choice.options].map((one) => one.textContent)).toEqual(["PROD, this cluster", "TEST"]);
+    expect([...choice.options].map((one) => one.textContent)).toEqual(["PROD (this cluster)", "TEST"]);
     expect(bench.button("Copy").disabled).toBe(true);
     choice.value = "test";
     choice.dispatchEvent(new Event("change"));
@@ -295,7 +295,7 @@ describe("Copy, move, rename", () => {
     await bench.type("New name", "a/b");
     expect(bench.faults).toEqual(["A name cannot contain '/'."]);
     await bench.type("New name", "new");
-    await bench.type("To confirm, type the old path", "/app/old");
+    await bench.type("To confirm, type the source path", "/app/old");
     await bench.press("Rename");
     expect(bench.office.asked.at(-1)).toMatchObject({ address: "/api/jobs/move", body: { path: "/app/old", to: "/app/new" } });
   });
@@ -306,9 +306,9 @@ describe("Ephemeral znodes that are left out", () => {
     const bench = await Bench.operator(subtree);
     bench.forest.add("/app");
     await bench.open(way, target("/app", { children: 9 }));
-    const words = "The 3 ephemeral znodes are not moved. The znodes above them, up to /app";
+    const words = "The 3 ephemeral znodes are not moved. Their ancestors, up to /app";
     expect(bench.text('[data-tone="unknown"]')).toContain(words);
-    await bench.tick("as persistent");
+    await bench.tick("make persistent");
     expect(bench.text()).not.toContain(words);
   });
 
@@ -319,24 +319,24 @@ describe("Ephemeral znodes that are left out", () => {
   });
 });
 
-describe("Change ACL", () => {
+describe("Edit ACL", () => {
   const acl = [{ scheme: "world", id: "anyone", perms: "r" }, { scheme: "digest", id: "bob:•••", perms: "cdrwa" }];
   const reads = ({ verb, address }: { verb: string; address: string }) => (verb === "GET" && address === "/api/acl" ? { acl, aversion: 3 } : undefined);
 
   it("sends the version that it read, and a masked digest as it is", async () => {
     const bench = await Bench.operator(reads, ({ verb }) => (verb === "PUT" ? OK : undefined));
     await bench.open("acl", "/app");
-    expect(bench.button("Change it").disabled).toBe(true);
+    expect(bench.button("Save ACL").disabled).toBe(true);
     await bench.tick("Remove entry 1: Anyone").catch(() => {});
     (bench.root.querySelector('[aria-label="Remove entry 1: Anyone"]') as HTMLElement).click();
     await bench.pass();
-    await bench.press("Change it");
+    await bench.press("Save ACL");
     expect(bench.office.asked.at(-1)?.body).toEqual({ acl: [{ scheme: "digest", id: "bob:•••", perms: "cdrwa" }], aversion: 3 });
     expect(bench.znodes.changedAcls).toBe(1);
   });
 
   it("offers no form where Zooscope cannot change the ACL, and says why", async () => {
-    const fixed = { code: "acl-denied", message: "The ACL does not give Zooscope the permission 'admin'.", hint: "" };
+    const fixed = { code: "acl-denied", message: "The ACL does not grant Zooscope the 'admin' permission.", hint: "" };
     const bench = await Bench.operator(({ address }) => (address === "/api/acl" ? { acl, aversion: 3, fixed } : undefined));
     await bench.open("acl", "/app");
     expect(bench.text()).toContain("Zooscope cannot change this ACL.");
@@ -344,16 +344,16 @@ describe("Change ACL", () => {
     expect(bench.root.querySelectorAll("form, input, select")).toHaveLength(0);
   });
 
-  it("asks again before Zooscope shuts itself out, as far as the servers say who it is", async () => {
+  it("asks again before Zooscope would lose, as far as the servers say who it is", async () => {
     const identities = [["ip", "127.0.0.1"]];
     const bench = await Bench.operator(({ verb, address }) => (verb === "GET" && address === "/api/acl" ? { acl, aversion: 3, identities } : undefined));
     await bench.open("acl", "/app");
     (bench.root.querySelector('[aria-label="Remove entry 1: Anyone"]') as HTMLElement).click();
     await bench.pass();
-    expect(bench.text('.note[data-tone="problem"]')).toContain("Zooscope shuts itself out");
-    expect(bench.button("Change it").disabled).toBe(true);
-    await bench.tick("Change it anyway");
-    expect(bench.button("Change it").disabled).toBe(false);
+    expect(bench.text('.note[data-tone="problem"]')).toContain("Zooscope would lose");
+    expect(bench.button("Save ACL").disabled).toBe(true);
+    await bench.tick("Apply anyway");
+    expect(bench.button("Save ACL").disabled).toBe(false);
   });
 
   it("asks again before everybody is locked out", async () => {
@@ -361,10 +361,10 @@ describe("Change ACL", () => {
     await bench.open("acl", "/app");
     (bench.root.querySelector('[aria-label="Remove entry 2: User bob"]') as HTMLElement).click();
     await bench.pass();
-    expect(bench.text()).toContain("Nobody could change this ACL again");
-    expect(bench.button("Change it").disabled).toBe(true);
-    await bench.tick("Change it anyway");
-    expect(bench.button("Change it").disabled).toBe(false);
+    expect(bench.text()).toContain("No entry grants ADMIN");
+    expect(bench.button("Save ACL").disabled).toBe(true);
+    await bench.tick("Apply anyway");
+    expect(bench.button("Save ACL").disabled).toBe(false);
   });
 
   it("shows both in a conflict, and lets either win", async () => {
@@ -377,11 +377,11 @@ describe("Change ACL", () => {
     await bench.open("acl", "/app");
     (bench.root.querySelector('[aria-label="Remove entry 1: Anyone"]') as HTMLElement).click();
     await bench.pass();
-    await bench.press("Change it");
+    await bench.press("Save ACL");
     await bench.pass();
-    expect(bench.text()).toContain("Somebody has changed this ACL since you opened it.");
-    expect(bench.text(".acl")).toContain("Anyone may do anything.");
-    await bench.press("Overwrite with mine");
+    expect(bench.text()).toContain("This ACL changed after you opened it.");
+    expect(bench.text(".acl")).toContain("Anyone has all permissions.");
+    await bench.press("Overwrite");
     expect(bench.office.asked.at(-1)?.body).toEqual({ acl: [{ scheme: "digest", id: "bob:•••", perms: "cdrwa" }], aversion: 4 });
     expect(bench.znodes.dialog).toBeNull();
   });
@@ -389,34 +389,34 @@ describe("Change ACL", () => {
   it("goes below on request, with the path typed in", async () => {
     const bench = await Bench.operator(reads);
     await bench.open("acl", target("/app", { children: 4 }));
-    await bench.tick("Also all below");
+    await bench.tick("Apply recursively");
     await bench.tick("add");
-    expect(bench.button("Change all").disabled).toBe(true);
+    expect(bench.button("Apply recursively").disabled).toBe(true);
     await bench.type("To confirm, type the path", "/app");
-    await bench.press("Change all");
+    await bench.press("Apply recursively");
     expect(bench.office.asked.at(-1)).toMatchObject({ address: "/api/jobs/acl", body: { path: "/app", mode: "add", confirm: "/app", acl: [{ scheme: "world" }, { id: "bob:•••" }] } });
   });
 
   it("takes away below even what lets somebody change an ACL again, only where somebody says so", async () => {
     const bench = await Bench.operator(reads);
     await bench.open("acl", target("/app", { children: 4 }));
-    await bench.tick("Also all below");
+    await bench.tick("Apply recursively");
     (bench.root.querySelector('[aria-label="Remove entry 2: User bob"]') as HTMLElement).click();
     await bench.pass();
-    expect(bench.text()).toContain("Nobody could change this ACL again");
+    expect(bench.text()).toContain("No entry grants ADMIN");
     await bench.tick("remove");
     // What is taken away shuts out nobody by what it is.
-    expect(bench.text()).not.toContain("Nobody could change this ACL again");
+    expect(bench.text()).not.toContain("No entry grants ADMIN");
     await bench.type("To confirm, type the path", "/app");
-    await bench.tick("Also remove the last entry that can change an ACL");
-    await bench.press("Change all");
+    await bench.tick("Allow removing the last ADMIN entry");
+    await bench.press("Apply recursively");
     expect(bench.office.asked.at(-1)).toMatchObject({ address: "/api/jobs/acl", body: { mode: "remove", force: true } });
     const other = await Bench.operator(reads);
     await other.open("acl", target("/app", { children: 4 }));
-    await other.tick("Also all below");
+    await other.tick("Apply recursively");
     await other.tick("remove");
     await other.type("To confirm, type the path", "/app");
-    await other.press("Change all");
+    await other.press("Apply recursively");
     expect(other.office.asked.at(-1)?.body).not.toHaveProperty("force");
   });
 });
@@ -428,17 +428,17 @@ describe("The ready-made ACLs of a new znode", () => {
     const bench = await Bench.operator(anonymous);
     await bench.open("create", "/app");
     expect(bench.control("read-only").disabled).toBe(true);
-    expect(bench.text()).toContain("Zooscope does not log in to this ensemble");
-    await bench.tick("own entries");
-    expect(bench.text(".aces")).not.toContain("Zooscope’s own user");
+    expect(bench.text()).toContain("Zooscope does not authenticate to this ensemble");
+    await bench.tick("custom");
+    expect(bench.text(".aces")).not.toContain("Zooscope’s identity has");
   });
 
   it("have it where Zooscope signs in", async () => {
     const bench = await Bench.operator();
     await bench.open("create", "/app");
     expect(bench.control("read-only").disabled).toBe(false);
-    await bench.tick("own entries");
-    expect(bench.text(".aces")).toContain("Zooscope’s own user may do anything.");
+    await bench.tick("custom");
+    expect(bench.text(".aces")).toContain("Zooscope’s identity has all permissions.");
   });
 });
 
@@ -447,7 +447,7 @@ describe("Import", () => {
     id: "j1", kind: "subtree.import", path: "/app", who: "ann", state: "done", done: 4, total: 4, words: "Nothing was changed.", parameters: { dry_run: true }, report, cancelling: false, ended: 1,
   });
   const choose = async (bench: Bench, text = "{}\n"): Promise<void> => {
-    const control = bench.control("The export to import");
+    const control = bench.control("Export file to import");
     Object.defineProperty(control, "files", { value: [new File([text], "export.ndjson")], configurable: true });
     control.dispatchEvent(new Event("change"));
     await bench.pass();
@@ -463,7 +463,7 @@ describe("Import", () => {
     await bench.press("Dry run");
     expect(bench.office.asked[0]?.query.toString()).toBe("path=%2Fapp&existing=overwrite&ephemerals=skip&acl=true&parents=true&dry_run=true");
     expect(bench.text(".report")).toContain("3 to create");
-    await bench.press("Change the options");
+    await bench.press("Change options");
     expect(bench.control("overwrite").checked).toBe(true);
     expect(bench.text()).toContain("export.ndjson");
     await bench.press("Dry run");
@@ -477,7 +477,7 @@ describe("Import", () => {
     await bench.open("import", "/app");
     await choose(bench);
     await bench.press("Dry run");
-    expect(bench.text()).toContain("/app/q: continues at 3 instead of 50, which breaks the order.");
+    expect(bench.text()).toContain("/app/q: continues at 3 instead of 50, which breaks ordering.");
     expect(bench.text()).toContain("And 2 more.");
   });
 
@@ -490,9 +490,9 @@ describe("Import", () => {
     expect(bench.text()).toContain("Exported from /app/jobs on prod, ");
     await choose(bench, '{"zooscope":"export","format":2,"path":"/other/jobs"}\n');
     expect(bench.control("To").value).toBe("/app/jobs");
-    await bench.press("Put it back there");
+    await bench.press("Use the original path");
     expect(bench.control("To").value).toBe("/other/jobs");
-    await vi.waitFor(() => (bench.draw(), expect(bench.text()).toContain("/other does not exist yet, and is created too.")));
+    await vi.waitFor(() => (bench.draw(), expect(bench.text()).toContain("/other does not exist and will be created.")));
   });
 
   it("cannot be applied while something is in the way", async () => {
@@ -502,7 +502,7 @@ describe("Import", () => {
     await choose(bench);
     await bench.press("Dry run");
     expect(() => bench.button("Create")).toThrow();
-    expect(bench.button("Change the options")).toBeTruthy();
+    expect(bench.button("Change options")).toBeTruthy();
   });
 });
 
@@ -516,7 +516,7 @@ describe("An export before a deletion", () => {
   it("is saved by the page, and says what is in it", async () => {
     const bench = await Bench.operator(subtree, files);
     await bench.open("clear", target("/app", { children: 9 }));
-    await bench.press("Export it first");
+    await bench.press("Export a backup first");
     await vi.waitFor(() => (bench.draw(), expect(bench.text()).toContain("Exported 9 znodes to ")));
     expect(bench.text()).toContain("1 could not be read.");
     expect(bench.sent).toEqual([]);
@@ -525,9 +525,9 @@ describe("An export before a deletion", () => {
   it("that was cut off is no export", async () => {
     const bench = await Bench.operator(subtree, ({ address }) => (address === "/api/export" ? { path: "a" } : undefined));
     await bench.open("clear", target("/app", { children: 9 }));
-    await bench.press("Export it first");
-    await vi.waitFor(() => (bench.draw(), expect(bench.text()).toContain("The export was cut off.")));
-    expect(bench.button("Export it first")).toBeTruthy();
+    await bench.press("Export a backup first");
+    await vi.waitFor(() => (bench.draw(), expect(bench.text()).toContain("The export is incomplete.")));
+    expect(bench.button("Export a backup first")).toBeTruthy();
   });
 });
 

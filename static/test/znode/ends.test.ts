@@ -19,7 +19,7 @@ describe("What a job has made", () => {
     bench.forest.add("/app/old");
     await bench.open("rename", "/app/old");
     await bench.type("New name", "new");
-    await bench.type("To confirm, type the old path", "/app/old");
+    await bench.type("To confirm, type the source path", "/app/old");
     await bench.press("Rename");
     expect(bench.shown).toEqual(state === "done" ? ["/app/new"] : []);
     if (state !== "running") return;
@@ -42,8 +42,8 @@ describe("What a job has made", () => {
     await bench.znodes.jobs.refresh();
     bench.znodes.openJob("j1");
     await bench.pass();
-    if (path === null) return expect(() => bench.button("Show it")).toThrow();
-    await bench.press("Show it");
+    if (path === null) return expect(() => bench.button("Show in tree")).toThrow();
+    await bench.press("Show in tree");
     expect([bench.shown, bench.znodes.dialog]).toEqual([[path], null]);
   });
 });
@@ -53,8 +53,8 @@ describe("Leaving", () => {
   const begin: Record<string, (bench: Bench) => Promise<void>> = {
     create: (bench) => bench.type("Data", "hello"),
     copy: (bench) => bench.type("To", "/elsewhere"),
-    compare: (bench) => bench.type("The other path", "/elsewhere"),
-    acl: (bench) => bench.press("Add an entry"),
+    compare: (bench) => bench.type("Other path", "/elsewhere"),
+    acl: (bench) => bench.press("Add entry"),
   };
 
   it.each(["create", "copy", "compare", "acl"] as const)("%s with something typed asks first, and not again once it is filled in further", async (action) => {

@@ -55,9 +55,9 @@ test("each change is told with who made it, and an earlier value can be put back
   const rows = [...bench.root.querySelectorAll(".history li")].map((row) => row.textContent?.replace(/\s+/g, " ").trim());
   expect(rows).toHaveLength(3);
   expect(rows[0]).toMatch(/^Version 2.*session 0x100000000000001 from an unknown address This value was removed by the history's retention limits\.$/);
-  expect(rows[1]).toMatch(/^Version 1.*anna onetwo Put this value back…$/);
-  expect(rows[2]).toMatch(/^Created.*It is not known who did this\. one Put this value back…$/);
-  [...bench.root.querySelectorAll<HTMLElement>(".history li:last-child button")].find((button) => button.textContent?.startsWith("Put"))?.click();
+  expect(rows[1]).toMatch(/^Version 1.*anna onetwo Revert…$/);
+  expect(rows[2]).toMatch(/^Created.*The author is unknown\. one Revert…$/);
+  [...bench.root.querySelectorAll<HTMLElement>(".history li:last-child button")].find((button) => button.textContent?.startsWith("Revert"))?.click();
   expect(put).toEqual([["/config", "one"]]);
 });
 
@@ -75,7 +75,7 @@ test("of a deleted znode its last content is shown whole, and between which mome
   );
   await vi.waitFor(() => {
     render(html`${znodePane(bench.view, "/gone")}`, bench.root);
-    expect(bench.text(".history li")).toMatch(/^Deletedbetween .*03:12.* and .*03:1.*Its last content:\s*onethree/);
+    expect(bench.text(".history li")).toMatch(/^Deletedbetween .*03:12.* and .*03:1.*Last value:\s*onethree/);
   }, 20_000);
 });
 
@@ -90,7 +90,7 @@ test("the changes of all below it can be shown, each with its path", async () =>
       expect(bench.text(".history")).toMatch(words);
     }, 20_000);
   await shows(/^Created(?!.*one)/);
-  bench.button("With all below it").click();
+  bench.button("Include descendants").click();
   await shows(/^Created.*\/app\/one.*Created/);
 });
 
@@ -106,12 +106,12 @@ test("deletions in a row by one session are one entry, which unfolds", async () 
       const found = [...bench.root.querySelectorAll(".history li")].map((entry) => entry.textContent?.replace(/\s+/g, " ").trim());
       expect(found).toEqual(wanted.map((words) => expect.stringMatching(words)));
     }, 20_000);
-  await entries([/^41 znodes deleted.* session 0x7 .*\/orders and 40 more Bring back…$/, /^Deleted.*\/orders\/other.* session 0x6/, /^Created/]);
+  await entries([/^41 znodes deleted.* session 0x7 .*\/orders and 40 more Restore…$/, /^Deleted.*\/orders\/other.* session 0x6/, /^Created/]);
   bench.button("and 40 more").click();
   await entries([/^41 znodes deleted.*\/orders\/39 .*\/orders\/0 /, /^Deleted/, /^Created/]);
   // More than are read at once.
   all = Array.from({ length: 60 }, (_, n) => row(n + 50, "deleted", `/orders/${n}`, "0x7"));
-  bench.button("With all below it").click();
+  bench.button("Include descendants").click();
   await entries([/^At least 50 znodes deleted/]);
 });
 
@@ -133,22 +133,22 @@ test("a deleted znode is brought back from its history with one button, which sa
     draw();
     expect(bench.text("section")).toMatch(/There is no znode at this path\..*Deleted.*anna/);
   }, 20_000);
-  bench.button("Bring back…").click();
+  bench.button("Restore…").click();
   render(html``, bench.root);
   await vi.waitFor(() => {
     bench.draw();
-    expect(bench.text()).toContain("/gone does not exist either");
+    expect(bench.text()).toContain("/gone does not exist. Restore it first");
   }, 20_000);
-  expect(bench.button("Bring back").disabled).toBe(true);
+  expect(bench.button("Restore").disabled).toBe(true);
   expect(wanted).toEqual([]);
   bench.forest.add("/gone", {}, "", false);
   await vi.waitFor(() => {
     bench.draw();
-    expect(bench.button("Bring back 3 znodes").disabled).toBe(false);
+    expect(bench.button("Restore 3 znodes").disabled).toBe(false);
   }, 20_000);
-  expect(bench.text()).toContain("anyone can change them until you set these");
+  expect(bench.text()).toContain("Any client can modify these znodes until you set their ACLs");
   expect(bench.text()).not.toMatch(/import|dry run/i);
-  await bench.press("Bring back 3 znodes");
+  await bench.press("Restore 3 znodes");
   expect(wanted.at(-1)).toEqual({ path: "/gone/below", before: "9-2", existing: "fail", ephemerals: "skip", acl: false, dry_run: false });
   expect(wanted.slice(0, -1).every(({ dry_run }) => dry_run)).toBe(true);
 });

@@ -12,15 +12,15 @@ describe("looking as somebody else", () => {
     const answers = [seen({ children }), { ...seen({ may: "", password: "wrong", children: null }), znode: { exists: true, locked: true } }, seen({ password: "right" })];
     const bench = await Bench.operator(({ address }) => (address === "/api/identity" ? answers.shift() : undefined));
     await bench.open("identity", "/app");
-    await bench.type("User", "eve");
+    await bench.type("Username", "eve");
     await bench.type("Password", "secret");
-    await bench.press("Look");
-    expect(bench.text("#dialog-title")).toBe("You look as eve");
-    expect(bench.text()).toContain("eve may read its data and list its children. Nothing here shows whether the password is right.");
+    await bench.press("View");
+    expect(bench.text("#dialog-title")).toBe("Viewing as eve");
+    expect(bench.text()).toContain("eve can read its data and list its children. The password cannot be verified against this ACL.");
     expect(bench.text(".code")).toBe("hello");
     await bench.press("shut");
-    expect(bench.text()).toContain("eve may not list them.");
-    expect(bench.text()).toContain("The ACL names eve with another password.");
+    expect(bench.text()).toContain("eve cannot list the children.");
+    expect(bench.text()).toContain("The ACL has an entry for eve with a different password.");
     bench.znodes.close();
     await bench.open("identity", "/other");
     expect(bench.text("[aria-current]")).toBe("other");
@@ -31,24 +31,24 @@ describe("looking as somebody else", () => {
       { path: "/app/shut", user: "eve", password: "secret", ticket: "t1" },
       { path: "/other", user: "eve", password: "secret", ticket: "t1" },
     ]);
-    await bench.press("Look as another user");
-    expect([bench.control("User").value, bench.control("Password").value]).toEqual(["", ""]);
+    await bench.press("Switch identity");
+    expect([bench.control("Username").value, bench.control("Password").value]).toEqual(["", ""]);
   });
 
   it("says why it was refused, and keeps what was typed", async () => {
     const bench = await Bench.operator(({ address }) => (address === "/api/identity" ? [429, problem("rate-limited", "Too many.")] : undefined));
     await bench.open("identity", "/app");
-    await bench.type("User", "eve");
+    await bench.type("Username", "eve");
     await bench.type("Password", "guess");
-    await bench.press("Look");
+    await bench.press("View");
     expect(bench.text()).toContain("Too many.");
-    expect(bench.control("User").value).toBe("eve");
+    expect(bench.control("Username").value).toBe("eve");
   });
 
   it.each([
-    [{ may: "r", perhaps: "w", judged: true }, "eve may read its data and list its children. If the password is right, eve may write its data too."],
-    [{ may: "", perhaps: "", judged: true }, "eve may do nothing."],
-    [{ may: "", perhaps: "", judged: false }, "eve may not read this znode. What else is allowed is not known, because Zooscope may not see the ACL."],
+    [{ may: "r", perhaps: "w", judged: true }, "eve can read its data and list its children. If the password is correct, eve can also write its data."],
+    [{ may: "", perhaps: "", judged: true }, "eve has no permissions."],
+    [{ may: "", perhaps: "", judged: false }, "eve cannot read this znode. Other permissions are unknown because Zooscope cannot read the ACL."],
   ])("says of %j no more than is known", (found, words) => {
     expect(verdict(found, "eve")).toBe(words);
   });

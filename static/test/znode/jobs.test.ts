@@ -34,7 +34,7 @@ describe("Jobs", () => {
     await vi.advanceTimersByTimeAsync(6_000);
     expect(asked()).toBeGreaterThan(5);
     expect(asked()).toBeLessThanOrEqual(12);
-    listed = [job("a", { state: "done", done: 500, words: "Removed all 500 znodes." })];
+    listed = [job("a", { state: "done", done: 500, words: "Deleted all 500 znodes." })];
     await vi.advanceTimersByTimeAsync(1_000);
     const before = asked();
     await vi.advanceTimersByTimeAsync(60_000);
@@ -108,7 +108,7 @@ describe("A report", () => {
     expect(words({ state: "done" })).toBe("created");
     expect(words({ state: "done", parameters: { dry_run: true } })).toBe("to create");
     expect(words({ state: "cancelled" })).toBe("to create");
-    expect(differenceWords("same", true)).toBe("the same");
+    expect(differenceWords("same", true)).toBe("identical");
   });
 });
 

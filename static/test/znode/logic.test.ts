@@ -68,9 +68,9 @@ test("what lies below another goes with it, and nothing goes into itself", () =>
 });
 
 test.each([
-  ["", {}, "Type a name."],
+  ["", {}, "Enter a name."],
   ["", { sequential: true }, ""],
-  ["/a", {}, "does not start with '/'"],
+  ["/a", {}, "cannot start with '/'"],
   ["a/b", {}, "cannot contain '/'"],
   ["a/b", { parents: true }, ""],
   ["a//b", { parents: true }, "name is missing"],
@@ -107,14 +107,14 @@ describe("Payload", () => {
   it.each<[Encoding, string, string]>([
     ["json", '{"id": 9007199254740993}', ""],
     ["json", "{", "not valid JSON"],
-    ["json", " ", "Type a JSON value"],
+    ["json", " ", "Enter a JSON value"],
     ["hex", "de a", "digit is missing"],
     ["hex", "xyz", "'x' is not a hex digit (position 1)"],
     ["base64", "aGVsbG8=", ""],
     ["base64", "aGVsbG8", "incomplete"],
     ["base64", "a=VsbG8=", "incomplete"],
     ["base64", "aGV-", "'-' is not allowed"],
-    ["text", "\ud800", "half a character"],
+    ["text", "\ud800", "unpaired surrogate"],
   ])("checks %s %j", (encoding, text, words) => {
     const { fault } = given(encoding, text);
     if (words) expect(fault).toContain(words);
@@ -123,7 +123,7 @@ describe("Payload", () => {
 
   it("knows how much is too much", () => {
     expect(given("text", "x".repeat(LARGEST)).fault).toBe("");
-    expect(given("text", "x".repeat(LARGEST + 1)).fault).toContain("At most");
+    expect(given("text", "x".repeat(LARGEST + 1)).fault).toContain("The limit here");
   });
 
   it("sends JSON as it was typed", () => {
@@ -138,16 +138,16 @@ describe("Payload", () => {
     expect(payload.fault).toBe("");
     expect(Uint8Array.from(atob(payload.data.value), (c) => c.charCodeAt(0))).toEqual(bytes);
     await payload.take(new File([new Uint8Array(LARGEST + 1)], "blob"));
-    expect(payload.fault).toContain("At most");
+    expect(payload.fault).toContain("The limit here");
   });
 });
 
 describe("ACLs", () => {
   it("are said in words, and digests never", () => {
     const masked = { scheme: "digest", id: "bob:•••", perms: "rw" };
-    expect(`${whoWords(masked)} ${permWords("rw")}.`).toBe("User bob may read its data, list its children and write its data.");
+    expect(`${whoWords(masked)} ${permWords("rw")}.`).toBe("User bob can read its data, list its children and write its data.");
     expect(whoWords({ scheme: "digest", id: "bob:3dvNSdgb+yGCqWYxCN2kVDLDx+4=", perms: "r" })).toBe("User bob");
-    expect(permWords("cdrwa")).toBe("may do anything");
+    expect(permWords("cdrwa")).toBe("has all permissions");
     expect(isMasked(masked)).toBe(true);
     expect(isMasked({ scheme: "digest", id: "•••", perms: "r" })).toBe(true);
     expect(isMasked({ scheme: "digest", id: "bob:abc", perms: "r" })).toBe(false);

@@ -22,11 +22,11 @@ const changes = (bench: Bench) => bench.office.asked.filter(({ verb }) => verb !
 describe("Several without children", () => {
   it("are deleted one after the other, each in its version, and what came of each is said", async () => {
     const bench = await picked([pick("/a"), pick("/b"), pick("/c")], leaves, ({ verb, path }) => (verb !== "DELETE" ? undefined : path === "/b" ? [409, problem("wrong-version", "It was changed.")] : OK));
-    expect(bench.text()).toContain("A znode without children is deleted only if it has not changed since you picked it.");
+    expect(bench.text()).toContain("A znode without children is deleted only if it has not changed since you selected it.");
     expect(bench.text(".counted")).toBe("3 znodes with 9 B of data.");
     await bench.press("Delete 3 znodes");
     await bench.pass();
-    expect(bench.text()).toContain("2 of 3 done; 1 not done.");
+    expect(bench.text()).toContain("2 of 3 done; 1 failed.");
     expect(bench.text()).toContain("It was changed.");
     expect(changes(bench).map(({ path, query }) => `${path} ${query.get("version")} ${query.get("czxid")}`)).toEqual(["/a 2 0x2a", "/b 2 0x2a", "/c 2 0x2a"]);
     expect(bench.znodes.picked.size).toBe(0);
@@ -36,7 +36,7 @@ describe("Several without children", () => {
     const bench = await picked([pick("/a"), pick("/b"), pick("/c")], leaves, ({ path, verb }) => (verb !== "DELETE" ? undefined : path === "/b" ? [504, problem("unknown")] : OK));
     await bench.press("Delete 3 znodes");
     await bench.pass();
-    expect(bench.text()).toContain("1 of 3 done; 1 unknown, 1 not started.");
+    expect(bench.text()).toContain("1 of 3 done; 1 unknown, 1 pending.");
   });
 
   it("are not deleted before they are counted, nor where they cannot be", async () => {
@@ -56,11 +56,11 @@ describe("Several without children", () => {
     };
     await bench.press("Delete 3 znodes");
     bench.znodes.close();
-    expect(bench.toasts.shown.at(-1)).toMatchObject({ tone: "unknown", title: "Delete 3 znodes: stopping." });
+    expect(bench.toasts.shown.at(-1)).toMatchObject({ tone: "unknown", title: "Delete 3 znodes: stopping…" });
     answer();
     await bench.pass();
     expect(bench.toasts.shown).toHaveLength(1);
-    expect(bench.toasts.shown[0]).toMatchObject({ tone: "problem", title: "Delete 3 znodes: stopped.", text: "1 of 3 done; 2 not started." });
+    expect(bench.toasts.shown[0]).toMatchObject({ tone: "problem", title: "Delete 3 znodes: stopped.", text: "1 of 3 done; 2 pending." });
     expect(changes(bench)).toHaveLength(1);
   });
 });
@@ -78,14 +78,14 @@ describe("Several with children", () => {
     const bench = await picked([pick("/a", 3), pick("/a/x"), pick("/b", 9), pick("/c")], ...counts,
       ({ verb, address, body }) => (verb === "POST" && address === "/api/jobs/delete" ? [202, { job: job((body as { path: string }).path) }] : verb === "DELETE" ? OK : undefined));
     expect(bench.text()).toContain("Delete 456 znodes?");
-    expect(bench.text(".counted")).toBe("456 znodes with 44.5 KB of data. 3 are ephemeral, held by other sessions: session 0xbeef 3 znodes");
-    expect(bench.text()).toContain("2 of them have children, which are deleted too.");
-    expect(bench.text()).toContain("A znode with children is deleted with all below it");
+    expect(bench.text(".counted")).toBe("456 znodes with 44.5 KB of data. 3 are ephemeral, owned by these sessions: session 0xbeef 3 znodes");
+    expect(bench.text()).toContain("2 selected znodes have children, which will also be deleted.");
+    expect(bench.text()).toContain("A znode with children is deleted recursively");
     expect(bench.text(".batch")).toContain("/b451 znodes, 44 KB");
     expect(bench.button("Delete 456 znodes").disabled).toBe(true);
-    await bench.type("To confirm", "delete 3");
+    await bench.type("Confirmation", "delete 3");
     expect(bench.button("Delete 456 znodes").disabled).toBe(true);
-    await bench.type("To confirm", "delete 456");
+    await bench.type("Confirmation", "delete 456");
     // What comes after the person began to agree was not agreed to.
     a = 400;
     await bench.press("Delete 456 znodes");
@@ -103,7 +103,7 @@ describe("Several with children", () => {
     expect(bench.text()).not.toContain("version");
     expect(bench.text()).toContain("Type delete 1,500");
     for (const typed of ["delete 1,500", "delete 1500"]) {
-      await bench.type("To confirm", typed);
+      await bench.type("Confirmation", typed);
       expect(bench.button("Delete 1,500 znodes").disabled).toBe(false);
     }
   });

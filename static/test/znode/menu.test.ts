@@ -31,10 +31,10 @@ test("it begins with its first item, and arrows, Home, End and letters go throug
   await menuOf(["/app", { children: 2 }]);
   expect(here()).toBe("Copy path");
   press("ArrowUp");
-  expect(here()).toBe("Delete with all below…");
+  expect(here()).toBe("Delete recursively…");
   press("ArrowDown");
   press("ArrowDown");
-  expect(here()).toBe("Compare…");
+  expect(here()).toBe("Diff…");
   press("m");
   expect(here()).toBe("Move to…");
   press("c");
@@ -72,19 +72,19 @@ test("what cannot be done says why, and does nothing", async () => {
 test("each item stands among those that cost as much, each with its consequence", async () => {
   await menuOf(["/app"]);
   const groups = [...bench.root.querySelectorAll("[role=group]")].map((group) => `${group.getAttribute("aria-label")}: ${group.querySelectorAll("[role=menuitem]").length}`);
-  expect(groups).toEqual(["Changes nothing: 4", "Adds to the tree: 3", "Changes znodes: 3", "Deletes data: 2"]);
+  expect(groups).toEqual(["Read-only: 4", "Create: 3", "Modify: 3", "Delete: 2"]);
   for (const item of bench.root.querySelectorAll("[role=menuitem] small")) expect(item.textContent).not.toBe("");
 });
 
 test("of several znodes only what can be done to all of them", async () => {
   await menuOf(["/a"], ["/b"]);
-  expect([...bench.root.querySelectorAll("[role=menuitem] b")].map((one) => one.textContent)).toEqual(["Copy path", "Export…", "Change ACL…", "Delete…"]);
+  expect([...bench.root.querySelectorAll("[role=menuitem] b")].map((one) => one.textContent)).toEqual(["Copy path", "Export…", "Edit ACL…", "Delete…"]);
 });
 
 test("nothing is changed while the page is cut off", async () => {
   bench.view = { ...bench.view, liveness: { ...bench.view.liveness, held: true } };
   await menuOf(["/app"]);
-  expect(bench.root.querySelector('[data-action="create"]')?.textContent).toContain("Not possible while the page is offline.");
+  expect(bench.root.querySelector('[data-action="create"]')?.textContent).toContain("Not available while disconnected.");
   expect(bench.root.querySelector('[data-action="copy-path"]')?.getAttribute("aria-disabled")).toBeNull();
 });
 

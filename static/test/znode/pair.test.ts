@@ -31,7 +31,7 @@ beforeEach(async () => {
     if (address !== "/api/znodes") return undefined;
     if (verb === "GET") return znode ? { exists: true, data: btoa(znode.data), acl: znode.acl ?? OPEN, stat: { version: znode.version, mzxid: "0x9", aversion: 0 } } : { exists: false };
     const { version, data } = body as { version: number; data: { value: string } };
-    if (version !== znode!.version) return [409, problem("wrong-version", "Somebody has written the data since you looked at them.")];
+    if (version !== znode!.version) return [409, problem("wrong-version", "The data was modified after you loaded it.")];
     Object.assign(znode!, { data: atob(data.value), version: version + 1 });
     return { result: "ok" };
   });
@@ -41,8 +41,8 @@ beforeEach(async () => {
 });
 
 it("names both sides before anything is opened", () => {
-  expect(bench.text()).toMatch(/^Compare Left: \/a Right: \/b/);
-  expect(bench.text(".report-counts")).toBe("1 differ1 only on the left0 the same");
+  expect(bench.text()).toMatch(/^Diff Left: \/a Right: \/b/);
+  expect(bench.text(".report-counts")).toBe("1 differ1 only on the left0 identical");
 });
 
 it("writes one side over the version of the other that was shown, counts anew, and can undo it", async () => {
@@ -53,12 +53,12 @@ it("writes one side over the version of the other that was shown, counts anew, a
   znodes["/b/x"] = { data: "newer", version: 8 };
   await bench.press("Write to /b/x");
   await bench.pass();
-  expect(bench.text(".pair")).toContain("Somebody has written the data since");
+  expect(bench.text(".pair")).toContain("The data was modified after");
   expect(bench.text(".pair"), "what it is now").toContain("version 8");
   await bench.press("Write to /b/x");
   await bench.pass();
   expect(znodes["/b/x"]).toMatchObject({ data: "left", version: 9 });
-  expect(bench.text(".report")).toMatch(/^0 differ1 only on the left1 the same/);
+  expect(bench.text(".report")).toMatch(/^0 differ1 only on the left1 identical/);
   expect(bench.text(".report")).not.toContain("/a/x");
   expect(bench.root.querySelector(".pair")).toBeNull();
   expect(bench.text(".report")).toContain("Saved /b/x. Undo…");
@@ -71,7 +71,7 @@ it("takes over an ACL too, but none with passwords that the page does not know",
   await bench.press("/a/x");
   await bench.press("Write to /b/x");
   await bench.pass();
-  expect(bench.text(".pair")).toContain("Its ACL has passwords");
+  expect(bench.text(".pair")).toContain("Its ACL contains password digests");
   expect(bench.sent).toEqual(["PUT /api/znodes"]);
   await bench.press("Write to /a/x");
   await bench.pass();
@@ -87,14 +87,14 @@ it("does not call ACLs the same if only their passwords differ", async () => {
   await bench.press("Write to /b/x");
   await bench.pass();
   expect(znodes["/b/x"]).toMatchObject({ data: "left" });
-  expect(bench.text(".pair")).toContain("Its ACL has passwords");
+  expect(bench.text(".pair")).toContain("Its ACL contains password digests");
   expect(bench.text(".report")).toContain("1 differ");
 });
 
 it("copies what is only on one side, with all below it", async () => {
   await bench.press("/a/new");
   expect(bench.text(".pair-sides")).toContain("/b/new does not exist");
-  await bench.press("Copy to /b/new, with all below");
+  await bench.press("Copy recursively to /b/new");
   await bench.pass();
   expect(bench.sent).toEqual(["POST /api/jobs/copy", "POST /api/jobs/compare"]);
   expect(bench.text(".report")).toContain("0 only on the left");
@@ -111,8 +111,8 @@ it("copies all that differs at once, after a dry run that says how many", async 
   });
   bench.forest.add("/b");
   await bench.open("compare", "/a");
-  await bench.type("The other path", "/b");
-  await bench.press("Compare");
+  await bench.type("Other path", "/b");
+  await bench.press("Diff");
   expect(bench.text(".answers")).toContain("Copy all to the left…");
   await bench.press("Copy all to the right…");
   await bench.pass();
@@ -135,7 +135,7 @@ it("shows what an export has beside what is there now, as long as the page has t
   bench.draw();
   await bench.press("/a/x");
   await bench.pass();
-  expect(bench.text(".pair-sides")).toMatch(/^\/a\/x version 3The export\s*Write to \/a\/x$/);
+  expect(bench.text(".pair-sides")).toMatch(/^\/a\/x version 3Export file\s*Write to \/a\/x$/);
   await bench.press("Write to /a/x");
   await bench.pass();
   expect(znodes["/a/x"]).toMatchObject({ data: "exported", version: 4 });
@@ -155,13 +155,13 @@ it("puts an earlier value back into a znode that exists, and brings back one tha
   bench.znodes.jobs.all = [job];
   bench.znodes.openJob("p");
   bench.draw();
-  expect(bench.text()).toMatch(/^Compare \/a ?From .* 19\d\d [\d:]+ to .* 19\d\d [\d:]+/);
+  expect(bench.text()).toMatch(/^Diff \/a ?From .* 19\d\d [\d:]+ to .* 19\d\d [\d:]+/);
   await bench.press("/a/x");
   await bench.pass();
-  expect(bench.text(".pair-sides")).toContain("Put the earlier value back…");
+  expect(bench.text(".pair-sides")).toContain("Revert…");
   await bench.press("/a/old");
   await bench.pass();
-  expect(bench.text(".pair-sides")).not.toContain("Put the earlier value back…");
-  await bench.press("Bring back…");
-  expect(bench.text("#dialog-title")).toBe("Bring back /a/old");
+  expect(bench.text(".pair-sides")).not.toContain("Revert…");
+  await bench.press("Restore…");
+  expect(bench.text("#dialog-title")).toBe("Restore /a/old");
 });

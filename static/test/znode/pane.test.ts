@@ -8,7 +8,7 @@ it.each<[Partial<Row>, string]>([
   [{ kind: "persistent", owner: "0x0" }, ""],
   [{ kind: "container", owner: "0x8000000000000000" }, ""],
   [{ kind: "ttl", owner: "0xff00000000002710" }, ""],
-  [{ kind: "ephemeral", owner: "0x200003a7c5e0004" }, "Held by session 0x200003a7c5e0004"],
+  [{ kind: "ephemeral", owner: "0x200003a7c5e0004" }, "Owned by session 0x200003a7c5e0004"],
 ])("names the session that owns a znode, and none for %j that no session owns", async (row, words) => {
   const bench = await Bench.operator();
   bench.forest.add("/one", row);
@@ -30,7 +30,7 @@ it.each([
     draw();
     bench.button("ACL").click();
     draw();
-    expect(bench.text(".zn-panel")).toContain("may read its data");
+    expect(bench.text(".zn-panel")).toContain("can read its data");
   });
-  expect(bench.text(".zn-panel").includes("everybody who may look at this cluster here sees its data")).toBe(told);
+  expect(bench.text(".zn-panel").includes("every Zooscope user with access to this cluster can see its data")).toBe(told);
 });

@@ -155,7 +155,7 @@ function xmlFaults(state: EditorState): Fault[] {
         roots += 1;
         if (roots > 1) found.push({ from, to: Math.min(to, from + 40), words: "A document can have only one root element." });
       }
-      const words = XML_WORDS[name]?.(state, node) ?? (type.isError ? "This is not expected here." : "");
+      const words = XML_WORDS[name]?.(state, node) ?? (type.isError ? "Unexpected content." : "");
       if (words) found.push({ from, to: Math.max(to, from), words });
       return true;
     },
@@ -167,13 +167,13 @@ function xmlFaults(state: EditorState): Fault[] {
 const XML_WORDS: Record<string, ((state: EditorState, node: SyntaxNode) => string) | undefined> = {
   MismatchedCloseTag: (state, node) => {
     const open = node.parent?.getChild("OpenTag")?.getChild("TagName");
-    return open ? `This should close <${state.sliceDoc(open.from, Math.min(open.to, open.from + 40))}>.` : "This does not close the open element.";
+    return open ? `Expected a closing tag for <${state.sliceDoc(open.from, Math.min(open.to, open.from + 40))}>.` : "The closing tag does not match the open element.";
   },
   MissingCloseTag: (state, node) => {
     const open = node.parent?.getChild("OpenTag")?.getChild("TagName");
     return open ? `<${state.sliceDoc(open.from, Math.min(open.to, open.from + 40))}> is never closed.` : "An element is never closed.";
   },
-  UnmatchedCloseTag: () => "This closes an element that is not open.",
+  UnmatchedCloseTag: () => "Closing tag without an opening tag.",
   InvalidEntity: () => "Write &amp; instead of '&'.",
 };
 
@@ -397,7 +397,7 @@ export function comparison(host: HTMLElement, theirs: string, mine: string, mode
     return view;
   }
   const merged = unifiedMergeView({ original: Text.of(theirs.split("\n")), mergeControls: false, ...collapse, gutter: true });
-  const view = new EditorView({ doc: mine, extensions: [unicolumn(`${names[1]}, with what differs in: ${names[0]}`), merged], parent: root, root });
+  const view = new EditorView({ doc: mine, extensions: [unicolumn(`${names[1]}, with differences from: ${names[0]}`), merged], parent: root, root });
   framed(root);
   if (!folds) toFirst(view);
   return view;

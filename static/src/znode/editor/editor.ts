@@ -94,7 +94,7 @@ function editorView(editing: Editing): TemplateResult {
     </header>
     <div class="edit-notes">${notes(editing)}</div>
     <div class="edit-body">
-      ${editing.opened || session.problem ? nothing : html`<p class="edit-wait">Reading.</p>`}
+      ${editing.opened || session.problem ? nothing : html`<p class="edit-wait">Loading…</p>`}
       <div class="edit-pane" ?hidden=${beside !== null}>${editing.dialog.editorHost}</div>
       <div class="edit-pane" ?hidden=${!beside || beside.same}>${beside ? sides(editing, beside) : nothing}${editing.dialog.compareHost}</div>
     </div>
@@ -105,12 +105,12 @@ function editorView(editing: Editing): TemplateResult {
 function what({ session, opened, pack, length, surface }: Editing): string {
   const { base, conflict } = session;
   if (!base || !opened) return "";
-  if (conflict && isAnew(conflict, base)) return `The znode was deleted and created again. ZooKeeper now has version ${conflict.version}, and you edited version ${base.version} of the old one.`;
-  if (conflict) return `ZooKeeper now has version ${conflict.version}. You edited version ${base.version}.`;
-  const packed = opened.wraps.length ? `${opened.wraps.map(({ label }) => label).join(" and ")}${pack ? "" : ", taken off"}` : "";
+  if (conflict && isAnew(conflict, base)) return `The znode was deleted and re-created. It is now at version ${conflict.version}, and you edited version ${base.version} of the original.`;
+  if (conflict) return `The znode is now at version ${conflict.version}. You edited version ${base.version}.`;
+  const packed = opened.wraps.length ? `${opened.wraps.map(({ label }) => label).join(" and ")}${pack ? "" : " (removed on save)"}` : "";
   const recoded = pack && opened.wraps.some(({ name }) => name.startsWith(TEXT_IN));
   const form = surface?.mode === "hex" ? "bytes" : opened.form ? textWords(opened.form, recoded ? "text" : "UTF-8") : "";
-  const size = length === null || recoded ? "" : `${count(length)} byte${length === 1 ? "" : "s"}${opened.wraps.length && pack ? " inside" : ""}`;
+  const size = length === null || recoded ? "" : `${count(length)} byte${length === 1 ? "" : "s"}${opened.wraps.length && pack ? " decoded" : ""}`;
   return [`Version ${base.version}`, packed, form, size].filter(Boolean).join(" · ");
 }
 
@@ -120,7 +120,7 @@ function tools(editing: Editing): TemplateResult {
   const busy = editing.session.phase !== "editing";
   return html`<div class="edit-tools">
     <label class="edit-mode">
-      <span>Edited as</span>
+      <span>Syntax</span>
       <select class="zn-select" .value=${live(mode)} ?disabled=${busy} @change=${(event: Event) => editing.turn((event.target as HTMLSelectElement).value as Mode)}>
         ${MODES.map((one) => html`<option value=${one} ?selected=${one === mode}>${MODE_WORDS[one]}</option>`)}
       </select>
@@ -133,7 +133,7 @@ function tools(editing: Editing): TemplateResult {
       : nothing}
     ${opened?.wraps.length
       ? html`<label class="edit-pack"><input type="checkbox" .checked=${live(editing.pack)} ?disabled=${busy} @change=${(event: Event) => editing.setPack((event.target as HTMLInputElement).checked)} />
-          Save as ${opened.wraps.map(({ label }) => label).join(" and ")} again</label>`
+          Re-encode as ${opened.wraps.map(({ label }) => label).join(" and ")}</label>`
       : nothing}
   </div>`;
 }
@@ -143,65 +143,65 @@ function notes(editing: Editing) {
   const { moved, gone, problem, unknown, conflict } = session;
   return html`
     ${draft && session.phase !== "opening" && !conflict
-      ? note("plain", html`This is your draft from ${timeOfDay(draft.at)}, based on version ${draft.version}.`, button("Discard it", () => void editing.afresh()))
+      ? note("plain", html`Restored your draft from ${timeOfDay(draft.at)}, based on version ${draft.version}.`, button("Discard draft", () => void editing.afresh()))
       : nothing}
     ${opened?.why ? note("plain", opened.why) : nothing}
     ${gone
       ? note(
           "problem",
-          html`<b>Somebody has deleted this znode.</b> Your text is still here.${session.acl ? nothing : " If you create it again, anyone may change it until you set its ACL."}`,
-          button("Copy it", () => void copy(editing.text).then((done) => editing.say(done ? "Copied." : "The browser does not allow this page to use the clipboard."))),
-          context.permits.may("znode.create", path) ? button("Create it again", () => void editing.recreate()) : nothing,
+          html`<b>This znode was deleted.</b> Your edits are preserved.${session.acl ? nothing : " If you re-create it, any client can modify it until you set its ACL."}`,
+          button("Copy text", () => void copy(editing.text).then((done) => editing.say(done ? "Copied." : "The browser denied access to the clipboard."))),
+          context.permits.may("znode.create", path) ? button("Re-create znode", () => void editing.recreate()) : nothing,
         )
       : moved
-        ? note("unknown", html`<b>${moved.anew ? `It was deleted and created again, as version ${moved.version}` : `Somebody has changed it to version ${moved.version}`}</b>, ${ago(Math.max(0, Date.now() - moved.at))}.`, button(conflict ? "Show it" : "Show both", () => void session.look()))
+        ? note("unknown", html`<b>${moved.anew ? `Deleted and re-created, now at version ${moved.version}` : `Changed to version ${moved.version}`}</b>, ${ago(Math.max(0, Date.now() - moved.at))}.`, button(conflict ? "Show conflict" : "Show diff", () => void session.look()))
         : nothing}
     ${problem ? note("problem", html`<b>${problem.message}</b> ${problem.hint ?? ""}`) : nothing} ${unknown ? doubt(editing) : nothing}
-    ${editing.unkept && editing.dirty ? note("plain", "The browser has no space left to save this draft.") : nothing}
+    ${editing.unkept && editing.dirty ? note("plain", "The draft could not be saved because browser storage is full.") : nothing}
     ${editing.length !== null && editing.length > LARGEST && !(opened?.wraps.length && editing.pack)
-      ? note("problem", html`<b>It has ${count(editing.length)} bytes.</b> At most ${count(LARGEST)} are allowed here. Use an import for more.`)
+      ? note("problem", html`<b>The data is ${count(editing.length)} bytes.</b> The editor’s limit is ${count(LARGEST)} bytes. Use an import for larger values.`)
       : nothing}
   `;
 }
 
 const DOUBTS = {
-  asking: "It is not known whether this was saved.",
-  applied: "It was saved.",
-  "not-applied": "It was not saved.",
-  "undetermined": "It is not known whether this was saved.",
+  asking: "The outcome of this save is unknown.",
+  applied: "The save succeeded.",
+  "not-applied": "The save was not applied.",
+  "undetermined": "The outcome of this save is unknown.",
 };
 
 function doubt({ session }: Editing) {
   const { unknown } = session;
   if (!unknown) return nothing;
   const look = unknown.verdict === "undetermined" ? button("Show the current version", () => void session.look()) : nothing;
-  return note("unknown", html`<b>${DOUBTS[unknown.verdict]}</b> ${unknown.words} ${unknown.verdict === "asking" ? "Finding out." : nothing}`, look);
+  return note("unknown", html`<b>${DOUBTS[unknown.verdict]}</b> ${unknown.words} ${unknown.verdict === "asking" ? "Checking…" : nothing}`, look);
 }
 
 function sides({ untouched }: Editing, { of, merged }: Beside): TemplateResult {
-  const mine = untouched ? "The earlier value, not saved" : merged ? "With your changes, not saved" : "Yours, not saved";
-  return html`<div class="edit-sides"><span class="is-theirs">In ZooKeeper: version ${of.version}</span><span class="is-mine">${mine}</span></div>`;
+  const mine = untouched ? "Earlier value (unsaved)" : merged ? "Merged (unsaved)" : "Your version (unsaved)";
+  return html`<div class="edit-sides"><span class="is-theirs">Current: version ${of.version}</span><span class="is-mine">${mine}</span></div>`;
 }
 
 function choices(editing: Editing, { same, merged, both, theirsOnly, of: { version } }: Beside): TemplateResult {
   const { session } = editing;
   const busy = session.phase === "saving";
   if (same)
-    return html`<p class="edit-said">Both versions are the same, so there is nothing to save.</p>
+    return html`<p class="edit-said">The versions are identical. There is nothing to save.</p>
       <div class="answers edit-choices"><button type="button" class="btn-main" @click=${() => editing.close()}>Close <kbd>Esc</kbd></button></div>`;
   const told = !session.conflict
     ? ""
     : !merged
       ? "Choose which version to keep."
       : !both.length
-        ? `Version ${version} changed ${theirsOnly.length ? `${placesIn(theirsOnly)}. This is kept.` : "no other lines."}`
-        : `You both changed ${placesIn(both)}. Yours replaces theirs there. Other changes of version ${version} are kept.`;
-  const label = !session.conflict || (merged && !both.length) ? html`Save <kbd>${MOD} S</kbd>` : merged ? "Save mine" : `Overwrite version ${version}`;
+        ? `Version ${version} changed ${theirsOnly.length ? `${placesIn(theirsOnly)}. Those changes are merged.` : "no other lines."}`
+        : `Conflict at ${placesIn(both)}: your changes take precedence. Other changes from version ${version} are merged.`;
+  const label = !session.conflict || (merged && !both.length) ? html`Save <kbd>${MOD} S</kbd>` : merged ? "Save my changes" : `Overwrite version ${version}`;
   return html`<p class="edit-said">${told}</p>
     <div class="answers edit-choices">
       ${editing.untouched ? html`<button type="button" class="btn-quiet" ?disabled=${busy} @click=${() => editing.leave()}>Cancel <kbd>Esc</kbd></button>` : nothing}
-      <button type="button" class="btn-quiet" ?disabled=${busy} @click=${() => editing.editOn()}>${editing.untouched ? "Edit it" : html`Go on editing <kbd>Esc</kbd>`}</button>
-      ${session.conflict ? html`<button type="button" class="btn-quiet" ?disabled=${busy} @click=${() => editing.takeTheirs()}>Take version ${version}</button>` : nothing}
+      <button type="button" class="btn-quiet" ?disabled=${busy} @click=${() => editing.editOn()}>${editing.untouched ? "Edit" : html`Resume editing <kbd>Esc</kbd>`}</button>
+      ${session.conflict ? html`<button type="button" class="btn-quiet" ?disabled=${busy} @click=${() => editing.takeTheirs()}>Use version ${version}</button>` : nothing}
       <button type="button" class=${editing.overrules ? "btn-grave" : "btn-main"} ?disabled=${busy} aria-busy=${busy} @click=${() => void editing.confirm()}>${busy ? "Saving…" : label}</button>
     </div>`;
 }
@@ -214,13 +214,13 @@ function foot(editing: Editing): TemplateResult {
       <div class="answers">
         <button type="button" class="btn-quiet" @click=${() => editing.close(true)}>Keep draft</button>
         <button type="button" class="btn-grave" @click=${() => editing.close()}>Discard</button>
-        <button type="button" class="btn-main" @click=${() => editing.answer(null)}>Go on editing <kbd>Esc</kbd></button>
+        <button type="button" class="btn-main" @click=${() => editing.answer(null)}>Resume editing <kbd>Esc</kbd></button>
       </div>`;
   if (asked === "faulty" && surface)
-    return html`<p class="edit-said" role="alert"><b>${MODE_WORDS[surface.mode]} with a fault.</b> ${first ? `${placeOf(first)}: ${first.words}` : ""} ${editing.opened?.form?.line != null ? "It can be saved with the fault, but not on one line." : ""}</p>
+    return html`<p class="edit-said" role="alert"><b>Syntax error in ${MODE_WORDS[surface.mode]}.</b> ${first ? `${placeOf(first)}: ${first.words}` : ""} ${editing.opened?.form?.line != null ? "You can save it anyway, but not on one line." : ""}</p>
       <div class="answers">
         ${editing.opened?.form?.line !== null ? nothing : html`<button type="button" class="btn-grave" @click=${() => void editing.save(true)}>Save anyway</button>`}
-        <button type="button" class="btn-main" @click=${() => (editing.answer(null), first && surface.go(first))}>Go there</button>
+        <button type="button" class="btn-main" @click=${() => (editing.answer(null), first && surface.go(first))}>Go to error</button>
       </div>`;
   const saving = session.phase === "saving";
   return html`<p class="edit-said" aria-live="polite">
@@ -239,7 +239,7 @@ function foot(editing: Editing): TemplateResult {
 const MOD = /Mac|iPhone|iPad/.test(navigator.platform) ? "⌘" : "Ctrl";
 
 /** 'line 4 and 2 other places' */
-const placesIn = ([first, ...more]: readonly number[]): string => `line ${first}${more.length ? ` and ${plural(more.length, "other place")}` : ""}`;
+const placesIn = ([first, ...more]: readonly number[]): string => `line ${first}${more.length ? ` and ${plural(more.length, "other location")}` : ""}`;
 
 const placeOf = ({ line, column }: { line: number; column: number }): string => `Line ${line}, column ${column}`;
 
@@ -353,7 +353,7 @@ export class Editing implements Owner {
     const theirs = this.session.seen();
     if (!beside || !theirs) return;
     this.put(beside.theirs);
-    this.goOn(beside.theirs, `This is version ${theirs.version}. Undo restores your text.`);
+    this.goOn(beside.theirs, `Loaded version ${theirs.version}. Undo restores your edits.`);
   }
 
   /** Go on with what would be saved, having seen the other value. */
@@ -362,7 +362,7 @@ export class Editing implements Owner {
     const theirs = this.session.seen();
     if (!beside) return;
     if (theirs) this.put(beside.mine);
-    this.goOn(theirs ? beside.theirs : this.start, !theirs ? "" : beside.merged ? `The changes of version ${theirs.version} are in your text now.` : `Saving will overwrite version ${theirs.version}.`);
+    this.goOn(theirs ? beside.theirs : this.start, !theirs ? "" : beside.merged ? `Merged the changes from version ${theirs.version}.` : `Saving will overwrite version ${theirs.version}.`);
   }
 
   private goOn(start: Shown | null, note: string): void {
@@ -424,9 +424,9 @@ export class Editing implements Owner {
     const found = await format(before, surface.mode, this.context.actions);
     this.formatting = false;
     // What was typed meanwhile is worth more.
-    if (found.text === undefined) this.note = `Not formatted: ${found.why}`;
+    if (found.text === undefined) this.note = `Cannot format: ${found.why}`;
     else if (surface.text === before && found.text !== before) surface.replace(found.text);
-    else this.note = surface.text === before ? "It is already formatted." : "";
+    else this.note = surface.text === before ? "Already formatted." : "";
     this.draw();
     surface.focus();
   }
@@ -565,7 +565,7 @@ export class Editing implements Owner {
       return await work;
     } catch (error) {
       if (!(error instanceof CannotWrite)) throw error;
-      this.say(`Not saved: ${error.message}`);
+      this.say(`Cannot save: ${error.message}`);
       this.surface?.focus();
       return null;
     }
@@ -609,7 +609,7 @@ export class Editing implements Owner {
     if (session.phase === "saved") {
       const { context, path } = this;
       const { replaced } = session;
-      context.toasts.add("done", `Saved ${brief(path)}.`, `It is version ${session.base?.version ?? 0} now.`, { undo: replaced ? () => context.edit?.(path, replaced) : undefined });
+      context.toasts.add("done", `Saved ${brief(path)}.`, `Now at version ${session.base?.version ?? 0}.`, { undo: replaced ? () => context.edit?.(path, replaced) : undefined });
       return this.close();
     }
     this.surface?.lock(session.phase === "saving");

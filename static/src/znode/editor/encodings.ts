@@ -50,7 +50,7 @@ export function bytesOf({ text, bom }: Pick<Textual, "text" | "bom">): Uint8Arra
 
 /** 'UTF-8', 'UTF-8 with a byte order mark, Windows line ends' */
 export function textWords({ text, bom, eol, line }: Textual, encoding = "UTF-8"): string {
-  const ends = line !== null ? ", on one line" : eol === "\r\n" ? ", Windows line ends" : /\r/.test(text) ? ", line ends of several kinds" : "";
+  const ends = line !== null ? ", on one line" : eol === "\r\n" ? ", CRLF line endings" : /\r/.test(text) ? ", mixed line endings" : "";
   return `${encoding}${bom ? " with a byte order mark" : ""}${ends}`;
 }
 
@@ -118,7 +118,7 @@ async function encoded(bytes: Uint8Array, decoder: string, encode: Encode): Prom
   const text = new TextDecoder(decoder.slice(TEXT_IN.length), { fatal: true, ignoreBOM: true }).decode(bytes);
   const pack = async (inner: Uint8Array): Promise<Uint8Array> => {
     const found = textual(inner);
-    if (!found) throw new CannotWrite("these bytes are not text.");
+    if (!found) throw new CannotWrite("the bytes are not valid text.");
     return encode(found.bom ? `\ufeff${found.text}` : found.text, decoder);
   };
   return equal(await encode(text, decoder), bytes) ? { inner: new TextEncoder().encode(text), pack } : null;
@@ -241,13 +241,13 @@ function modeOf(decoded: Decoded | null): Mode {
 
 function viewOnly(last: Decoded["layers"][number] | undefined, asText: boolean): string {
   if (!last || last.name === "raw" || TEXTS.has(last.name)) return "";
-  return `${capital(last.label)} can be shown but not edited. You are editing ${asText ? "its text" : "its bytes"}.`;
+  return `${capital(last.label)} is read-only in decoded form. You are editing ${asText ? "the raw text" : "the raw bytes"}.`;
 }
 
 function packedWords(layers: Decoded["layers"]): string {
   if (!layers.length) return "";
   const names = layers.map(({ label }) => label).join(" and ");
-  return `The data is packed in ${names}. Zooscope cannot pack it again exactly, so you are editing the packed data.`;
+  return `The data is encoded as ${names}. Zooscope cannot reproduce that encoding exactly, so you are editing the encoded data.`;
 }
 
 // What would be saved, beside what the znode holds.
@@ -278,7 +278,7 @@ export async function beside(of: Value, theirs: Shown, mine: Shown, was: Shown |
   const together = was && mergedWith(theirs, mine, was);
   const result = together?.mine ?? mine;
   const inner = bytesIn(result.text, result.mode, result.form);
-  if (!inner) throw new CannotWrite("it has a fault.");
+  if (!inner) throw new CannotWrite("the text has a syntax error.");
   const data = await packed(inner, result.wraps);
   const told = { of, theirs, mine: result, data, merged: together !== null, both: together?.both ?? [], theirsOnly: together?.theirsOnly ?? [], same: equal(data, of.data) };
   return { ...told, ...compared(theirs, result, of.data, data) };

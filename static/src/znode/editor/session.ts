@@ -188,7 +188,7 @@ export class Session {
     const asked = this.unknown;
     const verdict = await verdictOn(this.parts.actions, row);
     if (this.unknown !== asked) return;
-    this.unknown = verdict ? { words: verdict.words, verdict: verdict.verdict } : { words: "There was no answer within five minutes.", verdict: "undetermined" };
+    this.unknown = verdict ? { words: verdict.words, verdict: verdict.verdict } : { words: "No response within five minutes.", verdict: "undetermined" };
     if (verdict?.verdict === "applied") {
       const found = await this.read();
       // Somebody may have written again since: then both are shown.
@@ -257,7 +257,7 @@ export async function decoded(actions: Actions, path: string, data: Uint8Array):
 export function encoder(actions: Actions): Encode {
   return async (text, decoder) => {
     const { ok, value, problem } = await actions.request("POST", "/api/encode", { text, as: decoder });
-    if (!ok || typeof value["data"] !== "string") throw new CannotWrite(problem ? `${problem.message} ${problem.hint}` : "Zooscope did not answer.");
+    if (!ok || typeof value["data"] !== "string") throw new CannotWrite(problem ? `${problem.message} ${problem.hint}` : "Zooscope did not respond.");
     return fromBase64(value["data"]);
   };
 }

@@ -66,7 +66,7 @@ export const MODES = ["json", "xml", "yaml", "properties", "text", "hex"] as con
 
 export type Mode = (typeof MODES)[number];
 
-export const MODE_WORDS: Record<Mode, string> = { json: "JSON", xml: "XML", yaml: "YAML", properties: "properties", text: "plain text", hex: "bytes, in hex" };
+export const MODE_WORDS: Record<Mode, string> = { json: "JSON", xml: "XML", yaml: "YAML", properties: "properties", text: "plain text", hex: "hex" };
 
 /** Deeper nesting is not checked. */
 const DEEPEST = 500;
@@ -116,9 +116,9 @@ class Scanner {
 
   private value(depth: number): void {
     this.space();
-    if (depth > DEEPEST) this.fail("It is nested too deeply to be checked.");
+    if (depth > DEEPEST) this.fail("Nested too deeply to validate.");
     const next = this.text[this.at];
-    if (next === undefined) this.fail("The value is missing here.");
+    if (next === undefined) this.fail("Expected a value here.");
     else if (next === "{") this.members(depth);
     else if (next === "[") this.items(depth);
     else if (next === '"') this.string();
@@ -131,10 +131,10 @@ class Scanner {
     if (this.take("}")) return;
     for (;;) {
       this.space();
-      if (this.text[this.at] !== '"') this.fail(this.text[this.at] === "}" ? "Remove the comma before '}'." : "Expected a name in double quotes.");
+      if (this.text[this.at] !== '"') this.fail(this.text[this.at] === "}" ? "Remove the comma before '}'." : "Expected a property name in double quotes.");
       this.string();
       this.space();
-      if (!this.take(":")) this.fail("Expected ':' after the name.");
+      if (!this.take(":")) this.fail("Expected ':' after the property name.");
       this.value(depth + 1);
       const end = this.at;
       this.space();
@@ -168,7 +168,7 @@ class Scanner {
       if (code < 0x20) this.fail(code === 0x0a || code === 0x0d ? "A string cannot contain a line break. Write \\n." : "A string cannot contain a control character. Write an escape.");
       if (code === 0x5c) {
         const escape = /^(?:["\\/bfnrt]|u[0-9A-Fa-f]{4})/.exec(this.text.slice(this.at + 1, this.at + 6));
-        if (!escape) this.fail('After a backslash comes one of " \\ / b f n r t, or u and four digits of hex.');
+        if (!escape) this.fail(`Invalid escape. Use one of " \\ / b f n r t, or u and four hex digits.`);
         this.at += escape?.[0].length ?? 0;
       }
       this.at += 1;
@@ -224,7 +224,7 @@ export async function format(text: string, mode: Mode, actions: Actions): Promis
     case "xml":
       return xml(text, actions);
     default:
-      return { why: "This cannot be formatted." };
+      return { why: "This syntax has no formatter." };
   }
 }
 
@@ -232,7 +232,7 @@ function json(text: string): Formatted {
   const fault = jsonFault(text);
   if (fault) return { why: fault.words };
   const laid = layOut(text) ?? (/^\s*[[{]/.test(text) ? null : text.trim());
-  return laid === null ? { why: "It is nested too deeply to be formatted." } : { text: laid };
+  return laid === null ? { why: "The data is nested too deeply." } : { text: laid };
 }
 
 const TOKEN = /"(?:[^"\\]|\\.)*"|[[\]{},:]|[^\s[\]{},:"]+/g;
@@ -258,8 +258,8 @@ export function compacted(text: string, like = ""): Formatted {
 
 async function xml(text: string, actions: Actions): Promise<Formatted> {
   const { ok, value, problem } = await actions.request("POST", "/api/decode", { data: { encoding: "text", value: text }, as: "xml" });
-  if (!ok) return { why: problem?.message ?? "Zooscope did not answer." };
+  if (!ok) return { why: problem?.message ?? "Zooscope did not respond." };
   const decoded = decodedOf(value);
-  if (decoded?.decoder !== "xml" || decoded.text === null || decoded.warning) return { why: decoded?.warning || "It cannot be formatted." };
+  if (decoded?.decoder !== "xml" || decoded.text === null || decoded.warning) return { why: decoded?.warning || "The formatter returned no result." };
   return { text: decoded.text + (text.endsWith("\n") ? "\n" : "") };
 }

@@ -15,7 +15,7 @@ export function yamlFaults(text: string): Fault[] {
 
 /** Laid out anew, comments kept; only if it then says just the same. */
 export function formatted(text: string): Formatted {
-  if (text.length > MOST) return { why: "It is too long to be formatted." };
+  if (text.length > MOST) return { why: "The data is too large." };
   const documents = read(text);
   const fault = documents.flatMap(({ errors }) => errors)[0];
   if (fault) return { why: words(fault.message) };
@@ -24,7 +24,7 @@ export function formatted(text: string): Formatted {
     laid = documents.map((document) => document.toString({ lineWidth: 0 })).join("");
     if (said(read(laid)) !== said(documents)) return { why: "Formatting would change its meaning." };
   } catch {
-    return { why: "It cannot be formatted." };
+    return { why: "The YAML formatter failed." };
   }
   return { text: laid };
 }

@@ -64,11 +64,11 @@ it("writes nothing where nothing is typed, also where it was typed and taken bac
 it("writes what was shown beside the present value, and no sooner", async () => {
   type("x");
   await save();
-  await vi.waitFor(() => expect(text()).toContain("In ZooKeeper: version 0"));
+  await vi.waitFor(() => expect(text()).toContain("Current: version 0"));
   press("s", { ctrlKey: true, repeat: true });
   expect(bench.sent).toEqual([]);
   press("Escape");
-  expect(text()).not.toContain("In ZooKeeper: version 0");
+  expect(text()).not.toContain("Current: version 0");
   type("y");
   await save();
   await vi.waitFor(() => expect(editing.beside).not.toBeNull());
@@ -80,7 +80,7 @@ it("writes what was shown beside the present value, and no sooner", async () => 
 it("keeps what others wrote in other lines, and shows it again where they wrote once more", async () => {
   type("\nlast\nmine");
   await theirs("FIRST", stat(1, "0x600000020"));
-  expect(text()).toContain("You both changed line 1.");
+  expect(text()).toContain("Conflict at line 1:");
   await save();
   expect(bench.sent, "a key alone overrules nobody").not.toContain("PUT /api/znodes");
   press("Escape");
@@ -98,10 +98,10 @@ it("writes nothing where the znode is gone", async () => {
 it("goes back from two values to editing by Escape, and asks nothing that was not asked for", async () => {
   type(" mine");
   await theirs("theirs", stat(1, "0x600000020"));
-  expect(text()).toContain("You both changed line 1.");
+  expect(text()).toContain("Conflict at line 1:");
   press("Escape");
   expect(editing.session.conflict).toBeNull();
-  expect(text()).toContain("The changes of version 1 are in your text now.");
+  expect(text()).toContain("Merged the changes from version 1.");
   expect(text()).not.toContain("Close without saving?");
   expect(editing.text).toBe("first mine");
   press("Escape");
@@ -114,16 +114,16 @@ it("shows the question where it is asked before both values are there, and the v
   await theirs("theirs", stat(1, "0x600000020"));
   expect(text()).toContain("Close without saving?");
   press("Escape");
-  expect(text()).toContain("Take version 1");
+  expect(text()).toContain("Use version 1");
 });
 
 it("says that a znode was created anew, not that it was changed to version 0", async () => {
   now = { text: "anew", stat: stat(0, "0x600000030", "0x600000030") };
   editing.session.hear({ path: "/a", exists: true, stat: now.stat } as never, Date.now());
-  expect(text()).toContain("It was deleted and created again, as version 0");
+  expect(text()).toContain("Deleted and re-created, now at version 0");
   type("!");
   await theirs("anew", now.stat);
-  expect(text()).toContain("The znode was deleted and created again. ZooKeeper now has version 0");
+  expect(text()).toContain("The znode was deleted and re-created. It is now at version 0");
 });
 
 it("shows at once what an earlier value would change, and asks about leaving only once something is typed", async () => {
@@ -131,7 +131,7 @@ it("shows at once what an earlier value would change, and asks about leaving onl
     editing.ended();
     editing = new Editing(bench.znodes, "/a", new TextEncoder().encode("earlier"));
     await editing.begin();
-    expect(text()).toContain("In ZooKeeper: version 0The earlier value, not saved");
+    expect(text()).toContain("Current: version 0Earlier value (unsaved)");
   };
   await begun();
   press("Escape");

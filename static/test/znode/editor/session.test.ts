@@ -166,7 +166,7 @@ describe("saving", () => {
 test("what is redacted is not opened, and not said to be what its ACL does", async () => {
   office.answers.unshift(({ address }) => (address === "/api/znodes" ? { path: "/a", exists: true, kind: "persistent", redacted: true, length: 3, stat: stat(3, "0x10") } : undefined));
   expect(await session.open()).toBe(false);
-  expect(session.problem?.message).toBe("Data of znodes here is not shown to you.");
+  expect(session.problem?.message).toBe("The data of this znode is redacted.");
 });
 
 describe("a znode that is gone", () => {
@@ -246,7 +246,7 @@ describe("a value", () => {
   test("opens as what it is", async () => {
     expect(await opened(encoded('{"a":1}'), of(["json"], "json"))).toMatchObject({ text: '{\n  "a": 1\n}', mode: "json", form: { line: '{"a":1}' }, wraps: [], why: "" });
     expect(await opened(Uint8Array.of(0xff, 0), of(["raw"], "", null))).toMatchObject({ text: "ff 00", mode: "hex", form: null, why: "" });
-    expect(await opened(Uint8Array.of(0x81, 0xa1, 0x61, 1), of(["msgpack"], "json"))).toMatchObject({ mode: "hex", why: expect.stringContaining("can be shown but not edited") });
+    expect(await opened(Uint8Array.of(0x81, 0xa1, 0x61, 1), of(["msgpack"], "json"))).toMatchObject({ mode: "hex", why: expect.stringContaining("is read-only in decoded form") });
     expect(await opened(encoded("eyJhIjoxfQ=="), of(["base64", "json"], "json"))).toMatchObject({ text: '{\n  "a": 1\n}', mode: "json", wraps: [{ name: "base64" }] });
     expect(await opened(Uint8Array.of(1, 2, 3, 0xff), of(["snappy", "json"], "json"))).toMatchObject({ mode: "hex", why: expect.stringContaining("snappy") });
     expect(await opened(encoded("a"), null)).toMatchObject({ text: "a", mode: "text" });

@@ -28,7 +28,7 @@ describe("text comes back byte for byte", () => {
     for (const bytes of [[0xff], [0xc0, 0x80], [0xed, 0xa0, 0x80], [0xe2, 0x82]]) expect(textual(Uint8Array.from(bytes))).toBeNull();
   });
   test("its form is told", () => {
-    expect(textWords(textual(encoded("\ufeffa\r\nb")) ?? { text: "", bom: false, eol: "\n", line: null })).toBe("UTF-8 with a byte order mark, Windows line ends");
+    expect(textWords(textual(encoded("\ufeffa\r\nb")) ?? { text: "", bom: false, eol: "\n", line: null })).toBe("UTF-8 with a byte order mark, CRLF line endings");
     expect(textual(encoded("a\r\nb\n"))).toMatchObject({ eol: "\n", text: "a\r\nb\n" });
     expect(readable({ text: "a\tb\r\n", bom: false, eol: "\n", line: null })).toBe(true);
     expect(readable({ text: "a\u0001", bom: false, eol: "\n", line: null })).toBe(false);
@@ -179,7 +179,7 @@ describe("what a value is packed in", () => {
     expect(new TextDecoder().decode(found?.inner)).toBe("Größe");
     expect(await wrap(encoded("Größer"), found?.wraps ?? [])).toEqual(Uint8Array.of(...bytes, 0x72));
     await expect(wrap(encoded("中"), found?.wraps ?? [])).rejects.toThrow("no such character");
-    await expect(wrap(Uint8Array.of(0xff), found?.wraps ?? [])).rejects.toThrow("not text");
+    await expect(wrap(Uint8Array.of(0xff), found?.wraps ?? [])).rejects.toThrow("not valid text");
     expect(await unwrap(Uint8Array.of(0x80), [layer("text-windows-1251")])).toBeNull();
   });
   test("is not unpacked without end", async () => {
