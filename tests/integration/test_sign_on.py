@@ -145,7 +145,7 @@ async def test_people_log_in_with_their_groups(site: Site) -> None:
         assert "already has a user with your name" in await text(browser, "/login/oidc")
         assert await role(browser) == "not-authenticated"
     told = site.stack.log("web")
-    assert "'ann' could not log in with OpenID Connect: Zooscope already has a user with your name" in told
+    assert "OIDC sign-in refused for 'ann': Zooscope already has a user with your name" in told
     assert re.search(r"ann signed in from \S+ with OIDC. Groups from the identity provider: 'zk-admins'", told)
 
 
