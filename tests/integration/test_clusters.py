@@ -210,7 +210,7 @@ def test_a_file_that_cannot_be_used_starts_nothing(tmp_path: Path) -> None:
     try:
         assert command.process.wait(30 * SCALE) == 2
         wait_for(
-            "it says why", lambda: f"{tmp_path}/z.toml, [clusters.a], digest: must not contain a secret" in command.said
+            "it says why", lambda: f"{tmp_path}/z.toml, [clusters.a], digest: secrets are not allowed" in command.said
         )
         assert "s3cret" not in command.said and not any(tmp_path.glob("serve-*"))
     finally:

@@ -129,9 +129,9 @@ def test_commands_say_in_one_line_why_the_database_cannot_be_used(tmp_path: Path
             words = said({**database, "ZOOSCOPE_DATABASE_PASSWORD_FILE": str(wrong)}, *command)
             assert 'password authentication failed for user "zooscope"' in words and "migrate" not in words
         for command in commands[1:]:
-            assert "If it is new, run" in said(database, *command)
+            assert "For a new installation, run" in said(database, *command)
         migrated = {**os.environ, "ZOOSCOPE_STATE_DIR": str(tmp_path), **database}
-        subprocess.run([*MANAGE, "migrate", "-v", "0", "dashboard", "0015"], env=migrated, check=True)
+        subprocess.run([*MANAGE, "migrate", "-v", "0", "auth"], env=migrated, check=True)
         assert "The database schema is out of date. Run " in said(database, "web")
     assert "has not been initialized" in said({}, "users", "list")
 
