@@ -189,7 +189,7 @@ export class Forest {
         version: row.version ?? 0, cversion: 0, aversion: 0, owner: row.owner ?? "0x0", data_length: data.length, children,
       },
       explained: [
-        { field: "czxid", value: "0x5·1a21", words: "The transaction that created it: the 6,689th of epoch 5." },
+        { field: "czxid", value: "0x500001a21", words: "The transaction that created it: the 6,689th of epoch 5." },
         { field: "version", value: String(row.version ?? 0), words: "Its data was set 7 times since it was created." },
         { field: "ephemeralOwner", value: "0x200003a7c5e0004", words: "The session that owns it. It goes when this session ends." },
         { field: "numChildren", value: String(children), words: children ? "" : "Ephemeral znodes cannot have children." },

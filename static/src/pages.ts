@@ -1,6 +1,7 @@
-// Helps on pages from the web process: sets the theme, shows times in the person's time zone, and copies text.
+// Helps on pages from the web process: sets the theme, shows times in the selected time zone, and copies text.
 // The pages can be read without it. Their forms need it for the CSRF token.
 import { csrfToken } from "./lib/csrf";
+import { switchTimeZone, timeZone, type TimeZone } from "./lib/time_zone";
 import { ThemeChoice } from "./app/theme";
 import "./lib/style/pages.css";
 import "./lib/style/audit.css";
@@ -12,9 +13,17 @@ document.addEventListener("submit", ({ target }) => {
   if (field) field.value = csrfToken();
 });
 
+for (const button of document.querySelectorAll<HTMLButtonElement>("button[data-zone]")) {
+  const zone = button.dataset["zone"] as TimeZone;
+  button.setAttribute("aria-pressed", String(zone === timeZone()));
+  button.addEventListener("click", () => switchTimeZone(zone));
+}
+
+// The templates render UTC.
+const localTimes = timeZone() === "local" ? document.querySelectorAll("time") : [];
 const clock = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "medium", hourCycle: "h23" });
 const calendar = new Intl.DateTimeFormat(undefined, { dateStyle: "medium" });
-for (const time of document.querySelectorAll("time")) {
+for (const time of localTimes) {
   const at = new Date(time.dateTime);
   if (Number.isNaN(at.getTime())) continue;
   time.title = time.textContent ?? "";

@@ -1,5 +1,6 @@
 // The page in a file with a stretch of the past. It has the data in it, and no connection.
 import { start } from "./app/start";
+import { formatTimestamp } from "./lib/format";
 import { RecordingFile } from "./lib/recording_file";
 
 /** ms after an event in which the page shows it. */
@@ -10,7 +11,7 @@ async function play(root: HTMLElement, data: Element): Promise<void> {
   data.remove();
   if (!file) return;
   const { cluster, from, to, label, at, overview } = file.head;
-  document.title = `${cluster}, recorded ${new Date(from).toLocaleString()} · Zooscope`;
+  document.title = `${cluster}, recorded ${formatTimestamp(from)} · Zooscope`;
   root.dataset["label"] = label;
   start(root, {
     socket: () => ({ send: () => false, start: () => {}, state: { kind: "refused", since: to, why: "" } }),

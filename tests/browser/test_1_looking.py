@@ -84,7 +84,7 @@ def test_data_longer_than_any_frame_of_a_page(operator: Page, demo: Demo) -> Non
         client.create("/long", b"0123456789abcde\n" * 12_800)
         operator.row("/long").click()
         # First what a frame holds of it, then, decoded, all of it.
-        expect(operator.find(".insp .zn")).to_contain_text("200 KB (204,800 bytes)")
+        expect(operator.find(".insp .zn")).to_contain_text("200 KiB (204,800 bytes)")
         operator.button("more line").click()
         expect(operator.find(".insp .code > span")).to_have_count(12_800 + 1)
         client.delete("/long")

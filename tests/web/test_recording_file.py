@@ -132,6 +132,7 @@ def test_every_protocol_field_is_exported_or_deliberately_omitted() -> None:
         if field.encode_name not in (*allowed.split(), "sources")
     }
     assert omitted == {
+        "Status.chroot",
         "Status.problem",
         "Alerts.delivery",
         "Alerts.notices",

@@ -53,6 +53,8 @@ class Status(Message, frozen=True):
     cluster: str
     epoch: int
     lab: bool = False
+    chroot: str = ""
+    """The chroot of the connect string. All paths are relative to it."""
     zxid: Hex = ""
     """The highest zxid in this epoch."""
     server: str = ""

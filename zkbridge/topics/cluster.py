@@ -91,6 +91,7 @@ class ClusterState:
         has_hidden_paths: bool = False,
     ) -> None:
         self._tree, self._log, self._cluster, self._lab = tree, log, cluster, lab
+        self._chroot = chroot
         self._facts = SessionFacts("connecting", now)
         self._rates, self._meter = Rates(), Meter()
         self._stamps = Stamps()
@@ -507,7 +508,7 @@ class ClusterState:
                 now,
             )
             problem = status.add_foreign_addresses(value.problem, self._ensemble_state.foreign)
-            return msgspec.structs.replace(value, problem=problem or self._unrecorded)
+            return msgspec.structs.replace(value, chroot=self._chroot, problem=problem or self._unrecorded)
         plain: dict[str, Callable[[], Message]] = {
             "ensemble": lambda: self._ensemble_state.value(now, self._faults.state, self._faults.since),
             "servers": lambda: msgspec.structs.replace(

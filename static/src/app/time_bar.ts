@@ -7,6 +7,7 @@ import { icon } from "../lib/icons";
 import { momentFrom, momentWords } from "../lib/moment";
 import type { Mark, Overview, Recording } from "../lib/recording";
 import { ROOT } from "../lib/paths";
+import { toWallClock, utcOffsetMs } from "../lib/time_zone";
 import type { View } from "../lib/view";
 import type { FullView } from "../znode/dialog";
 import { type Past, SPEEDS } from "./past";
@@ -64,17 +65,17 @@ const stepFor = ({ from, to }: Window, most: number): number => STEPS.find((one)
 /** Round times for the axis, at most `most` of them, by the clock on the wall. */
 export function ticksOf(window: Window, most: number): { at: number; words: string }[] {
   const step = stepFor(window, most);
-  const zone = new Date(window.from).getTimezoneOffset() * MINUTE;
+  const zone = -utcOffsetMs(window.from);
   const found: { at: number; words: string }[] = [];
   for (let at = Math.ceil((window.from - zone) / step) * step + zone; at <= window.to; at += step) found.push({ at, words: tickWords(at, step) });
   return found;
 }
 
 function tickWords(at: number, step: number): string {
-  const date = new Date(at);
+  const date = toWallClock(at);
   if (step < MINUTE) return timeOfDay(at, step < SECOND ? 1 : 0);
-  if (step < DAY && (date.getHours() || date.getMinutes())) return timeOfDay(at).slice(0, 5);
-  return date.toLocaleDateString("en-GB", { weekday: "short", day: "numeric", month: "short" });
+  if (step < DAY && (date.getUTCHours() || date.getUTCMinutes())) return timeOfDay(at).slice(0, 5);
+  return date.toLocaleDateString("en-GB", { weekday: "short", day: "numeric", month: "short", timeZone: "UTC" });
 }
 
 /** px of the drawing, from its top. */

@@ -6,12 +6,13 @@ import { ACCEPT, voters } from "../cluster/consequences";
 import { alertBadge } from "../ensemble/alerts";
 import { at, home, ofCluster } from "../lib/addresses";
 import { csrfToken } from "../lib/csrf";
-import { age, plural, rounded, timeOfDay, visible, zxidWords } from "../lib/format";
+import { age, formatDate, plural, rounded, timeOfDay, visible, zxidWords } from "../lib/format";
 import { icon } from "../lib/icons";
 import { momentWords } from "../lib/moment";
 import { WORDS } from "../lib/liveness";
 import { ROOT } from "../lib/paths";
 import { placesWords } from "../lib/permissions";
+import { switchTimeZone, timeZone, type TimeZone } from "../lib/time_zone";
 import type { Elsewhere, Liveness, PageName, View } from "../lib/view";
 import type { FullView } from "../znode/dialog";
 import type { Beat, Hello } from "../protocol";
@@ -25,6 +26,9 @@ const PERSON = html`<svg class="ico" viewBox="0 0 16 16" aria-hidden="true">
   ${svg`<circle cx="8" cy="5.2" r="2.9"></circle><path d="M2.4 14C2.9 10.9 5 9.4 8 9.4S13.1 10.9 13.6 14"></path>`}
 </svg>`;
 
+const zoneButton = (zone: TimeZone, label: string): TemplateResult =>
+  html`<button type="button" aria-pressed=${zone === timeZone()} @click=${() => switchTimeZone(zone)}>${label}</button>`;
+
 export function account(view: FullView): TemplateResult | typeof nothing {
   if (!view.role) return nothing;
   const { places } = view.znodes.permits;
@@ -37,6 +41,7 @@ export function account(view: FullView): TemplateResult | typeof nothing {
       ${view.readOnly
         ? html`<p class="account-note">Read-only: Zooscope was started without <code>--allow-changes</code>.</p>`
         : nothing}
+      <div class="account-zone" role="group" aria-label="Time zone"><span>Time zone</span>${zoneButton("local", "Local")}${zoneButton("utc", "UTC")}</div>
       <a href=${at("/tokens")}>API tokens</a>
       <a href=${at("/api/docs")}>API documentation</a>
       ${hasPassword() ? html`<a href=${at("/password")}>Change password</a>` : nothing}
@@ -111,7 +116,7 @@ function pill(view: View): TemplateResult {
 /** The moment in place of the state. If the present needs attention, the way back says so. */
 function pastPill(view: View, live: Liveness | null): TemplateResult {
   if (!live) {
-    const day = new Date(view.now).toLocaleDateString("en-GB", { day: "numeric", month: "short", year: "numeric" });
+    const day = formatDate(view.now);
     return html`<span class="conn" data-state="past"><span class="state" title="This page is a recording">${icon("i-clock")}<span class="lbl">Recording, ${day} ${timeOfDay(view.now)}</span></span></span>`;
   }
   return html`<span class="conn" data-state="past">
@@ -137,8 +142,9 @@ export function clusterName(view: View): TemplateResult | typeof nothing {
   const title = view.clusters.find(({ here }) => here)?.title ?? view.status?.cluster;
   if (!title) return nothing;
   const size = view.ensemble ? voters(view.ensemble) : 0;
-  const words = html`<b>${title}</b>${label(view.label)}${size ? html`<span>· ${plural(size, "server")}</span>` : nothing}`;
-  const through = view.status?.server ? `Watched through ${view.status.server}` : "";
+  const chroot = view.status?.chroot ? visible(view.status.chroot) : "";
+  const words = html`<b>${title}</b>${chroot ? html`<code class="chroot"><span class="sr">chroot </span>${chroot}</code>` : nothing}${label(view.label)}${size ? html`<span>· ${plural(size, "server")}</span>` : nothing}`;
+  const through = [view.status?.server && `Connected to ${view.status.server}`, chroot && `Paths are relative to the chroot ${chroot}`].filter(Boolean).join("\n");
   if (view.clusters.length < 2) return html`<span class="cluster" title=${through}>${words}</span>`;
   const others = view.clusters.filter(({ here }) => !here);
   const troubled = others.filter(({ word }) => word !== "LIVE");
@@ -184,14 +190,17 @@ export function topbar(view: FullView): TemplateResult {
   return html`
     <a class="mark" href=${at("/")} aria-label="Zooscope overview" @click=${go(view, "cluster")}>${MARK}<span>Zooscope</span></a>
     ${clusterName(view)} ${nav(view)}
-    <span class="grow"></span>
-    <div class="inst">
-      ${zxid(view)} ${view.past ? nothing : rate(view)} ${alertBadge(view)} ${pill(view)}
+    <div class="header-stats">
+      ${timeZone() === "utc" ? html`<span class="fact" title="Times are shown in UTC"><small>UTC</small></span>` : nothing}
       ${view.viewers
-        ? html`<span class="fact viewers" title=${plural(view.viewers, "page") + " open on this cluster"}>
-            ${icon("i-eye")}<b>${view.viewers}</b><span class="sr">looking on</span>
+        ? html`<span class="fact viewers" title=${plural(view.viewers, "browser tab") + " connected to this cluster"}>
+            ${icon("i-eye")}<b>${view.viewers}</b><span class="sr">viewers</span>
           </span>`
         : nothing}
+      ${view.past ? nothing : rate(view)} ${zxid(view)}
+    </div>
+    <div class="inst">
+      ${alertBadge(view)} ${pill(view)}
       ${trayButton(view)}
       <button class="icon-btn" aria-label="Keys" title="Keys (?)" data-only="wide" @click=${() => view.send({ want: "dialog", which: "keys" })}>
         ${icon("i-keys")}
@@ -218,6 +227,7 @@ export function topbar(view: FullView): TemplateResult {
 export function nav(view: View): TemplateResult {
   const link = ({ name, words, glyph }: Page) => html`<a
     href=${spell({ page: name, selection: null })}
+    title=${words}
     aria-current=${view.page === name ? "page" : nothing}
     @click=${go(view, name)}
     >${icon(glyph)}<span>${words}</span></a
@@ -233,7 +243,7 @@ const go = (view: View, to: PageName) => (event: MouseEvent) => {
 
 function zxid(view: View): TemplateResult | typeof nothing {
   if (!view.status?.zxid) return nothing;
-  return html`<span class="fact zx" title="The latest transaction: epoch · counter">
+  return html`<span class="fact zx" title="Latest transaction ID. The upper 32 bits are the epoch">
     <small>zxid</small><b class="mono">${zxidWords(view.status.zxid)}</b>
   </span>`;
 }

@@ -19,7 +19,7 @@ export interface Plate {
   from: Point | null;
 }
 
-const WIDTH = 136;
+const WIDTH = 148;
 const HEIGHT = 70;
 const GAP = 10;
 
@@ -44,9 +44,6 @@ export function drawStorage(plates: readonly Plate[], title: number, width: numb
     <text class="title" x="0" y=${title}>The storage</text><text class="note" x="112" y=${title}>${firstFit(notes, width - 112, 15.4)}</text>`;
 }
 
-/** With leading zeros, so that people see which of two is higher. */
-const tokenWords = (token: string): string => zxidWords(token).replace(/[^·]*$/, (digits) => digits.padStart(4, "0"));
-
 function drawPlate({ write: { token, verdict }, name, x, y, width, height, from }: Plate): SVGTemplateResult {
   const middle = x + width / 2;
   const line = from && `M${from.x} ${from.y}C${from.x} ${(from.y + y) / 2} ${middle} ${(from.y + y) / 2} ${middle} ${y - 8}`;
@@ -54,7 +51,7 @@ function drawPlate({ write: { token, verdict }, name, x, y, width, height, from 
     ${line ? svg`<path class="line" d=${line}></path><path class="tip" d="M${middle} ${y - 1}l-6 -10h12z"></path>` : nothing}
     <rect x=${x} y=${y} width=${width} height=${height} rx="3"></rect>
     <text class="name" x=${x + 10} y=${y + 20}>${visible(name)}</text>
-    <text x=${x + 10} y=${y + 40}>token <tspan class="token">${tokenWords(token)}</tspan></text>
+    <text x=${x + 10} y=${y + 40}>token <tspan class="token">${zxidWords(token)}</tspan></text>
     ${verdict ? svg`<path class="sign" d=${verdict === "refused" ? CROSS : CHECK} transform="translate(${x + 16} ${y + 55})"></path><text class="verdict" x=${x + 28} y=${y + 60}>${verdict}</text>` : nothing}
   </g>`;
 }

@@ -1,5 +1,7 @@
 import "uplot/dist/uPlot.min.css";
 import uPlot from "uplot";
+import { timeOfDay } from "../lib/format";
+import { timeZone } from "../lib/time_zone";
 import {
   threeDigits,
   ceiling,
@@ -169,6 +171,7 @@ export class Chart {
         height: this.height,
         padding: [8, LABELS, this.axis ? 0 : 4, 0],
         legend: { show: false },
+        ...(timeZone() === "utc" ? { tzDate: (seconds: number) => uPlot.tzDate(new Date(seconds * 1000), "Etc/UTC") } : {}),
         cursor: { sync: { key: "zooscope-plots" }, y: false, drag: { x: false, y: false, setScale: false }, points: { show: false } },
         scales: { x: { time: true }, y: { range: (_, __, most) => [0, ceiling(most)] } },
         axes: [
@@ -330,8 +333,7 @@ function alone(values: readonly (number | null)[]): number[] {
 }
 
 function clock(seconds: number, step: number): string {
-  const options: Intl.DateTimeFormatOptions = { hour12: false, hour: "2-digit", minute: "2-digit", ...(step < 5_000 && seconds % 60 ? { second: "2-digit" } : {}) };
-  return new Date(seconds * 1000).toLocaleTimeString("en-GB", options);
+  return timeOfDay(seconds * 1000).slice(0, step < 5_000 && seconds % 60 ? 8 : 5);
 }
 
 const scaled = (font: string, ratio: number): string => font.replace("13px", `${13 * ratio}px`);

@@ -1,6 +1,7 @@
 // How names, paths, times and numbers are written on all pages.
 // Anybody can choose the names of znodes. They can have invisible characters, and characters that reverse the text around them.
 import { html, type TemplateResult } from "lit-html";
+import { toWallClock, zoneName } from "./time_zone";
 
 /** A run of text. `escape`: it is a code point that replaces a misleading character. */
 export interface Piece {
@@ -198,9 +199,9 @@ export function rate(times: number, ms: number): string {
   return second * 60 >= 1 ? `${rounded(second * 60)} a minute` : `${rounded(second * 3600)} an hour`;
 }
 
-/** Bytes: '148 B', '64 KB', '1.5 MB', '7.8 GB'. */
+/** Bytes: '148 B', '64 KiB', '1.5 MiB', '7.8 GiB'. */
 export function size(bytes: number): string {
-  const units = ["B", "KB", "MB", "GB"];
+  const units = ["B", "KiB", "MiB", "GiB"];
   let value = bytes;
   while (value >= 1023.5 && units.length > 1) {
     value /= 1024;
@@ -254,29 +255,43 @@ export function between(low: number, high: number): string {
   return from === to ? `${to} s` : `${from}–${to} s`;
 }
 
-/** A time of day in the person's time zone, with `digits` decimals of a second: '10:42:11'. */
+/** A time of day in the selected time zone, with `digits` decimals of a second: '10:42:11'. */
 export function timeOfDay(at: number, digits: 0 | 1 | 3 = 0): string {
-  const date = new Date(at);
+  const date = toWallClock(at);
   const two = (n: number): string => String(n).padStart(2, "0");
-  const time = `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`;
-  return digits ? `${time}.${String(date.getMilliseconds()).padStart(3, "0").slice(0, digits)}` : time;
+  const time = `${two(date.getUTCHours())}:${two(date.getUTCMinutes())}:${two(date.getUTCSeconds())}`;
+  return digits ? `${time}.${String(date.getUTCMilliseconds()).padStart(3, "0").slice(0, digits)}` : time;
 }
 
 export const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 
-/** A moment: '10:42:11' if it is on the day of `now`, otherwise '3 Mar, 10:42' or '3 Mar 2024'. */
-export function moment(at: number, now: number): string {
-  const [then, today] = [new Date(at), new Date(now)];
-  if (then.toDateString() === today.toDateString()) return timeOfDay(at);
-  const day = `${then.getDate()} ${MONTHS[then.getMonth()]}`;
-  return then.getFullYear() === today.getFullYear() ? `${day}, ${timeOfDay(at).slice(0, 5)}` : `${day} ${then.getFullYear()}`;
+const DAY_MS = 86_400_000;
+
+export const isSameDay = (a: number, b: number): boolean => Math.floor(toWallClock(a).getTime() / DAY_MS) === Math.floor(toWallClock(b).getTime() / DAY_MS);
+
+/** '3 Mar 2026' */
+export function formatDate(at: number): string {
+  const date = toWallClock(at);
+  return `${date.getUTCDate()} ${MONTHS[date.getUTCMonth()]} ${date.getUTCFullYear()}`;
 }
 
-/** A zxid as epoch and counter: '0x500001a2f' is '0x5·1a2f'. */
+/** An unambiguous timestamp: '2026-03-03 10:42:11 UTC+01:00'. */
+export function formatTimestamp(at: number, digits: 0 | 3 = 0): string {
+  return `${toWallClock(at).toISOString().split("T")[0]} ${timeOfDay(at, digits)} ${zoneName(at)}`;
+}
+
+/** A moment: '10:42:11' if it is on the day of `now`, otherwise '3 Mar, 10:42' or '3 Mar 2024'. */
+export function moment(at: number, now: number): string {
+  if (isSameDay(at, now)) return timeOfDay(at);
+  const [then, today] = [toWallClock(at), toWallClock(now)];
+  const day = `${then.getUTCDate()} ${MONTHS[then.getUTCMonth()]}`;
+  return then.getUTCFullYear() === today.getUTCFullYear() ? `${day}, ${timeOfDay(at).slice(0, 5)}` : `${day} ${then.getUTCFullYear()}`;
+}
+
+/** A zxid as ZooKeeper logs it: '0x500001a2f'. */
 export function zxidWords(zxid: string): string {
   if (!/^0x[0-9a-f]{1,16}$/i.test(zxid)) return visible(zxid).slice(0, 24);
-  const value = BigInt(zxid);
-  return `0x${(value >> 32n).toString(16)}·${(value & 0xffffffffn).toString(16)}`;
+  return `0x${BigInt(zxid).toString(16)}`;
 }
 
 /** host:port as in a connect string, with brackets around an IPv6 address. */

@@ -1,18 +1,17 @@
 // Moments of the past: as text, and as links that lead the page there.
 import { html, type TemplateResult } from "lit-html";
-import { moment, MONTHS, timeOfDay } from "./format";
+import { isSameDay, moment, MONTHS, timeOfDay } from "./format";
 import type { PastChange } from "./recording";
+import { fromWallClock, toWallClock } from "./time_zone";
 import type { View } from "./view";
 import "./moment.css";
 
 const DAY = 86_400_000;
 
-const sameDay = (one: number, other: number): boolean => new Date(one).toDateString() === new Date(other).toDateString();
-
 /** A moment to the second: '03:12:09', 'yesterday 03:12:09', '3 Mar 03:12:09'. `momentFrom` reads it. */
 export function momentWords(at: number, now: number): string {
-  if (sameDay(at, now)) return timeOfDay(at);
-  const day = sameDay(at, now - DAY) ? "yesterday" : moment(at, now).split(",")[0];
+  if (isSameDay(at, now)) return timeOfDay(at);
+  const day = isSameDay(at, now - DAY) ? "yesterday" : moment(at, now).split(",")[0];
   return `${day} ${timeOfDay(at)}`;
 }
 
@@ -31,24 +30,25 @@ export function momentFrom(text: string, now: number): number | null {
   const [, day = "", hours = "", minutes = "", seconds = "0"] = found;
   const date = dayFrom(day.toLowerCase(), now);
   if (!date || Number(hours) > 23 || Number(minutes) > 59 || Number(seconds) >= 60) return null;
-  date.setHours(Number(hours), Number(minutes), 0, Number(seconds) * 1000);
-  if (/^(last night)?$/i.test(day) && date.getTime() > now) date.setDate(date.getDate() - 1);
-  return date.getTime();
+  date.setUTCHours(Number(hours), Number(minutes), 0, Number(seconds) * 1000);
+  if (/^(last night)?$/i.test(day) && fromWallClock(date) > now) date.setUTCDate(date.getUTCDate() - 1);
+  return fromWallClock(date);
 }
 
+/** Returns a wall-clock Date: see `toWallClock`. */
 function dayFrom(words: string, now: number): Date | null {
-  const today = new Date(now);
-  const year = today.getFullYear();
+  const today = toWallClock(now);
+  const year = today.getUTCFullYear();
   if (["", "today", "last night"].includes(words)) return today;
-  if (words === "yesterday") return new Date(year, today.getMonth(), today.getDate() - 1);
+  if (words === "yesterday") return new Date(today.getTime() - DAY);
   const iso = /^(\d{4})-(\d\d)-(\d\d)$/.exec(words);
-  if (iso) return new Date(Number(iso[1]), Number(iso[2]) - 1, Number(iso[3]));
+  if (iso) return new Date(Date.UTC(Number(iso[1]), Number(iso[2]) - 1, Number(iso[3])));
   const named = /^(\d{1,2})\.? ([a-z]{3})[a-z]*(?: (\d{4}))?$/.exec(words);
   const month = MONTHS.findIndex((name) => name.toLowerCase() === named?.[2]);
   if (!named || month < 0) return null;
-  const date = new Date(Number(named[3] ?? year), month, Number(named[1]));
+  const date = new Date(Date.UTC(Number(named[3] ?? year), month, Number(named[1])));
   // Without a year, it is the last such day.
-  return named[3] || date.getTime() <= now ? date : new Date(year - 1, month, Number(named[1]));
+  return named[3] || date <= today ? date : new Date(Date.UTC(year - 1, month, Number(named[1])));
 }
 
 /** In place of what the page reads of the present alone. */

@@ -3,6 +3,7 @@ import { html, type TemplateResult } from "lit-html";
 import { brief, moment } from "../lib/format";
 import { fault, ROOT } from "../lib/paths";
 import type { PastChange } from "../lib/recording";
+import { fromInputValue, toInputValue } from "../lib/time_zone";
 import { choices, field, fileField, note, pathHeading, type Submit } from "../lib/form";
 import { Gaze } from "./live_znode";
 import type { DialogContext, Span } from "./dialog";
@@ -23,7 +24,7 @@ export class CompareDialog extends JobForm {
   private right = "";
   private file: File | null = null;
   /** Two moments, as a field of the browser has them. '' is now. */
-  private from = localTime(Date.now() - EARLIER);
+  private from = toInputValue(Date.now() - EARLIER);
   private to = "";
   /** When the history begins; 0 until it is known. */
   private begins = 0;
@@ -98,20 +99,20 @@ export class CompareDialog extends JobForm {
   private async look(): Promise<void> {
     const { value } = await this.context.actions.request("GET", withQuery("/api/history", { path: ROOT, gaps: true, data: false }));
     this.begins = (listOf(value) as PastChange[]).findLast(({ kind, from }) => kind === "gap" && !from)?.at ?? 0;
-    if (new Date(this.from).getTime() < this.begins) this.from = localTime(this.begins + SECOND - 1);
+    if (fromInputValue(this.from) < this.begins) this.from = toInputValue(this.begins + SECOND - 1);
     this.context.redraw();
   }
 
   /** In ms since 1970; null as long as they are not two moments in order. */
   private get span(): Span | null {
-    const from = new Date(this.from).getTime();
-    const to = this.to ? new Date(this.to).getTime() : Date.now();
+    const from = fromInputValue(this.from);
+    const to = this.to ? fromInputValue(this.to) : Date.now();
     return this.begins <= from && from < to ? { from, to } : null;
   }
 
   private moments(): TemplateResult {
     const begins = this.begins ? `The history starts at ${moment(this.begins, Date.now())}.` : "";
-    const early = new Date(this.from).getTime() < this.begins;
+    const early = fromInputValue(this.from) < this.begins;
     const fault = this.span ? "" : early ? begins : "The start time must be before the end time.";
     const each = (): void => this.single(this.span ?? { from: this.begins, to: Date.now() });
     return html`${field({ label: "From", type: "datetime-local", value: this.from, first: true, hint: begins, fault, input: (from) => this.change(() => (this.from = from)) })}
@@ -129,11 +130,6 @@ export class CompareDialog extends JobForm {
       },
     });
   }
-}
-
-/** A moment as a field of the browser has it, in the person's time zone: '2026-12-23T10:42:09'. */
-function localTime(ms: number): string {
-  return new Date(ms - new Date(ms).getTimezoneOffset() * 60_000).toISOString().slice(0, 19);
 }
 
 const WAYS = [

@@ -77,7 +77,7 @@ export class Count {
     clearTimeout(this.timer);
   }
 
-  /** '412 znodes with 64 KB of data', and whose ephemerals there are among them. */
+  /** '412 znodes with 64 KiB of data', and whose ephemerals there are among them. */
   view(view: View): TemplateResult {
     const { value, problem } = this;
     if (problem) return html`${problemNote(problem)}`;

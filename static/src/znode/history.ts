@@ -3,7 +3,7 @@ import { diffLines } from "diff";
 import { html, nothing } from "lit-html";
 import { listOf, withQuery } from "../lib/api";
 import { problemNote } from "../lib/form";
-import { count, escaped, moment, pieceView, plural, visible, znodePath, zxidWords } from "../lib/format";
+import { count, escaped, formatTimestamp, moment, pieceView, plural, visible, znodePath, zxidWords } from "../lib/format";
 import { changeTime, momentLink } from "../lib/moment";
 import type { PastChange } from "../lib/recording";
 import type { Problem, Znode } from "../protocol";
@@ -237,7 +237,7 @@ const pathLink = (view: FullView, path: string) =>
   html`<button type="button" class="link" @click=${() => view.send({ want: "select", what: { kind: "znode", path } })}>${znodePath(path)}</button>`;
 
 const timeView = (view: FullView, change: Change) =>
-  html`<time datetime=${new Date(change.at).toISOString()} title=${`${new Date(change.at).toLocaleString()}, zxid ${zxidWords(change.zxid)}`}>${momentLink(view, change.at, changeTime(change, view.clock), true)}</time>`;
+  html`<time datetime=${new Date(change.at).toISOString()} title=${`${formatTimestamp(change.at)}, zxid ${zxidWords(change.zxid)}`}>${momentLink(view, change.at, changeTime(change, view.clock), true)}</time>`;
 
 function rowView(view: FullView, state: ZnodeState, { change, lines }: Row) {
   const { kind, version, zxid, unseen, acl, path } = change;

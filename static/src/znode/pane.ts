@@ -2,7 +2,7 @@ import "./znode.css";
 import { html, nothing, type TemplateResult } from "lit-html";
 import { ref } from "lit-html/directives/ref.js";
 import { glyph, icon } from "../lib/icons";
-import { ago, escaped, sequence, visible, znodeName } from "../lib/format";
+import { ago, escaped, formatTimestamp, sequence, visible, znodeName } from "../lib/format";
 import { changeTime } from "../lib/moment";
 import { type Permits, placesWords } from "../lib/permissions";
 import { above, isUnder, nameOf, parentOf, ROOT, ZOOKEEPER } from "../lib/paths";
@@ -207,8 +207,14 @@ function statTab(state: ZnodeState): TemplateResult {
   const { explained = [] } = state.last ?? {};
   const rows = state.goneAt === null ? explained : explained.filter(({ field }) => !OF_CHILDREN.has(field));
   return html`<dl class="zn-stat">
-    ${rows.map(({ field, value, words }) => html`<div><dt>${field}</dt><dd>${escaped(value)}</dd>${words ? html`<dd class="in-words">${escaped(words)}</dd>` : nothing}</div>`)}
+    ${rows.map(({ field, value, words }) => html`<div><dt>${field}</dt><dd>${escaped(statTime(state, field) ?? value)}</dd>${words ? html`<dd class="in-words">${escaped(words)}</dd>` : nothing}</div>`)}
   </dl>`;
+}
+
+/** The bridge formats ctime and mtime in UTC. Returns undefined for other fields, and for unset or out-of-range times. */
+function statTime(state: ZnodeState, field: string): string | undefined {
+  const at = field === "ctime" || field === "mtime" ? state.last?.stat?.[field] : undefined;
+  return at && at > 0 && at < Date.UTC(9999, 0) ? formatTimestamp(at, 3) : undefined;
 }
 
 /** A subtree is deleted from below, so what was seen last of a znode's children is a moment of its own deletion. */

@@ -92,7 +92,7 @@ it("reaches every moment by the arrow keys, with its time and zxid", () => {
   const lanes = drawn.querySelector(".lanes svg")!;
   lanes.dispatchEvent(new KeyboardEvent("keydown", { key: "ArrowLeft", bubbles: true }));
   lanes.dispatchEvent(new KeyboardEvent("keydown", { key: "ArrowLeft", bubbles: true }));
-  expect(drawn.querySelector(".detail text")!.textContent).toMatch(/:15\.409 · znode · \+9 ms after “session created” · zxid 0x5·1a2c/);
+  expect(drawn.querySelector(".detail text")!.textContent).toMatch(/:15\.409 · znode · \+9 ms after “session created” · zxid 0x500001a2c/);
 });
 
 it("lists every change in the log", async () => {

@@ -63,7 +63,7 @@ it("tells everything of a node to those who hear the page", () => {
 it("says why a server is away", () => {
   expect(serverLines(server(1, { role: "down", reason: "connection refused", since: NOW - 42_000 }), NOW)[0][0]).toBe("connection refused");
   expect(serverLines(server(1, { role: "down", process: "killed", reason: "" }), NOW)[0][0]).toBe("process killed");
-  expect(serverLines(server(3, { behind: 2 }), NOW)[1][0]).toBe("zxid 0x5·1a2f · 2 behind");
+  expect(serverLines(server(3, { behind: 2 }), NOW)[1][0]).toBe("zxid 0x500001a2f · 2 behind");
 });
 
 it("takes the last segment of a path apart", () => {

@@ -126,7 +126,7 @@ describe("the scenarios", () => {
       { node: "node-3", token: "0x100000010", verdict: "accepted" },
     ];
     const root = drawn(viewOf({ ...running, current: { ...running.current!, writes } }), stagePanel);
-    expect([...root.querySelectorAll(".plate")].map(text)).toEqual(["node-2 token 0x1·000f refused", "node-3 token 0x1·0010 accepted"]);
+    expect([...root.querySelectorAll(".plate")].map(text)).toEqual(["node-2 token 0x10000000f refused", "node-3 token 0x100000010 accepted"]);
     expect(root.querySelectorAll(".plate .line")).toHaveLength(2);
     expect(root.querySelector(".slab")).toBeNull();
   });

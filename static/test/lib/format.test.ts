@@ -79,7 +79,7 @@ test("numbers and sizes", () => {
   expect([count(100_000), plural(1, "znode"), plural(3_000, "znode")]).toEqual(["100,000", "1 znode", "3,000 znodes"]);
   expect([0, 0.42, 3, 9.96, 34.6, 1_234.5].map(rounded)).toEqual(["0", "0.4", "3", "10", "35", "1,235"]);
   expect([0, 148, 1024, 1536, 65_536, 1_048_576, 1_500_000, 412 * 2 ** 20, 7.8 * 2 ** 30].map(size)).toEqual(
-    ["0 B", "148 B", "1 KB", "1.5 KB", "64 KB", "1 MB", "1.4 MB", "412 MB", "7.8 GB"],
+    ["0 B", "148 B", "1 KiB", "1.5 KiB", "64 KiB", "1 MiB", "1.4 MiB", "412 MiB", "7.8 GiB"],
   );
 });
 
@@ -94,7 +94,7 @@ test("times: those that are over, that go on, that are left", () => {
 });
 
 test("a zxid keeps all its digits", () => {
-  expect(["0x500001a2f", "0xffffffffffffffff", "<b>"].map(zxidWords)).toEqual(["0x5·1a2f", "0xffffffff·ffffffff", "<b>"]);
+  expect(["0x500001a2f", "0xffffffffffffffff", "<b>"].map(zxidWords)).toEqual(["0x500001a2f", "0xffffffffffffffff", "<b>"]);
 });
 
 describe("paths", () => {

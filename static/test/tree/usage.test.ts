@@ -49,7 +49,7 @@ describe("what fills an ensemble", () => {
   it("lists the largest places first, and says what is never cleaned up", async () => {
     const room = new Room(USAGE);
     await room.draw();
-    expect(room.root.querySelector(".why")!.textContent).toContain("100,000 znodes, 47.7 MB in a snapshot");
+    expect(room.root.querySelector(".why")!.textContent).toContain("100,000 znodes, 47.7 MiB in a snapshot");
     expect(room.rows()[0]).toContain("/jobs/done");
     expect(room.rows()[0]).toContain("80%");
     expect(room.rows()[0]).toContain("none ever deleted");
@@ -67,7 +67,7 @@ describe("what fills an ensemble", () => {
     expect(jobs).toContain("worker-3");
     await room.press("Fastest growing");
     expect(room.rows()).toHaveLength(1);
-    expect(room.rows()[0]).toContain("+3.8 MB9,000 created, 0 deleted");
+    expect(room.rows()[0]).toContain("+3.8 MiB9,000 created, 0 deleted");
   });
 
   it("leads to the tree", async () => {

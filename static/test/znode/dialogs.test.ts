@@ -182,7 +182,7 @@ describe("Delete recursively", () => {
     const session = Object.values(bench.view.stage?.nodes ?? {}).find(({ session: one }) => one)?.session ?? "";
     bench.office.answers.unshift(({ address }) => (address === "/api/subtree" ? { ...subtree({ address }), sessions: { [session]: 2, "0xbeef": 1 } } : undefined));
     await bench.open("clear", target("/app", { children: 9 }));
-    expect(bench.text()).toMatch(/431 znodes with 66.8 KB of data\. 3 are ephemeral, owned by these sessions: node-\d 2 znodes ?session 0xbeef 1 znode/);
+    expect(bench.text()).toMatch(/431 znodes with 66.8 KiB of data\. 3 are ephemeral, owned by these sessions: node-\d 2 znodes ?session 0xbeef 1 znode/);
     expect(bench.button("Delete 431 znodes").disabled).toBe(true);
     await bench.type("To confirm, type the path", "/ap");
     expect(bench.faults).toEqual([]);

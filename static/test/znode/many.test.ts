@@ -78,10 +78,10 @@ describe("Several with children", () => {
     const bench = await picked([pick("/a", 3), pick("/a/x"), pick("/b", 9), pick("/c")], ...counts,
       ({ verb, address, body }) => (verb === "POST" && address === "/api/jobs/delete" ? [202, { job: job((body as { path: string }).path) }] : verb === "DELETE" ? OK : undefined));
     expect(bench.text()).toContain("Delete 456 znodes?");
-    expect(bench.text(".counted")).toBe("456 znodes with 44.5 KB of data. 3 are ephemeral, owned by these sessions: session 0xbeef 3 znodes");
+    expect(bench.text(".counted")).toBe("456 znodes with 44.5 KiB of data. 3 are ephemeral, owned by these sessions: session 0xbeef 3 znodes");
     expect(bench.text()).toContain("2 selected znodes have children, which will also be deleted.");
     expect(bench.text()).toContain("A znode with children is deleted recursively");
-    expect(bench.text(".batch")).toContain("/b451 znodes, 44 KB");
+    expect(bench.text(".batch")).toContain("/b451 znodes, 44 KiB");
     expect(bench.button("Delete 456 znodes").disabled).toBe(true);
     await bench.type("Confirmation", "delete 3");
     expect(bench.button("Delete 456 znodes").disabled).toBe(true);

@@ -1,0 +1,57 @@
+// The time zone in which all times are displayed and entered: UTC, or the browser's.
+
+const STORAGE_KEY = "zooscope-time-zone";
+
+export type TimeZone = "local" | "utc";
+
+function loadTimeZone(): TimeZone {
+  try {
+    return localStorage.getItem(STORAGE_KEY) === "utc" ? "utc" : "local";
+  } catch {
+    return "local"; // The browser blocks storage.
+  }
+}
+
+let current = loadTimeZone();
+
+export const timeZone = (): TimeZone => current;
+
+export function saveTimeZone(zone: TimeZone): void {
+  current = zone;
+  localStorage.setItem(STORAGE_KEY, zone);
+}
+
+/** Switch zones and reload, because tree rows and charts cache formatted times. The URL preserves the view. */
+export function switchTimeZone(zone: TimeZone): void {
+  if (zone === current) return;
+  saveTimeZone(zone);
+  location.reload();
+}
+
+/** The zone's offset from UTC at the given time, in ms. */
+export function utcOffsetMs(at: number): number {
+  return current === "utc" ? 0 : -new Date(at).getTimezoneOffset() * 60_000;
+}
+
+/** Return a Date whose UTC fields (`getUTCHours()` and so on) hold the wall-clock time in the selected zone. */
+export function toWallClock(at: number): Date {
+  return new Date(at + utcOffsetMs(at));
+}
+
+/** The inverse of `toWallClock`. Returns ms since 1970, or NaN for an invalid Date. */
+export function fromWallClock(wall: Date): number {
+  if (current === "utc") return wall.getTime();
+  return new Date(wall.getUTCFullYear(), wall.getUTCMonth(), wall.getUTCDate(), wall.getUTCHours(), wall.getUTCMinutes(), wall.getUTCSeconds(), wall.getUTCMilliseconds()).getTime();
+}
+
+/** "UTC", or the local offset at the given time, such as "UTC+05:30". */
+export function zoneName(at: number): string {
+  const offset = utcOffsetMs(at);
+  return offset ? `UTC${offset < 0 ? "-" : "+"}${new Date(Math.abs(offset)).toISOString().slice(11, 16)}` : "UTC";
+}
+
+/** Format the value of a datetime-local input: "2026-12-23T10:42:09". */
+export const toInputValue = (at: number): string => toWallClock(at).toISOString().slice(0, 19);
+
+/** Parse the value of a datetime-local input. Returns NaN if it is empty or invalid. */
+export const fromInputValue = (value: string): number => (value ? fromWallClock(new Date(`${value}Z`)) : NaN);
