@@ -20,6 +20,7 @@ theme:
 # Pages must also be readable in the repository, so use only syntax that GitHub renders.
 markdown_extensions:
   - tables
+  - md_in_html
   - pymdownx.highlight
   - pymdownx.superfences
   - toc:

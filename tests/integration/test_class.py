@@ -32,13 +32,13 @@ needs_javac = pytest.mark.skipif(
 
 
 def with_look(look: str) -> str:
-    """The starting point in Python with another function `look`."""
-    before, _, after = LEADER.partition("def look():")
+    """The starting point in Python with another function `check`."""
+    before, _, after = LEADER.partition("def check():")
     return f"{before}{look}\n\n{after[after.index('while True:') :]}"
 
 
 def with_java_look(look: str) -> str:
-    return JAVA_LEADER[: JAVA_LEADER.index("    /** Called when")] + look + "}\n"
+    return JAVA_LEADER[: JAVA_LEADER.index("    /** Called after")] + look + "}\n"
 
 
 Start = Callable[..., subprocess.Popen[str]]
