@@ -74,7 +74,8 @@ class Command:
         self._ours, theirs = pty.openpty() if terminal else os.pipe()
         on_terminal = [sys.executable, "-c", ON_TERMINAL] if terminal else []
         own = {key: value for key, value in os.environ.items() if not key.startswith("ZOOSCOPE_")}
-        port = readiness.free_ports(1)[0] if "serve" in arguments else 18600  # serve does not take the next free one
+        # Unlike demo, these commands fail if their port is in use.
+        port = readiness.free_ports(1)[0] if {"serve", "trace"} & set(arguments) else 18600
         own |= {readiness.SETTING: own_ports(), "ZOOSCOPE_HOME": str(home), "ZOOSCOPE_PORT": str(port)}
         self.process = subprocess.Popen(
             [*on_terminal, *program, *arguments],
