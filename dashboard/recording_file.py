@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import base64
 import gzip
-from collections.abc import Iterator
 from importlib import metadata
 from pathlib import Path
 from typing import Any
@@ -17,10 +16,9 @@ from typing import Any
 import msgspec
 
 from dashboard.assets import NotBuilt
-from dashboard.recording_export import TopicExporter
 from zkbridge.protocol.past_tree import ExportScope
-from zkbridge.protocol.patch import Json, apply, difference
 from zkbridge.protocol.recording import Overview
+from zkbridge.protocol.recording_export import TopicExporter, export_frames
 
 VERSION = metadata.version("zooscope")
 """Topics have other values in other versions, so the page and the data must be of the same one."""
@@ -82,39 +80,6 @@ def export_segment(body: bytes, since: float, until: float, scope: ExportScope) 
         "end": end,
         "complete": segment["complete"],
         "gap": segment.get("gap", False),
-        "frames": list(_export_frames(segment["frames"], begin, end, TopicExporter(scope))),
+        "frames": list(export_frames(segment["frames"], begin, end, TopicExporter(scope))),
     }
     return f"{begin:.0f},{end:.0f},{line(gzip.compress(msgspec.json.encode(exported), mtime=0))}"
-
-
-def _export_frames(frames: list[Json], begin: float, end: float, exporter: TopicExporter) -> Iterator[Json]:
-    """Yield a snapshot of each exported topic at ``begin``, and then patches."""
-    exported_values: dict[str, Json] = {}
-    for at, topic, recorded_value in _replay(frames, begin, end):
-        value = exporter.export(topic, recorded_value)
-        if value is None:
-            continue
-        if topic not in exported_values:
-            yield {"at": at, "topic": topic, "data": value}
-        elif patch := difference(exported_values[topic], value):
-            yield {"at": at, "topic": topic, "patch": patch}
-        exported_values[topic] = value
-
-
-def _replay(frames: list[Json], begin: float, end: float) -> Iterator[tuple[float, str, Json]]:
-    """Yield the time, the topic and its complete value, for all topics at ``begin`` and for each change after it."""
-    values: dict[str, Json] = {}
-
-    def update(frame: Json) -> Json:
-        topic = frame["topic"]
-        values[topic] = frame["data"] if "data" in frame else apply(values[topic], frame["patch"])
-        return values[topic]
-
-    for frame in frames:
-        if frame["at"] <= begin:
-            update(frame)
-    for topic, value in values.items():
-        yield begin, topic, value
-    for frame in frames:
-        if begin < frame["at"] <= end:
-            yield frame["at"], frame["topic"], update(frame)

@@ -15,7 +15,6 @@ from tests.topics.world import World
 from zkbridge.history import recording as module
 from zkbridge.history.recorder import Kept
 from zkbridge.history.recording import TOPICS, Recording
-from zkbridge.history.stretches import TOPICS_WITHOUT_ZNODES
 from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.hidden import NOTHING
 from zkbridge.model.observations import SessionFacts
@@ -38,6 +37,7 @@ class Recorded:
             NOTHING,
             lambda: world.now,
             self.told.append,
+            world.cluster_state.marks.take,
             lab=lab,
             list_sources=world.cluster_state.list_sources,
         )
@@ -173,6 +173,8 @@ async def test_playback_and_live_topics_drop_names_from_a_protected_subtree(tmp_
     recorded = Recorded(tmp_path, world)
     world.put("/locks")
     member = world.sequential("/locks", "lock-", b"secret-label", 0x77)
+    world.put("/other")
+    world.sequential("/other", "c_", b"public-label", 0x78)
     await recorded.pass_by(5_000)
     before = world.now
     recorded.recording.on_protected(["/unrelated"])
@@ -183,9 +185,57 @@ async def test_playback_and_live_topics_drop_names_from_a_protected_subtree(tmp_
     world.cluster_state.on_protected(Revocation(["/locks"], [member]), world.now)
     recorded.recording.on_protected(["/locks"])
     await recorded.pass_by(1_000)
-    assert {frame["topic"] for frame in await recorded.frames(before)} == TOPICS_WITHOUT_ZNODES
+    frames = await recorded.frames(before)
+    assert {frame["topic"] for frame in frames} >= set(TOPICS)
+    assert "public-label" in repr(frames), "other applications can still be played back"
+    assert "secret-label" not in repr(frames)
+    assert "lock-0" not in repr(frames)
     await recorded.pass_by(1_000)
     frames = await recorded.frames(world.now - 1)
     assert {frame["topic"] for frame in frames} >= set(TOPICS)
     assert "secret-label" not in repr(frames)
     assert "lock-0" not in repr(frames)
+
+
+async def test_restart_keeps_the_recording_of_a_member_that_was_never_readable(tmp_path: Path) -> None:
+    world = World(lab=False)
+    recorded = Recorded(tmp_path, world)
+    world.put("/locks")
+    member = world.sequential("/locks", "lock-", b"", 0x77)
+    world.tree.apply({member: Znode(owner=0x77, locked=True)})
+    await recorded.pass_by(5_000)
+    frames = await recorded.frames(world.now)
+    recorded.recording.on_protected(world.tree.locked)  # As the bridge does when it starts.
+    assert await recorded.frames(world.now) == frames
+
+
+@pytest.mark.parametrize("has_ended", [False, True])
+async def test_application_alert_does_not_reveal_a_path_that_was_protected_later(
+    tmp_path: Path, has_ended: bool
+) -> None:
+    world = World(lab=False)
+    recorded = Recorded(tmp_path, world)
+    paths = ["/apps"]
+    for name in ("secret-name", "brokers", "topics", "t", "partitions", "0", "state"):
+        paths.append(f"{paths[-1]}/{name}")
+    for path in (*paths, "/apps/secret-name/brokers/ids"):
+        world.put(path, b'{"leader":-1,"isr":[]}')
+    for _ in range(40):
+        await recorded.pass_by(2_000)
+    before = world.now
+    alerts = world.cluster_state.alert_monitor.alerts
+    assert "secret-name" in repr(alerts.value().firing)
+    if has_ended:
+        world.put(paths[-1], b'{"leader":1,"isr":[1]}')
+        for _ in range(40):
+            await recorded.pass_by(2_000)
+        assert "secret-name" in repr(alerts.value().past)
+
+    pruned = [change.path for change in world.tree.apply({"/apps": Znode(locked=True), paths[1]: None})]
+    world.cluster_state.on_protected(Revocation(["/apps"], pruned), world.now)
+    recorded.recording.on_protected(["/apps"])
+    await recorded.pass_by(1_000)
+    await recorded.pass_by(1_000)
+    overview = await recorded.recording.overview(ReadOverview())
+    for output in (alerts.value(), overview, await recorded.frames(before), await recorded.frames(world.now - 1)):
+        assert "secret-name" not in repr(output)

@@ -13,13 +13,13 @@ import pytest
 
 from dashboard import recording_file
 from dashboard.models import AuditEntry
-from dashboard.recording_export import FIELDS, TopicExporter
 from tests.web.support import FakeHub, Person, problem
 from zkbridge.protocol.base import Sources
 from zkbridge.protocol.events import Chapter, Part, Story
 from zkbridge.protocol.groups import Group, Groups, Leadership, Member, Node, Stage
 from zkbridge.protocol.past_tree import ExportScope, RecordedTree
 from zkbridge.protocol.recording import Overview, RecordedMark, Stretch
+from zkbridge.protocol.recording_export import FIELDS, TopicExporter
 
 SCOPE = ExportScope(
     paths=frozenset({"/", "/app", "/app/1", "/app/deleted"}),

@@ -18,12 +18,15 @@ from typing import get_args
 
 import msgspec
 
+from zkbridge.model.visibility import ancestors
 from zkbridge.monitoring.plot_files import Folder, UnusableFolder
+from zkbridge.protocol.base import Sources
 from zkbridge.protocol.recording import MOST_GAPS, MOST_MARKS, MarkKind, Overview, ReadOverview, RecordedMark, Stretch
+from zkbridge.protocol.recording_export import TopicExporter, export_frames
 
 FILE = "recording.sqlite"
 
-FORMAT = 3
+FORMAT = 4
 """Of the tables, and of what is in them. A recording with another one is deleted."""
 
 DAY = 86_400_000
@@ -44,9 +47,7 @@ PRAGMA locking_mode = EXCLUSIVE;
 PRAGMA auto_vacuum = INCREMENTAL;
 PRAGMA journal_mode = WAL;
 CREATE TABLE IF NOT EXISTS rules (text TEXT);
-CREATE TABLE IF NOT EXISTS stretches (
-    number INTEGER PRIMARY KEY, begin INTEGER, until INTEGER, gap INTEGER, body BLOB, withheld INTEGER DEFAULT 0
-);
+CREATE TABLE IF NOT EXISTS stretches (number INTEGER PRIMARY KEY, begin INTEGER, until INTEGER, gap INTEGER, body BLOB);
 CREATE INDEX IF NOT EXISTS moments ON stretches (begin, until);
 CREATE INDEX IF NOT EXISTS gaps ON stretches (begin, gap) WHERE gap IS NOT NULL;
 CREATE TABLE IF NOT EXISTS pieces (number INTEGER PRIMARY KEY, frames BLOB);
@@ -54,12 +55,11 @@ CREATE TABLE IF NOT EXISTS counts (step INTEGER, at INTEGER, changes INTEGER, PR
 CREATE TABLE IF NOT EXISTS marks (at REAL, gravity INTEGER, mark TEXT);
 CREATE INDEX IF NOT EXISTS gravest ON marks (gravity, at);
 CREATE TABLE IF NOT EXISTS sources (path TEXT PRIMARY KEY, first INTEGER, last INTEGER) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS protected (path TEXT, since INTEGER, last_number INTEGER);
 """
 """``gap``: the end of the stretch before, if nothing was recorded between that and ``begin``. ``sources``: when frames
-were derived from the data or the child names of a znode. ``withheld``: one of those znodes has become unreadable."""
-
-TOPICS_WITHOUT_ZNODES = frozenset({"status", "ensemble", "servers", "alerts"})
-"""What remains of a withheld stretch."""
+were derived from the data or the child names of a znode. ``protected``: znodes that have become unreadable, and the
+stretches that may show them."""
 
 _IN_SUBTREE = "path = :path OR (path >= rtrim(:path, '/') || '/' AND path < rtrim(:path, '/') || '0')"
 """The character '0' follows '/'."""
@@ -145,21 +145,29 @@ class Stretches:
     def withhold(self, paths: Iterable[str]) -> bool:
         """Stop serving what was derived from these znodes or their descendants. Return whether there was any.
 
-        Frames are rendered text and merge patches, so the affected parts cannot be told apart. Every stretch since the
-        first use is reduced to `TOPICS_WITHOUT_ZNODES`, including the growing one: the caller must begin another.
+        This applies to every stretch since the first use, including the growing one: the caller must begin another.
         """
         with self._used() as database:
-            first_uses: list[int] = []
+            first_uses: dict[str, int] = {}
             for path in paths:
-                rows = database.execute(f"SELECT first FROM sources WHERE {_IN_SUBTREE}", {"path": path})
-                first_uses += [first for (first,) in rows]
-                database.execute(f"DELETE FROM sources WHERE {_IN_SUBTREE}", {"path": path})
-            if first_uses:
-                since = min(first_uses)
-                database.execute("UPDATE stretches SET withheld = 1 WHERE begin >= ?", [since])
-                names_znodes = "json_extract(mark, '$.group') <> '' OR json_extract(mark, '$.kind') = 'session'"
-                database.execute(f"DELETE FROM marks WHERE at >= ? AND ({names_znodes})", [since])
-            return bool(first_uses)
+                query = f"SELECT min(first) FROM sources WHERE {_IN_SUBTREE}"
+                (first,) = database.execute(query, {"path": path}).fetchone()
+                if first is not None:
+                    first_uses[path] = first
+            if not first_uses:
+                return False
+            database.executemany(f"DELETE FROM sources WHERE {_IN_SUBTREE}", [{"path": path} for path in first_uses])
+            statement = "INSERT INTO protected VALUES (?, ?, (SELECT max(number) FROM stretches))"
+            database.executemany(statement, first_uses.items())
+            scope = _PlaybackScope(first_uses)
+            marks = database.execute("SELECT rowid, mark FROM marks WHERE at >= ?", [min(first_uses.values())])
+            withheld_marks = [
+                (rowid,)
+                for rowid, mark in marks.fetchall()
+                if not scope.allows(msgspec.json.decode(mark, type=RecordedMark).sources)
+            ]
+            database.executemany("DELETE FROM marks WHERE rowid = ?", withheld_marks)
+            return True
 
     def read(self, at: float) -> Stretch | None:
         """The stretch that has this moment; or else the first one after it, or the last one. None if there is none."""
@@ -170,14 +178,17 @@ class Stretches:
                 ("begin > :at", "begin"),
                 ("true", "until DESC"),
             ):
-                words = f"""SELECT number, begin, until, gap, body, withheld FROM stretches
+                words = f"""SELECT number, begin, until, gap, body FROM stretches
                     WHERE {where} ORDER BY {order} LIMIT 1"""
                 found = database.execute(words, {"at": at}).fetchone()
                 if found is not None:
-                    number, begin, until, gap, body, withheld = found
+                    number, begin, until, gap, body = found
                     complete = number != self._current
                     body = body or _packed(database, begin, until, gap=gap is not None, complete=complete)
-                    return Stretch(begin, until, complete, _without_znodes(body) if withheld else body)
+                    query = "SELECT path FROM protected WHERE since <= ? AND last_number >= ?"
+                    if protected := [path for (path,) in database.execute(query, [begin, number])]:
+                        body = _without_znodes(body, protected)
+                    return Stretch(begin, until, complete, body)
         return None
 
     def overview(self, wanted: ReadOverview, now: float) -> Overview:
@@ -268,6 +279,7 @@ class Stretches:
             (first,) = database.execute("SELECT min(begin) FROM stretches").fetchone()
             database.execute("DELETE FROM marks WHERE at < ?", [first])
             database.execute("DELETE FROM sources WHERE last < ?", [first])
+            database.execute("DELETE FROM protected WHERE last_number < (SELECT min(number) FROM stretches)")
             for step in STEPS:
                 database.execute("DELETE FROM counts WHERE step = ? AND at < ?", [step, first // step])
         with self._used() as database:
@@ -287,9 +299,26 @@ def _used_bytes(database: sqlite3.Connection) -> int:
     return int((pages - free) * size)
 
 
-def _without_znodes(body: bytes) -> bytes:
+class _PlaybackScope:
+    """Allow everything except the subtrees of the ``protected`` znodes."""
+
+    def __init__(self, protected: Iterable[str]) -> None:
+        self._protected = frozenset(protected)
+        self._ancestors = {ancestor for path in self._protected for ancestor in ancestors(path)}
+
+    def allows(self, sources: Sources | None) -> bool:
+        return sources is not None and all(
+            self._protected.isdisjoint((path, *ancestors(path))) for path in (*sources.paths, *sources.data)
+        )
+
+    def excludes_descendant_of(self, path: str) -> bool:
+        return path in self._ancestors
+
+
+def _without_znodes(body: bytes, protected: Iterable[str]) -> bytes:
     stretch = msgspec.json.decode(gzip.decompress(body))
-    stretch["frames"] = [frame for frame in stretch["frames"] if frame["topic"] in TOPICS_WITHOUT_ZNODES]
+    exporter = TopicExporter(_PlaybackScope(protected), keep_sources=True)
+    stretch["frames"] = list(export_frames(stretch["frames"], stretch["begin"], stretch["end"], exporter))
     return gzip.compress(msgspec.json.encode(stretch), 1, mtime=0)
 
 

@@ -10,7 +10,7 @@ import msgspec
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.alerts import Alert, AlertRule, Delivery, PastAlert, Sender, Severity
 from zkbridge.protocol.alerts import Alerts as Value
-from zkbridge.protocol.base import Ms
+from zkbridge.protocol.base import Ms, Sources
 from zkbridge.topics.alarm import GONE, UNKNOWN, Alarm, Finding
 from zkbridge.topics.alert_rules import KINDS, Figures, describe, ended
 
@@ -128,6 +128,20 @@ class Alerts:
             alarm.resume(alert.since, alert.fired)
             known = msgspec.structs.replace(alert, severity=rule.severity, unknown=True)
             self._firing[alert.rule, alert.subject] = FiringAlert(known, now, known.words)
+        self._tell()
+
+    def retain(self, is_allowed: Callable[[Sources], bool], now: Ms) -> None:
+        """End and forget the alerts about paths that may no longer be shown, unless a user entered the path."""
+        entered_paths = {rule.path for rule in self._rules.values()}
+
+        def is_visible(subject: str) -> bool:
+            return not subject.startswith("/") or subject in entered_paths or is_allowed(Sources([subject]))
+
+        for name, subject in [key for key in self._firing if not is_visible(key[1])]:
+            del self._alarms[name][subject]
+            alert = self._firing.pop((name, subject)).alert
+            self._note("resolved", alert, now, None, "Zooscope may no longer read this application or check its alert.")
+        self._past = {number: past for number, past in self._past.items() if is_visible(past.subject)}
         self._tell()
 
     def take(self) -> list[AlertEvent]:

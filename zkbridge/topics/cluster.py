@@ -186,13 +186,14 @@ class ClusterState:
         self._story.retain(is_allowed, is_visible)
         self._stages.retain(is_allowed)
         self._absences.retain(is_unaffected)
-        self.marks.retain(is_visible)
+        self.marks.retain(is_visible, is_allowed)
+        self.alert_monitor.alerts.retain(is_allowed, now)
         self._lens.on_protected(protected_until)
         self._children.forget_deleted()
         self._children.forget()
         self.session_topics.changed()
         self._stamps.touch_all_paths()
-        self._stamps.touch("status", "changes", "groups", "stage", "story", "timeline", "tracing")
+        self._stamps.touch("status", "changes", "groups", "stage", "story", "timeline", "tracing", "alerts")
         self._settle(now)
 
     def on_session(self, facts: SessionFacts, now: Ms) -> None:
@@ -264,7 +265,9 @@ class ClusterState:
 
     def list_sources(self) -> set[Path]:
         """Return the znodes whose data or child names the groups and the sessions currently show."""
-        return {*self.used, *self._finder.member_parents, *(group.path for group in self._finder.all())}
+        paths = {*self.used, *self._finder.member_parents, *(group.path for group in self._finder.all())}
+        # Nothing is shown of an unreadable znode. Listing it would restrict the recording after every restart.
+        return {path for path in paths if path not in self._tree.locked}
 
     def wanted(self, now: Ms, most: int) -> list[str]:
         """Up to this many znodes whose whole data a system needs. Call `on_data` for each one that was read."""

@@ -60,9 +60,12 @@ class Marks:
         if type(event) in KINDS and event.at >= self._chronicle.start and not event.found:
             self._events.append(event)
 
-    def retain(self, is_visible: Callable[[Event], bool]) -> None:
-        """Forget the pending events that may no longer be shown."""
+    def retain(self, is_visible: Callable[[Event], bool], is_allowed: Callable[[Sources], bool]) -> None:
+        """Forget the pending events and alerts that may no longer be shown."""
         self._events = deque(filter(is_visible, self._events), MOST)
+        for alert in list(self._alerts):
+            if alert.subject.startswith("/") and not is_allowed(Sources([alert.subject])):
+                self._alerts.remove(alert)
 
     def on_class(self, value: Classroom) -> None:
         """Phones are not in the log of events. Of them, people look for changes of the leader."""

@@ -1,22 +1,21 @@
-"""The allow-list for recording files, which anyone who receives them can read.
+"""The allow-list for recording files, which anyone can read, and for playback after a znode was protected.
 
 A value is exported only if its topic is in `TOPICS` and its field is in `FIELDS`. Anything else is omitted, including
-fields that are added to the protocol later. A record that is derived from znodes is exported only if the `ExportScope`
+fields that are added to the protocol later. A record that is derived from znodes is exported only if the `Scope`
 allows its declared sources. No decision depends on rendered text.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from functools import cache
-from typing import Any
+from typing import Any, Protocol
 
 from msgspec import inspect
 
 from zkbridge.protocol import alerts, ensemble, events, groups, lab, phones, scenarios, sessions, status, workload
 from zkbridge.protocol.base import Message, Path, Sources
-from zkbridge.protocol.past_tree import ExportScope
-from zkbridge.protocol.patch import Json
+from zkbridge.protocol.patch import Json, apply, difference
 from zkbridge.protocol.topics import BadTopic, parse
 
 TOPICS: dict[str, type[Message]] = {
@@ -150,11 +149,24 @@ SERVER_RULE_KINDS = frozenset(
 MAX_CACHED_RECORDS = 50_000
 
 
-class TopicExporter:
-    """Reduce recorded topic values to what a file may contain."""
+class Scope(Protocol):
+    """What the audience may learn about znodes."""
 
-    def __init__(self, scope: ExportScope) -> None:
+    def allows(self, sources: Sources | None) -> bool: ...
+
+    def excludes_descendant_of(self, path: Path) -> bool: ...
+
+
+class TopicExporter:
+    """Reduce recorded topic values to what ``scope`` allows.
+
+    Args:
+        keep_sources: Keep the allowed sources of each record, so that the result can be exported again.
+    """
+
+    def __init__(self, scope: Scope, *, keep_sources: bool = False) -> None:
         self._scope = scope
+        self._keep_sources = keep_sources
         # Each rule receives a record that it may modify, whose nested records are exported already. It returns whether
         # to keep the record.
         self._rules: dict[type, Callable[[Json], bool]] = {
@@ -218,21 +230,22 @@ class TopicExporter:
                 result[name] = value
         result["sources"] = Sources(**record["sources"]) if "sources" in record else None
         is_allowed = self._rules[record_type](result) if record_type in self._rules else True
-        result.pop("sources", None)
+        if self._scope.allows(result.pop("sources", None)) and self._keep_sources:
+            result["sources"] = record["sources"]
         self._cache[id(record)] = record, result if is_allowed else None
         return result if is_allowed else None
 
     def _is_allowed_path(self, path: Path) -> bool:
-        return not path or path in self._scope.paths
+        return not path or self._scope.allows(Sources([path]))
 
     def _has_allowed_path(self, record: Json) -> bool:
-        return record["path"] in self._scope.paths
+        return self._scope.allows(Sources([record["path"]]))
 
     def _has_allowed_sources(self, record: Json) -> bool:
         return self._scope.allows(record["sources"])
 
     def _has_allowed_source_paths(self, record: Json) -> bool:
-        return record["sources"] is not None and self._scope.paths.issuperset(record["sources"].paths)
+        return record["sources"] is not None and self._scope.allows(Sources(record["sources"].paths))
 
     def _export_story(self, story: Json) -> bool:
         story["order"] = [key for key in story["order"] if key in story["chapters"]]
@@ -284,14 +297,14 @@ class TopicExporter:
     def _export_node(self, node: Json) -> bool:
         if not self._has_allowed_sources(node):
             node["name"] = f"session {node['id']}"
-        node["owns"] = [path for path in node.get("owns", ()) if path in self._scope.paths]
+        node["owns"] = [path for path in node.get("owns", ()) if self._is_allowed_path(path)]
         return self._has_allowed_source_paths(node)
 
     def _export_session(self, session: Json) -> bool:
         if not self._has_allowed_sources(session):
             _remove(session, "name")
         if "owns" in session:
-            session["owns"] = [path for path in session["owns"] if path in self._scope.paths]
+            session["owns"] = [path for path in session["owns"] if self._is_allowed_path(path)]
         return True
 
     def _export_alerts(self, topic: Json) -> bool:
@@ -301,7 +314,7 @@ class TopicExporter:
             kind = rules.get(alert["rule"], {}).get("kind")
             subject = alert.get("subject", "")
             if subject.startswith("/"):
-                return kind == "members" and subject in self._scope.paths
+                return kind == "members" and self._is_allowed_path(subject)
             return kind in SERVER_RULE_KINDS
 
         for field in ("firing", "past"):
@@ -313,6 +326,39 @@ class TopicExporter:
         if not self._is_allowed_path(play.get("group", "")):
             _remove(play, "group")
         return True
+
+
+def export_frames(frames: list[Json], begin: float, end: float, exporter: TopicExporter) -> Iterator[Json]:
+    """Yield a snapshot of each exported topic at ``begin``, and then patches."""
+    exported_values: dict[str, Json] = {}
+    for at, topic, recorded_value in _replay(frames, begin, end):
+        value = exporter.export(topic, recorded_value)
+        if value is None:
+            continue
+        if topic not in exported_values:
+            yield {"at": at, "topic": topic, "data": value}
+        elif patch := difference(exported_values[topic], value):
+            yield {"at": at, "topic": topic, "patch": patch}
+        exported_values[topic] = value
+
+
+def _replay(frames: list[Json], begin: float, end: float) -> Iterator[tuple[float, str, Json]]:
+    """Yield the time, the topic and its complete value, for all topics at ``begin`` and for each change after it."""
+    values: dict[str, Json] = {}
+
+    def update(frame: Json) -> Json:
+        topic = frame["topic"]
+        values[topic] = frame["data"] if "data" in frame else apply(values[topic], frame["patch"])
+        return values[topic]
+
+    for frame in frames:
+        if frame["at"] <= begin:
+            update(frame)
+    for topic, value in values.items():
+        yield begin, topic, value
+    for frame in frames:
+        if begin < frame["at"] <= end:
+            yield frame["at"], frame["topic"], update(frame)
 
 
 @cache
