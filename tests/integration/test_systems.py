@@ -12,8 +12,9 @@ from collections.abc import Iterator
 
 import pytest
 from kazoo.client import KazooClient
+from kazoo.security import OPEN_ACL_UNSAFE
 
-from tests.integration.ensemble import SCALE, RunningEnsemble
+from tests.integration.ensemble import BOB, LOCKED, SCALE, RunningEnsemble
 from tests.integration.stack import Page, Stack
 
 
@@ -207,3 +208,26 @@ async def test_compression_bombs_do_not_stall_the_bridge(stack: Stack, people: l
     await asyncio.to_thread(stack.process("bridge").wait)
     stack.launch_bridge()
     await check_responsive("/after-restart")
+
+
+@pytest.mark.thorough
+async def test_status_follows_the_acl_of_kafka_topics(stack: Stack, people: list[KazooClient]) -> None:
+    client, _ = people
+    client.add_auth("digest", BOB)
+    client.create("/acl/brokers/topics", acl=LOCKED, makepath=True)
+    for path in ("/acl", "/acl/brokers"):
+        client.set_acls(path, OPEN_ACL_UNSAFE)
+    client.create("/acl/brokers/ids/1", b"{}", ephemeral=True, makepath=True)
+    client.create("/acl/controller", b"{}", ephemeral=True)
+
+    async with Page(stack, "groups", "children?path=/acl/brokers") as page:
+
+        def has_state(state: str) -> bool:
+            group = page.values.get("groups", {}).get("groups", {}).get("/acl", {})
+            return bool(group.get("leader")) and group.get("state", "ok") == state
+
+        await page.until("the status is incomplete", lambda: has_state("unknown"))
+        client.set_acls("/acl/brokers/topics", OPEN_ACL_UNSAFE)
+        await page.until("the status is healthy", lambda: has_state("ok"))
+        client.set_acls("/acl/brokers/topics", LOCKED)
+        await page.until("the status is incomplete again", lambda: has_state("unknown"))

@@ -240,3 +240,31 @@ def test_deferred_application_is_not_reported_as_healthy() -> None:
     for _ in range(30):
         slow.refresh()
     assert slow.list_states() == {"ok"}
+
+
+SOLR_STATE = json_of(c={"shards": {"s": {"replicas": {"r": {"node_name": "n", "state": "active", "leader": "true"}}}}})
+
+
+@pytest.mark.parametrize(
+    "path",
+    [
+        *("/k/brokers/topics", TOPIC, f"{TOPIC}/partitions", f"{TOPIC}/partitions/0", "/k/brokers/ids"),
+        *("/k/controller", "/s/collections", "/s/collections/c", "/s/live_nodes", "/s/live_nodes/n"),
+        "/s/overseer_elect",
+    ],
+)
+def test_unreadable_znode_makes_the_status_unknown_rather_than_healthy_or_broken(path: str) -> None:
+    tree = build(
+        *(("/k/brokers/ids/1", A, b"{}"), ("/k/controller", A, b"{}")),
+        (f"{TOPIC}/partitions/0/state", 0, HEALTHY_PARTITION),
+        *(("/s/live_nodes/n", B, b""), ("/s/overseer_elect/leader", B, b"{}")),
+        ("/s/collections/c/state.json", 0, SOLR_STATE),
+    )
+    finder = find(tree)
+    assert get_group(finder, path[:2]).state == "ok"
+    removed = tree.apply({f"{path}/{name}": None for name in tree.names(path)} | {path: Znode(locked=True)})
+    finder.note(Change(1, 0.0, "acl" if change.new else "deleted", change.path) for change in removed)
+    finder.refresh(0.0)
+    for group in (get_group(finder, path[:2]), get_group(find(tree), path[:2])):
+        assert (group.state, group.incomplete, group.wrong) == ("unknown", True, [])
+        assert "ACL" in group.says

@@ -378,6 +378,13 @@ class Index:
         self._marks = Marks((mark, one) for one in systems for mark in one.marks.split())
         self._stays = Marks((mark, one) for one in systems for mark in one.stays.split())
         self._counts = Marks((mark, (one, mark)) for one in systems for mark in one.counts)
+        self._lineage = Marks(
+            (prefix, (system, has_members))
+            for system in systems
+            if system.deep
+            for has_members, marks in ((True, system.marks.split()), (False, system.counts))
+            for prefix in _list_prefixes(marks)
+        )
         self._saying = [system for system in systems if system.says]
         self.staying = self._stays.names
         """Names of the znodes that stay."""
@@ -396,6 +403,16 @@ class Index:
     def counts(self, path: str) -> list[tuple[str, System, str]]:
         """Which systems count it, and by which mark."""
         return [(system.group(place), system, mark) for place, (system, mark) in self._counts.of(path)]
+
+    def conceals(self, path: str) -> list[tuple[str, System, bool]]:
+        """Return the applications that may depend on the subtree at ``path``, and whether it may hold members."""
+        return [(system.group(place), system, has_members) for place, (system, has_members) in self._lineage.of(path)]
+
+
+def _list_prefixes(marks: Iterable[str]) -> set[str]:
+    """Return ``marks`` and their ancestors, as far as `Marks` can index them."""
+    prefixes = (names[:end] for names in (mark.split("/") for mark in marks) for end in range(1, len(names) + 1))
+    return {"/".join(names) for names in prefixes if len(names) == 1 or any(map(_PLAIN.fullmatch, names))}
 
 
 def expand(tree: TreeReader, path: str, mark: str) -> list[str]:

@@ -61,6 +61,7 @@ _NOTHING = Tally()
 
 _UNREAD = "Not all of its data have been read."
 _REJECTED = "The status is incomplete: some znode data is malformed or too large to analyze."
+_DENIED = "The status is incomplete: an ACL keeps Zooscope from reading some of its znodes."
 _DEFERRED = "The status may be out of date: Zooscope is still analyzing recent changes."
 _BROKE = "Its declaration failed: the bridge's log says why."
 
@@ -100,6 +101,8 @@ class Finder:
         """Where each of them may belong, and znodes that stay."""
         self._marked: dict[str, dict[System, set[str]]] = {}
         """The same, by the path of the system."""
+        self._denied: dict[tuple[str, System, bool], set[str]] = {}
+        """Unreadable znodes, by the results of `Index.conceals`."""
         self._reading = Reading(tree, self._held)
         self._tallies: dict[str, tuple[System, Tally]] = {}
         self._uncounted: dict[str, dict[str, None]] = {}
@@ -126,6 +129,9 @@ class Finder:
         self._dirty = set(self._groups) | set(self._pinned)
         for one in (self._held, self._marks, self._marked, self._read_at, self._tallies, self._uncounted):
             one.clear()
+        self._denied.clear()
+        for path in self._tree.locked:
+            self._track_access(path)
         self._reading.restart()
         self._budget.extend_next_slice()
         for paths in (*self._tree.owners.values(), self._tree.services, self._tree.named(self._index.staying)):
@@ -176,12 +182,25 @@ class Finder:
     def _note(self, path: str, *, written: bool) -> None:
         """``written``: only its data differ. Many members write theirs every few seconds and nobody is told."""
         self._reading.drop(path)
+        self._track_access(path)
         self._changed(path, written=written)
         if not written:
             self._changed(parent_of(path) + "/")
             if path in self._systems or path in self._groups:
                 self._dirty.add(path)
         self._place(path, written=written)
+
+    def _track_access(self, path: str) -> None:
+        # An ephemeral has no children, and its owner is all that most declarations need.
+        znode = self._tree.get(path)
+        is_denied = znode is not None and znode.locked and znode.kind != "ephemeral"
+        for key in self._index.conceals(path) if is_denied or self._denied else ():
+            paths = self._denied.setdefault(key, set())
+            if is_denied != (path in paths):
+                paths ^= {path}
+                self._dirty.add(key[0])
+            if not paths:
+                del self._denied[key]
 
     def _changed(self, path: str, *, written: bool = False) -> None:
         """What had looked at ``path`` is to be read again; where it was only ``written``, what had read its data."""
@@ -487,7 +506,8 @@ class Finder:
             _member(place, name or self._host_name(place, system), system, state.notes) for place, name in state.members
         ]
         counting = path in self._uncounted
-        if counting or look.is_truncated:
+        has_all_members = not look.is_truncated and (path, system, True) not in self._denied
+        if counting or not has_all_members:
             state = state._replace(says="", wrong=(), critical=(), belongs=())
         state = state._replace(wrong=[*state.critical, *state.wrong])
         absent = {*state.belongs} - {member.label for member in members}
@@ -528,7 +548,7 @@ class Finder:
             critical=[clean(problem, _SENTENCE) for problem in state.critical[:_WRONG]],
         )
         gap = self._explain_incomplete(path, system, look)
-        condition, says = describe(system, state, leader, members, waiting, gap)
+        condition, says = describe(system, state, leader, members, waiting, gap, has_all_members=has_all_members)
         return msgspec.structs.replace(group, state=condition, says=clean(says, _SENTENCE * 2), incomplete=bool(gap))
 
     def _host_name(self, znode: Place, system: System) -> str:
@@ -540,6 +560,8 @@ class Finder:
         _, tally = self._tallies.get(path, (system, _NOTHING))
         if tally.failed:
             return _BROKE
+        if (path, system, True) in self._denied or (path, system, False) in self._denied:
+            return _DENIED
         if tally.rejected or look.has_rejected_data:
             return _REJECTED
         if path in self._uncounted or look.lacks or self._reading.lacks(path):
@@ -669,9 +691,18 @@ def _waiting(system: System, state: State, leader: Member | None, members: list[
 
 
 def describe(
-    system: System, state: State, leader: Member | None, members: list[Member], waiting: list[Member], unread: str
+    system: System,
+    state: State,
+    leader: Member | None,
+    members: list[Member],
+    waiting: list[Member],
+    unread: str,
+    *,
+    has_all_members: bool,
 ) -> tuple[Condition, str]:
     """How a system is, and that in words. ``unread``: why not all is known of it."""
+    if leader is None and not has_all_members:
+        return "unknown", unread
     must = system.kind == "election" and bool(members or system.stays)
     if leader is not None:
         name, after = leader.called, [one.called for one in waiting]

@@ -179,6 +179,7 @@ class ClusterState:
             return is_allowed(Sources.of([event.path, event.group]))
 
         self._finder.note(Change(0, now, "deleted", path) for path in revocation.pruned)
+        self._finder.note(Change(0, now, "acl", path) for path in revocation.protected)
         self._chronicle.tree((), self._stages.refresh(now), now)
         self._delayed = [change for change in self._delayed if is_allowed(Sources([change.path]))]
         self._chronicle.names.retain(is_allowed)
