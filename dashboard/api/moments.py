@@ -25,20 +25,20 @@ _answers: OrderedDict[tuple[str, str, int], tuple[float, asyncio.Task[bytes]]] =
 """Of each cluster, topic and moment: when it was asked for, and the answer."""
 
 
-class MomentWanted(Schema):
+class RecordedTopicQuery(Schema):
     topic: Annotated[str, Field(max_length=MAX_NAME)]
     """``children``, ``znode`` or ``changes`` with its parameters, as docs/reference/protocol.md describes them."""
     at: Annotated[float, Field(ge=0, le=1e15)]
     """In ms since 1970."""
 
 
-class PastValue(Schema):
+class RecordedTopic(Schema):
     value: dict[str, object]
     """As the topic has it."""
 
 
-@router.get("", response=PastValue, summary="Get a znode topic at a point in time")
-async def topic(request: HttpRequest, wanted: Query[MomentWanted]) -> HttpResponse:
+@router.get("", response=RecordedTopic, summary="Get a znode topic at a point in time")
+async def topic(request: HttpRequest, wanted: Query[RecordedTopicQuery]) -> HttpResponse:
     """The value is reconstructed from the history. Requires read access to the cluster."""
     key = clusters.of(request).name, wanted.topic, int(wanted.at)
     asked, answer = _answers.get(key, (0.0, None))
@@ -52,5 +52,5 @@ async def topic(request: HttpRequest, wanted: Query[MomentWanted]) -> HttpRespon
     return HttpResponse(await asyncio.shield(answer), content_type="application/json")
 
 
-async def _read(request: HttpRequest, wanted: MomentWanted) -> bytes:
+async def _read(request: HttpRequest, wanted: RecordedTopicQuery) -> bytes:
     return json.dumps(await ask(request, "history.topic", {"topic": wanted.topic, "at": int(wanted.at)})).encode()

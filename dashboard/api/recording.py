@@ -124,7 +124,7 @@ def lately(request: HttpRequest) -> Lately:
 
 
 class Frame(Schema):
-    """``data``: the whole value of a topic from ``at`` on. ``patch``: a JSON merge patch for the value before."""
+    """A topic update: either a snapshot (`data`) or a JSON merge patch to the previous value (`patch`)."""
 
     at: float
     topic: str
@@ -132,9 +132,9 @@ class Frame(Schema):
     patch: dict[str, Any] | None = None
 
 
-class RecordedStretch(Schema):
-    """What pages showed from ``begin`` until just before ``end``. It does not change any more if it is ``complete``.
-    With ``gap``, nothing was recorded just before it."""
+class RecordingSegment(Schema):
+    """The frames from `begin` (inclusive) to `end` (exclusive). A `complete` segment no longer changes. `gap` means
+    that nothing was recorded immediately before it."""
 
     begin: float
     end: float
@@ -143,10 +143,10 @@ class RecordedStretch(Schema):
     frames: list[Frame]
 
 
-@router.get("", response=RecordedStretch, summary="What pages showed at a moment, and for a while after it")
+@router.get("", response=RecordingSegment, summary="Get a segment of the recording")
 async def stretch(request: HttpRequest, at: Time) -> HttpResponse:
-    """The stretch of the recording that has the moment ``at`` (ms since 1970); or else the first one after it, or the
-    last one. It begins with the whole values of all topics."""
+    """Returns the segment that contains `at` (Unix time in ms), or else the next segment, or else the last one.
+    A segment starts with a snapshot of every recorded topic."""
     body = (await lately(request).stretch(request, at)).body
     packed = "gzip" in request.headers.get("Accept-Encoding", "")
     response = HttpResponse(body if packed else gzip.decompress(body), content_type="application/json")
@@ -156,7 +156,7 @@ async def stretch(request: HttpRequest, at: Time) -> HttpResponse:
     return response
 
 
-class Span(Schema):
+class OverviewQuery(Schema):
     since: Annotated[Time | None, Field(alias="from")] = None
     """In ms since 1970; left out, it is the first moment of the recording."""
     until: Annotated[Time | None, Field(alias="to")] = None
@@ -164,10 +164,9 @@ class Span(Schema):
     parts: Annotated[int, Field(ge=1, le=MOST_PARTS)] = 200
 
 
-@router.get("/overview", summary="When something happened", openapi_extra=answers(Overview))
-async def overview(request: HttpRequest, wanted: Query[Span]) -> HttpResponse:
-    """The changes in each part of a span of time, the times in which nothing was recorded, and the events that an
-    operator looks for."""
+@router.get("/overview", summary="Get activity and events in a time range", openapi_extra=answers(Overview))
+async def overview(request: HttpRequest, wanted: Query[OverviewQuery]) -> HttpResponse:
+    """Returns a histogram of znode changes, the gaps in the recording, and notable events."""
     found = await lately(request).overview(request, wanted.model_dump())
     return HttpResponse(msgspec.json.encode(found), content_type="application/json")
 
@@ -181,7 +180,7 @@ FIRST = 1_000
 """ms until a new recording has a value of each topic."""
 
 
-class FileSpan(Schema):
+class RecordingFileQuery(Schema):
     since: Annotated[Time, Field(alias="from")]
     until: Annotated[Time, Field(alias="to")]
     """In ms since 1970."""
@@ -189,20 +188,24 @@ class FileSpan(Schema):
     """The moment at which the page opens. Left out, it is the first event."""
 
 
-@router.get("/file", summary="A span of time as a page that plays by itself", openapi_extra=file_of("text/html"))
-async def file(request: HttpRequest, wanted: Query[FileSpan]) -> StreamingHttpResponse:
-    """Needs the permission subtree.export for the whole tree. Only znodes are in it that everybody may read, then and
-    now. The header Zooscope-Left-Out says how many others there were, each with everything below it."""
+@router.get("/file", summary="Export a time range as a standalone HTML file", openapi_extra=file_of("text/html"))
+async def file(request: HttpRequest, wanted: Query[RecordingFileQuery]) -> StreamingHttpResponse:
+    """Requires `subtree.export` on the whole tree. The file contains only znodes that have been world-readable since
+    the start of the range. The Zooscope-Left-Out header gives the number of excluded subtrees."""
     await permissions.check(request.auth, "subtree.export", "/")
     asked = {"since": wanted.since, "until": max(wanted.until, wanted.since + 1), "parts": 1}
     overview = await lately(request).overview(request, asked)
     since, until = max(wanted.since, overview.first + FIRST), min(wanted.until, overview.last)
     if since >= until:
-        raise Refused(errors.problem("bad-request", "Nothing is recorded of this time.", "Choose a later one."))
+        raise Refused(
+            errors.problem("bad-request", "Nothing was recorded in this time range.", "Choose a later range.")
+        )
     if (size := overview.size * BASE64) > LARGEST:
-        words = f"This time has {size / 1e6:,.0f} MB, and a file can have {LARGEST / 1e6:.0f} MB."
+        words = (
+            f"This time range needs {size / 1e6:,.0f} MB, but a recording file is limited to {LARGEST / 1e6:.0f} MB."
+        )
         fits = _lasting((until - since) * LARGEST / size)
-        raise Refused(errors.problem("too-large", words, f"About {fits} would fit. Choose a shorter time."))
+        raise Refused(errors.problem("too-large", words, f"About {fits} would fit. Choose a shorter time range."))
     try:
         before, after = recording_file.page(settings.STATIC_ROOT)
     except NotBuilt as error:
@@ -257,7 +260,7 @@ async def _audited(parts: AsyncIterator[str], row: AuditEntry, tree: RecordedTre
     size = 0
 
     def words() -> str:
-        return f"A file of the recording with {size:,} bytes. {len(tree.scope.excluded_roots):,} znodes were left out."
+        return f"Exported a recording of {size:,} bytes. Excluded subtrees: {len(tree.scope.excluded_roots):,}."
 
     async with actions.sending(row, words):
         async for part in parts:

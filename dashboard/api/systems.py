@@ -50,11 +50,11 @@ async def running(request: HttpRequest) -> HttpResponse:
     except CallFailed as failed:
         raise Refused(failed.problem) from None
     if len(known) < 2:
-        words = "Zooscope cannot reach the cluster now, so it does not know what runs there."
+        words = "Applications cannot be listed because the bridge is unavailable."
         raise Refused(errors.problem("bridge-unavailable", words, "Try again soon."))
     if msgspec.convert(known["status"], Status).state not in SERVED:
-        words = "Zooscope has no live connection to the ensemble, so what runs there now is not known."
-        raise Refused(errors.problem("not-live", words, "Try again when the page says LIVE."))
+        words = "Applications cannot be listed because Zooscope is not connected to the ensemble."
+        raise Refused(errors.problem("not-live", words, "Try again when the status is LIVE."))
     groups = msgspec.convert(known["groups"], Groups)
     return JsonResponse(
         [

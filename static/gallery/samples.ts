@@ -398,7 +398,7 @@ function gap(): Parts {
   const timeline = parts.timeline!;
   const gap = NOW - 8_200;
   timeline.spans["g"] = { id: "g", lane: "znodes", start: gap - 3_200, end: gap, kind: "gap" };
-  timeline.moments["g1"] = { id: "g1", lane: "znodes", at: gap, kind: "gap", label: "connection lost 3.2 s; 2 changes found afterwards" };
+  timeline.moments["g1"] = { id: "g1", lane: "znodes", at: gap, kind: "gap", label: "connection lost 3.2 s; 2 changes found after reconnecting" };
   return parts;
 }
 

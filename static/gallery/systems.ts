@@ -26,7 +26,7 @@ function groups(list: readonly Group[], reigns: Record<string, Leadership[]> = {
   return { groups: Object.fromEntries(list.map((one) => [one.path, one])), led: reigns };
 }
 
-const UNKNOWN: Group = { path: "/legacy/sync", kind: "", layout: "", members: numbered("worker-", 3).map((name, i) => ({ path: `/legacy/sync/${name}`, session: `0x9${i}`, label: name })), name: "sync", says: "3 sessions hold ephemerals here.", why: "3 sessions hold ephemerals here. No known system has this layout." };
+const UNKNOWN: Group = { path: "/legacy/sync", kind: "", layout: "", members: numbered("worker-", 3).map((name, i) => ({ path: `/legacy/sync/${name}`, session: `0x9${i}`, label: name })), name: "sync", says: "3 sessions own ephemeral znodes here.", why: "3 sessions own ephemeral znodes here. No known application uses this layout." };
 
 function nine(): Groups {
   const lag = "pg1 is 3.2 GB behind.";
@@ -39,7 +39,7 @@ function nine(): Groups {
       orders,
       system("/kafka", "Kafka", numbered("kafka-", 4), null, { kind: "election", role: "controller", name: "events", state: "broken", says: `There is no controller. ${partitions}`, wrong: [partitions] }),
       system("/solr", "Solr", ["10.0.0.11:8983_solr", "10.0.0.12:8983_solr", "10.0.0.13:8983_solr"], 0, { role: "overseer", says: "10.0.0.11:8983_solr is the overseer. All 36 replicas are active." }),
-      system("/hbase", "HBase", ["hmaster-1", "hmaster-2", ...numbered("rs-", 6)], 0, { role: "active master", says: "hmaster-1 is the active master. hmaster-2 stands by. 6 region servers." }),
+      system("/hbase", "HBase", ["hmaster-1", "hmaster-2", ...numbered("rs-", 6)], 0, { role: "active master", says: "hmaster-1 is the active master. hmaster-2 is on standby. 6 region servers." }),
       system("/hadoop-ha/nameservice1", "HDFS", ["nn1", "nn2"], 1, { role: "active NameNode", says: "nn2 is the active NameNode." }),
       system("/clickhouse/clicks", "ClickHouse", numbered("ch-", 3), null, { says: "42 tables, all 126 replicas are active." }),
       system("/apps/payments", "Curator LeaderLatch", ["worker-7", "worker-2", "worker-9", "worker-4"], 0, { line: true, says: "worker-7 leads. worker-2 is next in line.", next: "/apps/payments/members/worker-2" }),
@@ -57,7 +57,7 @@ function hundred(): Groups {
   const kinds = ["Patroni", "Curator LeaderLatch", "kazoo election", "HDFS", "Solr collection"];
   const list = Array.from({ length: 48 }, (_, i) => system(`/teams/team-${(i % 7) + 1}/${["orders", "billing", "search", "mail", "stock"][i % 5]}-${i + 1}`, kinds[i % 5]!, numbered("node-", 3 + (i % 4)), i % 3, { says: `node-${(i % 3) + 1} leads.` }));
   const services = Array.from({ length: 52 }, (_, i) => system(`/dubbo/org.example.shop.${["Order", "Cart", "Price", "Stock"][i % 4]}Service${i}`, "Dubbo", numbered("10.0.0.", 2 + (i % 9)), null, { says: `${2 + (i % 9)} members.` }));
-  list[11] = { ...list[11]!, leader: "", leading: "", state: "broken", says: "Nobody leads." };
+  list[11] = { ...list[11]!, leader: "", leading: "", state: "broken", says: "There is no leader." };
   return groups([...list, ...services, UNKNOWN], Object.fromEntries(list.map((one, i) => [one.path, i === 11 ? led(["node-3", 20], ["", 0.02]) : led([`node-${(i % 3) + 1}`, 2 + ((i * 7) % 22)])])));
 }
 

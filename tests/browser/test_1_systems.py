@@ -81,7 +81,7 @@ def test_an_operator_follows_a_failover(page: Page, session: Session) -> None:
     orders, legacy = row(page, "orders-db"), row(page, "/legacy/sync")
     expect(orders).to_contain_text("pg1 is the primary")
     expect(orders.locator(".seat.leads")).to_have_text("1")
-    expect(legacy).to_contain_text("2 sessions hold ephemerals here.")
+    expect(legacy).to_contain_text("2 sessions own ephemeral znodes here.")
     expect(legacy.locator(".crown")).to_have_count(0)
     expect(page.find(".ensemble-line")).to_contain_text("can lose 1")
 

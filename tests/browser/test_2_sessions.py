@@ -74,9 +74,9 @@ def test_a_session_is_ended_by_hand_and_its_owner_comes_back(operator: Page, dem
     page.sees("the next one leads", lambda: row(page, heir[1]).filter(has_text="leads /election").count())
     page.tab.goto(page.base + "/")
     # Its owner may have learnt of it before the bridge, and is named first then.
-    told = f"{name}(.s session| learnt .* its session) was ended by operator"
+    told = f"{name}(.s session| learned .* its session) was expired by operator"
     page.sees("the story tells who did it", lambda: re.search(told, page.headline()))
-    assert "expired" not in page.headline()
+    assert "session expired" not in page.headline()
     page.node(name).click()
     expect(page.find(".insp .facts")).not_to_contain_text(before)
 

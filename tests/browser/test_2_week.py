@@ -218,7 +218,7 @@ def test_a_rule_of_alerts_is_added_and_checked(admin: Page) -> None:
 def test_all_servers_are_restarted(admin: Page) -> None:
     admin.open("/servers")
     hands = Hands(admin)
-    hands.click(admin.button("Restart all, one by one"))
+    hands.click(admin.button("Rolling restart"))
     hands.press("Enter")
     expect(admin.find(".restart")).to_contain_text("Restart of all servers")
     expect(admin.find(".ens-page")).to_contain_text("Servers 1, 2 and 3 were restarted.", timeout=90_000)

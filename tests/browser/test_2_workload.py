@@ -29,7 +29,7 @@ def test_tasks_are_ordered_done_and_cleared_away(
     work.fill("50")
     operator.button("Start", exact=True).click()
     # Beside the leader what waits, beside each worker what is before it and its rate; still, not flickering.
-    expect(stage.find(".load.is-lead .load-words")).to_have_text(re.compile(r"^\d+ (to hand out|waiting)$|^\d+$"))
+    expect(stage.find(".load.is-lead .load-words")).to_have_text(re.compile(r"^\d+ (unassigned|waiting)$|^\d+$"))
     expect(stage.find(".load.is-worker .load-words").first).to_have_text(re.compile(r"^\d+ (queued )?· [\d.]+/s$"))
     expect(stage.find(".stage-note")).to_contain_text(re.compile(r"of 300 tasks are done"))
     expect(operator.find(".workload-now")).to_have_text("300 of 300 done, complete", timeout=30_000 * SCALE)

@@ -288,7 +288,7 @@ def test_outages_longer_than_the_session(lab: Lab) -> None:
     lab.page.sees("the page shows who leads", lambda: lab.page.leader() == line[1])
     story = lab.topic("story")["chapters"].values()
     told = ["".join(part["text"] for part in chapter["parts"] if part.get("kind") != "numeral") for chapter in story]
-    link = f"{line[0]}'s link"
+    link = f"{line[0]} was partitioned"
     whole = [one for one in told if link in one and "session expired" in one and f"{line[1]} leads" in one]
     assert whole, "\n".join(told[-8:])
     healed = now()

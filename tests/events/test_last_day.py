@@ -149,8 +149,8 @@ def test_a_member_that_does_not_come_back_is_away_under_its_name() -> None:
     group = world.value("groups").groups[DB]
     assert (group.state, group.says, group.wrong) == (
         "attention",
-        "pg2 is the primary. pg1 is away.",
-        ["pg1 is away."],
+        "pg2 is the primary. pg1 is missing.",
+        ["pg1 is missing."],
     )
     world.put(f"{DB}/members/pg1", b"{}", owner=3)
     assert missing(world) == [], "another session under its name is its return"
@@ -180,7 +180,7 @@ def test_a_declaration_that_fails_tells_nobody_gone(monkeypatch: pytest.MonkeyPa
         "unknown",
         "",
         [],
-        "Its declaration failed: the bridge's log says why.",
+        "Its declaration raised an error. See the bridge's log.",
     )
     assert DB not in world.value("groups").led
     world.put(f"{DB}/members/pg1", b"{}", owner=1)  # it had read this before it failed
@@ -221,7 +221,7 @@ def test_all_members_that_are_away_are_counted() -> None:
     for number in range(3, 63):
         world.put(f"{DB}/members/pg{number}", b"{}", owner=number)
     world.delete(*(f"{DB}/members/pg{number}" for number in range(3, 63)))
-    assert world.value("groups").groups[DB].wrong == ["60 members are away."]
+    assert world.value("groups").groups[DB].wrong == ["60 members are missing."]
 
 
 STEPS = ("take 1", "take 2", "lose", "expire 1", "expire 2", "join 1", "join 2", "cut", "mend")

@@ -117,6 +117,6 @@ async def test_servers_that_answer_late_have_lost_no_quorum(make_ensemble: Facto
                 ensemble.signal(member.id, signal.SIGCONT)
             await told(page, "live", "needs 2 of 3, can lose 1", "3 of 3 up: can lose 1")
             assert (page.values["ensemble"]["leader"], page.values["ensemble"]["epoch"]) == (leader, epoch)
-            assert "no longer answers" in str(page.frames)
+            assert "stopped responding" in str(page.frames)
             for claim in ("no-quorum", "no quorum", "lost its quorum"):
                 assert claim not in str(page.frames), claim

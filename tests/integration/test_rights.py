@@ -81,7 +81,7 @@ async def test_what_is_said_of_a_system_goes_with_the_right_to_read(
             client.set_acls(f"{db}/config", LOCKED)
             locked = time.monotonic()
             await page.until("it is said no more", lambda: "paused" not in says(page))
-            assert says(page) == "pg1 is the primary. Not all of its data have been read."
+            assert says(page) == "pg1 is the primary. Some of its data has not been read yet."
             assert time.monotonic() - locked < 5 * SCALE
 
 

@@ -243,7 +243,7 @@ async def test_somebody_ends_a_session_with_a_name_and_everybody_is_told(
         wait_for("its owner comes back", lambda: "LOST" in first.states() and first.kazoo.connected)
         _, again = await asyncio.to_thread(person.post, f"/api/sessions/{ident}/expire", {})
         assert again["problem"]["code"] == "no-such-session"
-        await page.until("the story tells it", lambda: f"was ended by {name}" in str(page.values.get("story")))
+        await page.until("the story tells it", lambda: f"was expired by {name}" in str(page.values.get("story")))
         for client in found[1:]:
             assert "LOST" not in client.states(), client.states()
 

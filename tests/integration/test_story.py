@@ -129,7 +129,7 @@ async def test_a_stand_alone_server_is_said_neither_to_elect_nor_to_lead(tmp_pat
             assert isinstance(status, Status) and status.problem is not None
             assert status.problem.message == "The only server does not serve."
             alone.launch("1")
-            await watching.tells(r".* serves again.*")
+            await watching.tells(r".* resumed serving.*")
             timeline = watching.cluster_state.value(parse("timeline"), clock())
             assert isinstance(timeline, Timeline)
             said = [*watching.told[1:], *(moment.label for moment in timeline.moments.values())]
@@ -151,7 +151,9 @@ async def test_a_life_of_four_nodes_is_told(watching: Watching) -> None:
     watching.act("node-3", "pause", signal.SIGSTOP)
     await asyncio.sleep(1)
     watching.act("node-3", "resume", signal.SIGCONT)
-    await watching.tells(r"node-3 was paused \(1\) and was resumed \d\.\d s later \(2\)\. node-3's session lives on\.")
+    await watching.tells(
+        r"node-3 was paused \(1\) and was resumed \d\.\d s later \(2\)\. node-3's session is still alive\."
+    )
     watching.act("node-3", "stop", signal.SIGTERM)
     await watching.tells(
         r"node-3 was stopped \(1\), closed its session \(2\), node-4's watch fired \(3\), and it now watches node-2 "

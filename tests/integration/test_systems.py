@@ -132,7 +132,7 @@ async def test_data_that_a_system_needs_are_read_whole(
         well = "ann is the overseer. All 41 replicas are active."
         await page.until("all are active", lambda: says(page) == well)
         await asyncio.to_thread(ann.set, path, state("down"))
-        down = "ann is the overseer. 1 replica is not active, though its node lives."
+        down = "ann is the overseer. 1 replica is not active, though its node is live."
         await page.until("one is not", lambda: says(page) == down)
 
 

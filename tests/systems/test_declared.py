@@ -124,7 +124,7 @@ CASES = [
             "/kafka/consumers/old/ids/c": (C, b"{}"),
         },
         ("*broker 1 k1:9092, epoch 12", "broker 2 k2:9093"),
-        "Broker 1 is the controller. All 3 partitions have all of their replicas.",
+        "Broker 1 is the controller. All 3 partitions are fully replicated.",
         {
             "/kafka/controller": (B, json_of(brokerid=2)),
             "/kafka/brokers/topics/t/partitions/0/state": (0, json_of(leader=2, isr=[2])),
@@ -148,7 +148,7 @@ CASES = [
             ),
         },
         ("*solr-1", "solr-2", "solr-3"),
-        "solr-1 is the overseer, solr-2 stands by. All 3 replicas are active.",
+        "solr-1 is the overseer, solr-2 is on standby. All 3 replicas are active.",
         {"/solr/overseer_elect/leader": (B, b"{}")},
         "solr-2 is the overseer. 1 replica is on a node that is not live.",
     ),
@@ -162,7 +162,7 @@ CASES = [
             "/hbase/rs/rs1,16020,1797639612041": (C, b""),
         },
         (f"*{LONG}", "hm2", "rs1 region server, has hbase:meta"),
-        f"{LONG} is the active master, hm2 stands by. 1 region server.",
+        f"{LONG} is the active master, hm2 is on standby. 1 region server.",
         {"/hbase/master": (B, master(b"hm2")), "/hbase/backup-masters/hm2,16000,1797639612040": (-1, b"")},
         "hm2 is the active master. 1 region server.",
     ),
@@ -176,7 +176,7 @@ CASES = [
         (f"*{LONG} nn1",),
         f"{LONG} is the active NameNode.",
         {"/hadoop-ha/ns/ActiveStandbyElectorLock": (B, message(b"ns", b"nn2", b"h2", 80, 81))},
-        f"h2 is the active NameNode. {LONG}, which was active before, has not been fenced yet.",
+        f"h2 is the active NameNode. {LONG}, which was previously active, has not been fenced yet.",
     ),
     Case(
         "YARN",
@@ -217,7 +217,7 @@ CASES = [
             "/pinot/CONTROLLER/LEADER": (A, json_of(id="Controller_1")),
         },
         ("Server_1", "*Controller_1"),
-        "Controller_1 is the controller. All 3 segments are as they should be.",
+        "Controller_1 is the controller. All 3 segments match the ideal state.",
         {
             "/pinot/CONTROLLER/LEADER": (B, json_of(id="Controller_2")),
             "/pinot/EXTERNALVIEW/t_OFFLINE": (0, json_of(mapFields={"s1": {"Server_1": "ERROR"}})),
@@ -255,9 +255,9 @@ CASES = [
             "/zooscope/alerts": (0, b"{}"),
         },
         ("*host-1", "host-2"),
-        "host-1 is the sender of alerts, host-2 is next in line.",
+        "host-1 is the alert sender, host-2 is next in line.",
         {},
-        "host-2 is the sender of alerts.",
+        "host-2 is the alert sender.",
     ),
     Case(
         "BookKeeper auditor",
@@ -282,9 +282,9 @@ CASES = [
             "/ledgers/cookies/b2:3181": (0, b""),
         },
         ("b1:3181", "b2:3181 read-only"),
-        "2 members. b2:3181 can only be read.",
+        "2 members. b2:3181 is read-only.",
         {"/ledgers/underreplication/ledgers/0000/0000/0000/0007/urL0000000007": (0, b"")},
-        "1 member. b2:3181 can only be read. b1:3181 is away. 1 ledger is under-replicated.",
+        "1 member. b2:3181 is read-only. b1:3181 is unavailable. 1 ledger is under-replicated.",
     ),
     Case(
         "ClickHouse",
@@ -368,7 +368,7 @@ CASES = [
             "/druid/internal-discovery/BROKER/h3:8082": (C, b"{}"),
         },
         ("h3:8082 broker", "*h1:8081 coordinator", "h2:8081 coordinator, leading overlord"),
-        "h1:8081 is the leading coordinator, h2:8081 stands by.",
+        "h1:8081 is the leading coordinator, h2:8081 is on standby.",
         {},
         "h2:8081 is the leading coordinator.",
     ),
@@ -424,7 +424,7 @@ CASES = [
             "/storm/storms/words-1-1797639612": (0, b""),
         },
         ("*n1:6627", "n2:6627", "s1 supervisor"),
-        "n1:6627 is the leading Nimbus, n2:6627 stands by. 1 supervisor, 1 topology.",
+        "n1:6627 is the leading Nimbus, n2:6627 is on standby. 1 supervisor, 1 topology.",
         {},
         "n2:6627 is the leading Nimbus. 1 supervisor, 1 topology.",
     ),
@@ -713,7 +713,7 @@ def test_a_declaration_that_fails_is_told_once_and_harms_nothing(caplog: pytest.
     finder.refresh(0.0)
     assert {one.path: one.state for one in finder.all()} == {"/a": "unknown", "/b": "unknown", "/e": "ok"}
     assert [record.message for record in caplog.records] == [
-        "the declaration of Acme failed; what it is about is shown as 'unknown'"
+        "The declaration of Acme raised an error. Its status is reported as 'unknown'."
     ]
 
 
@@ -724,7 +724,7 @@ def test_a_collection_that_cannot_be_read_says_nothing_of_the_overseer() -> None
     finder = find(tree)
     group = finder.get("/solr")
     assert group is not None and (group.state, group.leads) == ("unknown", "a")
-    assert group.says == "a is the overseer. Its declaration failed: the bridge's log says why."
+    assert group.says == "a is the overseer. Its declaration raised an error. See the bridge's log."
     tree.apply({"/solr/collections/c/state.json": None})
     finder.note([Change(1, 0.0, "deleted", "/solr/collections/c/state.json")])
     finder.refresh(0.0)
@@ -749,7 +749,7 @@ def test_a_znode_that_no_session_holds_is_no_member_and_no_session() -> None:
     group = finder.get("/db")
     assert group is not None and [(one.called, one.note) for one in group.members] == [("pg1", "replica")]
     group = finder.get("/y")
-    assert finder.get("/x") is None and group is not None and group.says == "2 sessions hold ephemerals here."
+    assert finder.get("/x") is None and group is not None and group.says == "2 sessions own ephemeral znodes here."
 
 
 def test_the_data_of_one_system_leave_room_for_those_of_others(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -819,8 +819,8 @@ def test_a_system_is_unknown_until_all_data_are_read_that_it_needs() -> None:
 
     write(7)
     finder = find(tree)
-    unread = "unknown", "Not all of its data have been read."
-    down = "1 shard has no leader. 1 replica is not active, though its node lives."
+    unread = "unknown", "Some of its data has not been read yet."
+    down = "1 shard has no leader. 1 replica is not active, though its node is live."
     down += " 7 replicas are on nodes that are not live."
     assert said() == unread
     assert finder.wanted(0.0, 0) == [] and finder.wanted(0.0, 8) == [path]

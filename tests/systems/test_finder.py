@@ -110,7 +110,7 @@ def test_of_a_layout_that_nobody_declared_only_the_sessions_are_counted(names: l
     for path in ("/election", "/app/members"):
         group = read(build(*((f"{path}/{name}", 1 + i, b"{}") for i, name in enumerate(names))), path)
         assert (group.kind, group.layout, group.leader, group.line) == ("", "", "", False)
-        assert group.why == "2 sessions hold ephemerals here. No known system has this layout."
+        assert group.why == "2 sessions own ephemeral znodes here. No known application uses this layout."
 
 
 def test_a_semaphore_is_known_by_the_lock_beside_it() -> None:
@@ -257,7 +257,7 @@ def test_an_election_is_remembered_while_its_parent_exists() -> None:
         if still:
             empty = finder.get("/e")
             assert empty is not None and (empty.layout, empty.members) == ("course", [])
-            assert empty.says == "Nobody takes part."
+            assert empty.says == "There are no members."
 
 
 def change(tree: Tree, finder: Finder, path: str, owner: int | None, now: float) -> None:
@@ -343,7 +343,7 @@ def test_a_crowd_is_cut_and_said_to_be() -> None:
     assert "The first 1,000 of 1,005 members are listed." in group.why
     unknown = read(build(*((f"/m/x{i:05d}", 1 + i, b"") for i in range(MOST_MEMBERS + 5))), "/m")
     assert len(unknown.members) == MOST_MEMBERS
-    assert unknown.why.startswith("1,005 sessions hold ephemerals here.")
+    assert unknown.why.startswith("1,005 sessions own ephemeral znodes here.")
 
 
 @given(st.lists(st.tuples(st.integers(0, 4), st.integers(0, 3)), max_size=30))

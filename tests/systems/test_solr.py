@@ -12,7 +12,7 @@ from zkbridge.protocol.groups import Group
 STATE_PATH = "/solr/collections/products/state.json"
 NO_LEADER = "1 shard has no leader."
 STRANDED = "1 replica is on a node that is not live."
-INACTIVE = "1 replica is not active, though its node lives."
+INACTIVE = "1 replica is not active, though its node is live."
 
 
 def make_state(leader: str, shard_state: str = "active", **options: object) -> bytes:

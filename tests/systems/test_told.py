@@ -303,7 +303,7 @@ def test_after_a_restart_those_are_missed_whom_the_tree_names(case: Case) -> Non
     parents = {path.rpartition("/")[0]: (0, b"") for path, (owner, _) in case.before.items() if owner == session}
     found = group(lay(case._replace(before=parents | there)), case)
     assert [(one.name, one.since) for one in found.away] == [(name, None)]
-    assert found.state == "attention" and f"{begins(name)} is away." in found.wrong
+    assert found.state == "attention" and f"{begins(name)} is missing." in found.wrong
 
 
 def test_a_replica_is_missed_whose_slot_patroni_keeps() -> None:

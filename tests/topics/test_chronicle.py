@@ -94,7 +94,7 @@ def test_the_opening_is_not_open_once_zooscope_is_live() -> None:
     world.wait(12_000)
     world.join("node-1")
     assert not world.chapters[0].open
-    assert world.story[0].startswith("node-1 leads /election (1), alone.")
+    assert world.story[0].startswith("node-1 leads /election (1); it is the only candidate.")
 
 
 def test_a_registry_of_persistent_services_opens_the_story() -> None:
@@ -125,17 +125,17 @@ def lost_servers(world: World) -> list[str]:
 
 def test_when_two_servers_are_lost_the_newest_chapter_reads_well_alone() -> None:
     first = "Server 1 was killed (1). Server 2 still leads the ensemble."
-    lost = "Server 3 was killed (1). There is no quorum (2): 1 of 3 servers answers, and 2 are needed."
+    lost = "Server 3 was killed (1). There is no quorum (2): 1 of 3 servers responds, and 2 are needed."
     assert lost_servers(World().nodes(2)) == [first, first, lost, lost, lost]
 
 
-@pytest.mark.parametrize(("role", "told"), [("follower", "was seen following"), ("observer", "serves again")])
+@pytest.mark.parametrize(("role", "told"), [("follower", "was seen following"), ("observer", "resumed serving")])
 def test_a_server_that_looks_for_the_leader_first_is_told_to_be_back(role: str, told: str) -> None:
     """Else the newest sentence would be that it does not answer, for as long as nothing else happens."""
     world = World(lab=False)
     world.probe(s3=role)
     world.wait(10_000).probe(s3="")
-    assert world.wait(30_000).last.startswith("Server 3 no longer answers")
+    assert world.wait(30_000).last.startswith("Server 3 stopped responding")
     world.probe(s3="looking")
     world.wait(2_000).probe(s3=role)
     assert world.wait(30_000).last == f"Server 3 {told} (1). Server 2 still leads the ensemble."

@@ -1,4 +1,4 @@
-"""Writes that the storage refused because another led already: told where, and by which token."""
+"""Writes that the storage rejected because another led already: told where, and by which token."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def lose(world: World) -> None:
     world.join("node-1")
 
 
-REFUSED = f"The storage refused node-1's write: token {OLD} is lower than node-2's, {NEW}"
+REFUSED = f"The storage rejected node-1's write: fencing token {OLD} is lower than node-2's, {NEW}"
 
 
 def test_a_zombie_that_writes_before_it_knows() -> None:
@@ -70,7 +70,8 @@ def test_whose_token_is_held_is_left_out_where_it_is_not_known() -> None:
     world.say("node-1", "asked", action="node.resume")
     refuse(world, "node-1")
     assert world.wait(500).last.endswith(
-        f" The storage refused node-1's write: token {OLD} is lower than the one that the storage holds, {NEW} (4)."
+        f" The storage rejected node-1's write: fencing token {OLD} is lower than the highest accepted token, {NEW} "
+        "(4)."
     )
 
 
@@ -93,6 +94,6 @@ def test_a_leader_that_is_cut_off_is_refused_before_its_link_is_healed() -> None
 def test_it_is_on_the_lane_of_whose_write_it_was() -> None:
     world = zombie()
     refuse(world, "node-1")
-    found = next(one for one in world.timeline.moments.values() if "refused" in one.label)
+    found = next(one for one in world.timeline.moments.values() if "rejected" in one.label)
     assert (found.lane, found.label) == ("node-1", REFUSED.replace("The", "the"))
     assert found.id in [mark.moment for mark in world.chapters[-1].marks]

@@ -128,8 +128,8 @@ TOLD: list[tuple[Callable[[World], list[str]], list[str]]] = [
         [
             "node-1 was killed by ada (1), its session expired 4.1 s later (2), and ZooKeeper deleted c_0000000000 "
             "(3). First in line at /election is node-2, which was killed.",
-            "node-2 was killed by ada (1). Its session lives on: after 4 s without a sign of life ZooKeeper deletes "
-            "c_0000000001 and 1 more znode.",
+            "node-2 was killed by ada (1). Its session is still alive: after 4 s without a heartbeat, ZooKeeper "
+            "deletes c_0000000001 and 1 more znode.",
         ],
     ),
     (
@@ -154,9 +154,9 @@ TOLD: list[tuple[Callable[[World], list[str]], list[str]]] = [
         the_whole_line,
         [
             "node-1 was killed by ada (1), its session expired 4.0 s later (2), and ZooKeeper deleted c_0000000000 "
-            "(3). Nobody leads /election.",
+            "(3). /election has no leader.",
             "node-2 was killed by ada (1), its session expired 4.0 s later (2), and ZooKeeper deleted c_0000000001 "
-            "and n_0000000000 (3). Nobody leads /election.",
+            "and n_0000000000 (3). /election has no leader.",
         ],
     ),
     (
@@ -182,7 +182,7 @@ TOLD: list[tuple[Callable[[World], list[str]], list[str]]] = [
         [
             "node-1 was killed by ada (1), its session expired 4.0 s later (2), ZooKeeper deleted c_0000000000 (3), "
             "and node-2's watch fired (4). First in line at /election is node-2, which was killed.",
-            "node-2 was killed from outside Zooscope (1). Its session lives on: after 4 s without a sign of life "
+            "node-2 was killed from outside Zooscope (1). Its session is still alive: after 4 s without a heartbeat, "
             "ZooKeeper deletes c_0000000001 and 1 more znode.",
         ],
     ),
@@ -198,8 +198,8 @@ TOLD: list[tuple[Callable[[World], list[str]], list[str]]] = [
     (
         heir_is_paused,
         [
-            "node-2 was paused by ada (1). Its session lives on: after 4 s without a sign of life ZooKeeper deletes "
-            "c_0000000001 and 1 more znode.",
+            "node-2 was paused by ada (1). Its session is still alive: after 4 s without a heartbeat, ZooKeeper "
+            "deletes c_0000000001 and 1 more znode.",
             "node-1 was killed by ada (1), its session expired 3.0 s later (2), and ZooKeeper deleted c_0000000000 "
             "(3). First in line at /election is node-2, which is paused.",
         ],
@@ -209,16 +209,16 @@ TOLD: list[tuple[Callable[[World], list[str]], list[str]]] = [
         [
             "node-1 was killed by ada (1), its session expired 3.0 s later (2), node-2's watch fired (3), and it "
             "leads /election (4).",
-            "node-2 was resumed 3.9 s after it was paused (1). node-2's session lives on.",
+            "node-2 was resumed 3.9 s after it was paused (1). node-2's session is still alive.",
         ],
     ),
     (
         died_with_its_heir_in_a_gap,
         [
-            "node-1 was killed by ada (1), its session ended while Zooscope saw nothing (2), and ZooKeeper deleted "
-            "c_0000000000 (3). node-3 now leads /election.",
-            "node-2 was killed by ada (1), its session ended while Zooscope saw nothing (2), and ZooKeeper deleted "
-            "c_0000000001 and n_0000000000 (3). node-3 now leads /election.",
+            "node-1 was killed by ada (1), its session ended while Zooscope was disconnected (2), and ZooKeeper "
+            "deleted c_0000000000 (3). node-3 now leads /election.",
+            "node-2 was killed by ada (1), its session ended while Zooscope was disconnected (2), and ZooKeeper "
+            "deleted c_0000000001 and n_0000000000 (3). node-3 now leads /election.",
         ],
     ),
 ]

@@ -118,6 +118,7 @@ def test_a_herds_rush_is_told() -> None:
     world.wait(250)
     assert world.last == (
         "node-2 was killed from outside Zooscope (1), its session expired 4.0 s later (2), the watches of node-3, "
-        "node-4 and node-5 fired (3), and node-3 leads /election_herd (4). One had to wake, and 3 did."
+        "node-4 and node-5 fired (3), and node-3 leads /election_herd (4). 3 nodes woke up where one was enough (herd "
+        "effect)."
     )
     assert [mark.at for mark in world.chapters[-1].marks] == sorted(mark.at for mark in world.chapters[-1].marks)

@@ -84,9 +84,9 @@ def test_of_two_servers_the_one_that_heard_a_session_last_is_believed() -> None:
 def test_of_a_node_that_ends_without_a_quorum_it_is_told_that_its_session_stands() -> None:
     world = lose(World())
     stop(world, "node-3")
-    told = "node-3 was stopped by ada (1). Without a quorum its session cannot end."
+    told = "node-3 was stopped by ada (1). Its session cannot expire without a quorum."
     assert world.wait(20_000).story[-2] == told
-    assert world.last.endswith("There is no quorum (2): 1 of 3 servers answers, and 2 are needed.")
+    assert world.last.endswith("There is no quorum (2): 1 of 3 servers responds, and 2 are needed.")
 
 
 def test_a_session_that_could_not_be_closed_has_expired() -> None:

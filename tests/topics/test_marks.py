@@ -27,7 +27,7 @@ def test_a_leader_is_killed_and_another_node_leads() -> None:
 def test_the_quorum_is_lost_and_comes_back() -> None:
     world = regain(lose(World())).wait(20_000)
     marks = told(world)
-    quorum = [("quorum", "The ensemble lost its quorum"), ("quorum", "The quorum is back after 1 min 7 s")]
+    quorum = [("quorum", "The ensemble lost its quorum"), ("quorum", "The quorum was restored after 1 min 7 s")]
     assert [mark for mark in marks if mark[0] == "quorum"] == quorum
     assert ("alert", "The ensemble has no quorum: it needs 2 of 3, has 1.") in marks
     assert ("fault", "Server 3 was killed") in marks and ("gap", "Zooscope lost its connection") in marks

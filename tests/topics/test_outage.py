@@ -44,7 +44,7 @@ def regain(world: World, *, lost: str = "", ended: str = "") -> World:
 
 BACK = (
     "Server 2 was started again (1), server 1 was seen leading the ensemble 800 ms later, in epoch 7 (2), the quorum "
-    "is back after 1 min 7 s (3), and "
+    "was restored after 1 min 7 s (3), and "
 )
 
 
@@ -52,22 +52,22 @@ def test_the_loss_of_the_quorum_belongs_to_the_fall_that_it_follows_from() -> No
     world = lose(World())
     assert world.story[-2:] == [
         "Server 2 was killed (1) and server 3 was seen leading the ensemble 300 ms later, in epoch 6 (2).",
-        "Server 3 was killed (1). There is no quorum (2): 1 of 3 servers answers, and 2 are needed.",
+        "Server 3 was killed (1). There is no quorum (2): 1 of 3 servers responds, and 2 are needed.",
     ]
     assert world.chapters[-1].open
 
 
 def test_the_return_of_the_quorum_belongs_to_the_server_that_was_started() -> None:
     world = regain(lose(World())).wait(30_000)
-    assert world.last == f"{BACK}node-1, node-2 and node-3 were connected again, their sessions kept (4)."
+    assert world.last == f"{BACK}node-1, node-2 and node-3 reconnected with the same sessions (4)."
     assert world.story[-2].endswith("There was no quorum for 1 min 7 s."), "what is over is told in the past"
     assert not any("There is no quorum" in sentence for sentence in world.story)
 
 
 def test_that_a_session_was_kept_is_said_only_of_those_that_kept_it() -> None:
     world = regain(lose(World()), lost="node-3")
-    assert f"{BACK}node-1 and node-2 were connected again, their sessions kept (4)." in world.wait(30_000).last
-    assert any("node-3 learnt that its session was gone" in sentence for sentence in world.story)
+    assert f"{BACK}node-1 and node-2 reconnected with the same sessions (4)." in world.wait(30_000).last
+    assert any("node-3 learned that its session had expired" in sentence for sentence in world.story)
 
 
 def test_a_third_server_that_falls_without_a_quorum_claims_none() -> None:
@@ -76,7 +76,7 @@ def test_a_third_server_that_falls_without_a_quorum_claims_none() -> None:
     world.wait(300)
     world.probe(s1="")
     assert world.wait(1_000).last == (
-        "Server 1 was killed from outside Zooscope (1). There is no quorum: none of 3 servers answers, and 2 are "
+        "Server 1 was killed from outside Zooscope (1). There is no quorum: none of 3 servers responds, and 2 are "
         "needed."
     )
 
@@ -93,7 +93,7 @@ def test_two_servers_that_are_killed_at_once_are_one_clause_with_one_numeral() -
         world.cluster_state.on_session(SessionFacts("stale" if modes["s1"] == "" else "live", world.now, 1), world.now)
         world.wait(90)
     assert world.wait(500).last == (
-        "Server 1 and server 2 were killed from outside Zooscope (1). There is no quorum (2): 1 of 3 servers answers, "
+        "Server 1 and server 2 were killed from outside Zooscope (1). There is no quorum (2): 1 of 3 servers responds, "
         "and 2 are needed."
     )
     assert [(mark.ref, mark.also) for mark in world.chapters[-1].marks] == [("1", ["2"]), ("", [])]

@@ -65,8 +65,8 @@ def test_the_first_chapter_says_that_the_bridge_was_killed() -> None:
     ("end", "words"),
     [
         ({"signal": 15}, "was stopped"),
-        ({"code": 1}, "ended by itself, with exit code 1"),
-        ({"signal": 11}, "was ended by signal 11"),
+        ({"code": 1}, "exited unexpectedly with exit code 1"),
+        ({"signal": 11}, "was terminated by signal 11"),
     ],
 )
 def test_it_says_how_the_bridge_ended(end: dict[str, int], words: str) -> None:
@@ -76,7 +76,7 @@ def test_it_says_how_the_bridge_ended(end: dict[str, int], words: str) -> None:
 def test_an_empty_election_is_told_within_the_sentence() -> None:
     world = restarted()
     world.put("/election", tell=False)
-    assert "Nobody is in /election." in live(world).last
+    assert "No members are in /election." in live(world).last
 
 
 def test_a_first_start_is_no_restart() -> None:
@@ -102,14 +102,14 @@ def test_the_timeline_is_rebuilt_from_the_records() -> None:
     }
     assert told["node-1"] == [
         "started",
-        "got a session",
+        "opened a session",
         "joined as c_0000000001",
         "leads /election",
         "killed from outside Zooscope",
     ]
     assert told["node-2"] == [
         "started",
-        "got a session",
+        "opened a session",
         "joined as c_0000000002",
         "watch fired",
         "leads /election",

@@ -47,8 +47,8 @@ def test_members_that_come_and_go_are_told_with_what_it_means_for_the_quorum() -
     assert told == [
         "Server 4 joined: 4 servers, a quorum needs 3: can lose 1, as 3 could",
         "Server 4 left the ensemble: 3 servers, a quorum needs 2: can lose 1, as 4 could",
-        "Server 3 lost its vote and is an observer now: 2 servers, a quorum needs 2: can lose none; 3 could lose 1",
-        "Server 3 got a vote: 3 servers, a quorum needs 2: can lose 1; 2 could lose none",
+        "Server 3 became an observer: 2 servers, a quorum needs 2: can lose none; 3 could lose 1",
+        "Server 3 became a voter: 3 servers, a quorum needs 2: can lose 1; 2 could lose none",
         "Server 4 joined without a vote; 3 servers still vote",
     ]
     assert told[0].replace("S", "s", 1) in {moment.label for moment in world.timeline.moments.values()}
@@ -82,7 +82,7 @@ def test_one_that_could_not_join() -> None:
     world.now += 2_000
     world.say("server-4", "shaped", action="undone")
     assert world.last.startswith(
-        "Server 4 was started (1) and was to join the ensemble, and could not: that was undone (2)."
+        "Server 4 was started (1) and failed to join the ensemble, so the change was rolled back (2)."
     )
     world.say("server-4", "exited", code=143)
     assert world.ensemble.processes == {}
@@ -104,7 +104,7 @@ def test_a_server_that_is_wiped() -> None:
     world.say("server-3", "asked", action="server.wipe", by="operator")
     world.say("server-3", "exited", code=143)
     world.probe(s3="")
-    assert world.last.startswith("Server 3 was ended, and its data deleted by operator (1).")
+    assert world.last.startswith("Server 3 was stopped and wiped by operator (1).")
     world.say("server-3", "spawned", pid=11)
     world.say("server-3", "shaped", action="wiped")
     world.now += 900

@@ -365,10 +365,10 @@ def test_the_story_says_that_a_person_ended_it() -> None:
     world.connect("node-1", again=True)
     world.join("node-1")
     world.wait(3_000)
-    assert world.last.startswith("node-1's session was ended by ann"), world.last
-    assert "expired" not in world.last and "joined /election as" in world.last
+    assert world.last.startswith("node-1's session was expired by ann"), world.last
+    assert "session expired" not in world.last and "joined /election as" in world.last
     words = [moment.label for moment in world.timeline.moments.values()]
-    assert any("session was ended by ann" in label for label in words), words
+    assert any("session was expired by ann" in label for label in words), words
     assert listed(world).gone[hexadecimal(0x200000000001000)].by == "ann"
 
 
@@ -379,7 +379,7 @@ def test_one_that_was_paused_and_ended_did_not_expire() -> None:
     world.say("lab", "asked", action="session.expire", by="bob", session=hexadecimal(world.sessions["node-2"]))
     world.expire("node-2")
     world.wait(3_000)
-    assert "its session was ended by bob" in world.last and "expired" not in world.last, world.last
+    assert "its session was expired by bob" in world.last and "session expired" not in world.last, world.last
 
 
 def test_another_session_that_ends_later_is_not_blamed_on_anybody() -> None:

@@ -123,7 +123,7 @@ def test_a_node_that_is_not_heard_is_silent() -> None:
     probe = Probe(Member("2", "127.0.0.1", 2182), world.now, "leader", zxid=LED, sessions=sessions)
     world.cluster_state.on_probes((probe,), world.now)
     node = world.stage.nodes["node-2"]
-    assert (node.state, node.since, node.cause) == ("silent", heard, "not heard")
+    assert (node.state, node.since, node.cause) == ("silent", heard, "unresponsive")
     assert node.actions == ["stop", "kill", "pause"]
 
 
@@ -327,8 +327,8 @@ def test_why_a_client_is_gone_is_told_as_far_as_it_is_known() -> None:
     began = world.now
     assert heard(7, 8) == ""
     world.wait(TIMEOUT + 500).delete(first)
-    assert world.value("stage?group=%2Flocks").nodes["0x7"].cause == "its znode is gone"
-    assert heard(8) == "its session expired"
+    assert world.value("stage?group=%2Flocks").nodes["0x7"].cause == "znode deleted"
+    assert heard(8) == "session expired"
 
 
 @pytest.mark.parametrize("owner", [0, 11], ids=["persistent", "another session's"])

@@ -563,7 +563,7 @@ STORIES: list[tuple[Callable[[World], str], str]] = [
     ),
     (
         opening_alone,
-        "node-1 leads /election (1), alone. The ensemble of 3 servers is led by server 2 (2).",
+        "node-1 leads /election (1); it is the only candidate. The ensemble of 3 servers is led by server 2 (2).",
     ),
     (
         opening_of_many,
@@ -572,7 +572,7 @@ STORIES: list[tuple[Callable[[World], str], str]] = [
     ),
     (
         kill_leader_waiting,
-        "node-1 was killed by ada (1). Its session lives on: after 4 s without a sign of life ZooKeeper deletes "
+        "node-1 was killed by ada (1). Its session is still alive: after 4 s without a heartbeat, ZooKeeper deletes "
         "c_0000000000.",
     ),
     (
@@ -593,7 +593,7 @@ STORIES: list[tuple[Callable[[World], str], str]] = [
     (
         kill_middle_at_work,
         "node-3 was killed by ada (1), its session expired 4.2 s later (2), node-4's watch fired (3), and 7 "
-        "unfinished tasks were handed to others (4). node-1 still leads /election.",
+        "unfinished tasks were reassigned (4). node-1 still leads /election.",
     ),
     (
         kill_middle,
@@ -613,7 +613,7 @@ STORIES: list[tuple[Callable[[World], str], str]] = [
     (
         kill_only_node,
         "node-1 was killed by ada (1), its session expired 4.2 s later (2), and ZooKeeper deleted c_0000000000 (3). "
-        "Nobody leads /election.",
+        "/election has no leader.",
     ),
     (
         stop_leader,
@@ -626,26 +626,26 @@ STORIES: list[tuple[Callable[[World], str], str]] = [
     ),
     (
         crash,
-        "node-3 ended by itself, with exit code 1 (1), its session expired 4.0 s later (2), node-4's watch fired "
+        "node-3 exited unexpectedly with exit code 1 (1), its session expired 4.0 s later (2), node-4's watch fired "
         "(3), and it now watches node-2 (4). node-1 still leads /election.",
     ),
     (
         crash_by_signal,
-        "node-2 was ended by signal 11 (1). Its session lives on: after 4 s without a sign of life ZooKeeper deletes "
-        "c_0000000001 and 1 more znode.",
+        "node-2 was terminated by signal 11 (1). Its session is still alive: after 4 s without a heartbeat, ZooKeeper "
+        "deletes c_0000000001 and 1 more znode.",
     ),
     (
         crash_before_joining,
-        "node-3 was started (1) and ended by itself, with exit code 1 (2).",
+        "node-3 was started (1) and exited unexpectedly with exit code 1 (2).",
     ),
     (
         pause,
-        "node-3 was paused by ada (1). Its session lives on: after 4 s without a sign of life ZooKeeper deletes "
+        "node-3 was paused by ada (1). Its session is still alive: after 4 s without a heartbeat, ZooKeeper deletes "
         "c_0000000002 and 1 more znode.",
     ),
     (
         resume_in_time,
-        "node-3 was paused by ada (1) and was resumed 1.2 s later (2). node-3's session lives on.",
+        "node-3 was paused by ada (1) and was resumed 1.2 s later (2). node-3's session is still alive.",
     ),
     (
         stop_just_after_a_resume,
@@ -669,7 +669,7 @@ STORIES: list[tuple[Callable[[World], str], str]] = [
     ),
     (
         zombie_much_later,
-        "node-3 was resumed 1 min 18 s after it was paused (1), learnt that its session was gone 5 ms later (2), "
+        "node-3 was resumed 1 min 18 s after it was paused (1), learned that its session had expired 5 ms later (2), "
         "joined /election as c_0000000005 and n_0000000004 (3), and now watches node-4 (4).",
     ),
     (
@@ -701,7 +701,7 @@ STORIES: list[tuple[Callable[[World], str], str]] = [
     (
         deleted_by_hand,
         "c_0000000001 of node-2 was deleted (1), node-3's watch fired (2), and it now watches node-1 (3). node-2's "
-        "session lives on. node-1 still leads /election.",
+        "session is still alive. node-1 still leads /election.",
     ),
     (
         network_loss,
@@ -714,27 +714,27 @@ STORIES: list[tuple[Callable[[World], str], str]] = [
     ),
     (
         leading_server_killed_waiting,
-        "Server 2 was killed (1). The ensemble has to elect another leader: until then nothing can be written.",
+        "Server 2 was killed (1). Writes are blocked until the ensemble elects a new leader.",
     ),
     (
         leading_server_killed,
         "Server 2 was killed (1), node-1 and node-2 lost their connections (2), server 3 was seen leading the "
-        "ensemble, in epoch 6 (3), and node-1 and node-2 were connected again, their sessions kept (4).",
+        "ensemble, in epoch 6 (3), and node-1 and node-2 reconnected with the same sessions (4).",
     ),
     (
         leading_server_killed_and_all_dropped,
-        "Server 1 was killed from outside Zooscope (1), 5 nodes lost their connections (2), were connected again, "
-        "their sessions kept (3), and server 2 was seen leading the ensemble, in epoch 6 (4).",
+        "Server 1 was killed from outside Zooscope (1), 5 nodes lost their connections (2), reconnected with the same "
+        "sessions (3), and server 2 was seen leading the ensemble, in epoch 6 (4).",
     ),
     (
         server_killed_under_zooscope,
-        "Server 1 was killed from outside Zooscope (1), Zooscope lost its connection (2), and was connected again "
-        "200 ms later (3). Nothing was found different afterwards. Server 2 still leads the ensemble.",
+        "Server 1 was killed from outside Zooscope (1), Zooscope lost its connection (2), and reconnected "
+        "200 ms later (3). No changes were found after reconnecting. Server 2 still leads the ensemble.",
     ),
     (
         two_servers_killed_under_zooscope,
         "Server 1 and server 2 were killed (1), the ensemble lost its quorum (2), server 3 was seen leading the "
-        "ensemble 8.0 s later, in epoch 6 (3), and the quorum is back after 8.0 s (4).",
+        "ensemble 8.0 s later, in epoch 6 (3), and the quorum was restored after 8.0 s (4).",
     ),
     (
         server_started,
@@ -742,26 +742,26 @@ STORIES: list[tuple[Callable[[World], str], str]] = [
     ),
     (
         server_ended_by_itself,
-        "Server 3 ended by itself, with exit code 1 (1). Server 2 still leads the ensemble.",
+        "Server 3 exited unexpectedly with exit code 1 (1). Server 2 still leads the ensemble.",
     ),
     (
         foreign_server_down,
-        "Server 3 no longer answers: connection refused (1). Server 2 still leads the ensemble.",
+        "Server 3 stopped responding: connection refused (1). Server 2 still leads the ensemble.",
     ),
     (
         foreign_server_back,
-        "Server 3 no longer answers: connection refused (1) and was seen following 5.0 s later (2). Server 2 still "
+        "Server 3 stopped responding: connection refused (1) and was seen following 5.0 s later (2). Server 2 still "
         "leads the ensemble.",
     ),
     (
         quorum_lost,
-        "Server 1 no longer answers: connection refused (1) and server 2 no longer answers: connection refused (2). "
-        "There is no quorum (3): 1 of 3 servers answers, and 2 are needed.",
+        "Server 1 stopped responding: connection refused (1) and server 2 stopped responding: connection refused (2). "
+        "There is no quorum (3): 1 of 3 servers responds, and 2 are needed.",
     ),
     (
         quorum_regained,
-        "Server 1 no longer answers: connection refused (1), server 2 no longer answers: connection refused (2), the "
-        "ensemble lost its quorum (3), and the quorum is back after 12.0 s (4).",
+        "Server 1 stopped responding: connection refused (1), server 2 stopped responding: connection refused (2), the "
+        "ensemble lost its quorum (3), and the quorum was restored after 12.0 s (4).",
     ),
     (
         ensemble_elects,
@@ -769,16 +769,15 @@ STORIES: list[tuple[Callable[[World], str], str]] = [
     ),
     (
         gap,
-        "Zooscope lost its connection (1). What is shown is from before that.",
+        "Zooscope lost its connection (1). The data shown may be stale.",
     ),
     (
         gap_without_changes,
-        "Zooscope lost its connection (1) and was connected again 3.2 s later (2). Nothing was found different "
-        "afterwards.",
+        "Zooscope lost its connection (1) and reconnected 3.2 s later (2). No changes were found after reconnecting.",
     ),
     (
         gap_with_changes,
-        "Zooscope lost its connection (1) and was connected again 3.2 s later (2). 2 changes were found afterwards.",
+        "Zooscope lost its connection (1) and reconnected 3.2 s later (2). 2 changes were found after reconnecting.",
     ),
     (
         found_gone,
@@ -786,7 +785,7 @@ STORIES: list[tuple[Callable[[World], str], str]] = [
     ),
     (
         died_in_a_gap,
-        "node-1 was killed by ada (1), its session ended while Zooscope saw nothing (2), and ZooKeeper deleted "
+        "node-1 was killed by ada (1), its session ended while Zooscope was disconnected (2), and ZooKeeper deleted "
         "c_0000000000 (3). node-2 now leads /election.",
     ),
     (
@@ -807,7 +806,7 @@ STORIES: list[tuple[Callable[[World], str], str]] = [
     ),
     (
         burst,
-        "120 znodes were created at and below /tasks (1) and 3 znodes were deleted under /tasks (2).",
+        "120 znodes were created at and under /tasks (1) and 3 znodes were deleted under /tasks (2).",
     ),
     (
         written_while_nodes_start,
@@ -816,18 +815,18 @@ STORIES: list[tuple[Callable[[World], str], str]] = [
     ),
     (
         server_started_without_a_quorum,
-        "Server 2 was started again (1). There is no quorum: 1 of 3 servers answers, and 2 are needed.",
+        "Server 2 was started again (1). There is no quorum: 1 of 3 servers responds, and 2 are needed.",
     ),
     (
         node_killed_without_a_quorum,
-        "Server 1 no longer answers: connection refused (1) and server 2 no longer answers: connection refused (2). "
-        "There is no quorum (3): 1 of 3 servers answers, and 2 are needed.",
+        "Server 1 stopped responding: connection refused (1) and server 2 stopped responding: connection refused (2). "
+        "There is no quorum (3): 1 of 3 servers responds, and 2 are needed.",
     ),
     (scenario, "node-2 leads (1), after node-1 was killed (2) and not paused."),
     (scenario_without_a_quorum, "With 2 of 3 servers lost, a write is refused."),
     (
         killed_after_a_scenario,
-        "node-3 was killed by ada (1). Its session lives on: after 4 s without a sign of life ZooKeeper deletes "
+        "node-3 was killed by ada (1). Its session is still alive: after 4 s without a heartbeat, ZooKeeper deletes "
         "c_0000000002 and 1 more znode.",
     ),
     (
@@ -909,10 +908,10 @@ def test_two_happenings_at_once_are_kept_apart() -> None:
 
 
 def test_story_and_timeline_agree_on_a_candidate_that_was_deleted_by_hand() -> None:
-    """Its session lives on: nobody may say that it expired."""
+    """Its session is still alive: nobody may say that it expired."""
     world = World()
     deleted_by_hand(world)
-    assert "node-2's session lives on" in world.wait(10_000).last
+    assert "node-2's session is still alive" in world.wait(10_000).last
     labels = [moment.label for moment in world.timeline.moments.values()]
     assert "c_0000000001 of node-2 was deleted" in labels
     assert not any("expired" in label or "session ended" in label for label in labels)
@@ -1003,7 +1002,7 @@ def test_a_busy_lock_is_counted_not_told_one_by_one() -> None:
         world.wait(20)
     world.wait(5000)
     assert world.last == (
-        "59 members joined /lock (1), 59 members left /lock (2), and who holds /lock changed 59 times (3). Session "
+        "59 members joined /lock (1), 59 members left /lock (2), and /lock changed holders 59 times (3). Session "
         "0x3c now holds /lock."
     )
 
@@ -1017,8 +1016,8 @@ def test_a_foreign_cluster_tells_only_what_the_tree_tells() -> None:
     world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
     world.wait(5000)
     assert world.story == [
-        "host-0:80 leads /app/leader (1); 2 more are in line. 3 sessions hold ephemerals in /app/live. The ensemble of "
-        "3 servers is led by server 2 (2)."
+        "host-0:80 leads /app/leader (1); 2 more are in line. 3 sessions own ephemeral znodes in /app/live. The "
+        "ensemble of 3 servers is led by server 2 (2)."
     ]
     world.delete("/app/leader/c_0000000000", "/app/live/m0")
     world.wait(5000)
@@ -1053,7 +1052,7 @@ def test_of_what_happens_at_the_same_time_the_worst_is_the_headline() -> None:
     world.put("/service/stock/leader", b"pg1", owner=51)
     world.wait(5_000)
     assert "pg1 became the primary of stock" in world.story[-2]
-    assert world.last == "pg0's session ended (1). Nobody is the primary of orders."
+    assert world.last == "pg0's session ended (1). orders has no primary."
 
     # Nobody leads it still: what happens elsewhere is told before that.
     world.put("/service/stock/members/pg2", b"{}", owner=52)
@@ -1079,8 +1078,8 @@ def test_the_opening_begins_with_what_has_no_leader_and_counts_systems() -> None
     world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
     world.wait(5000)
     assert world.last == (
-        "Nobody is the primary of stock. pg1 is the primary of billing (1). pg1 is the primary of mail (2). There are "
-        "2 more systems. The ensemble of 3 servers is led by server 2 (3)."
+        "stock has no primary. pg1 is the primary of billing (1). pg1 is the primary of mail (2). There are "
+        "2 more applications. The ensemble of 3 servers is led by server 2 (3)."
     )
 
 
@@ -1100,7 +1099,7 @@ def test_servers_that_are_too_slow_again_and_again_are_counted() -> None:
         for mode in ("", "follower"):
             world.probe(s1=mode)
             world.wait(1_000)
-    assert "A server did not answer 6 times (1) and one followed again 6 times (2)." in world.last
+    assert "Servers stopped responding 6 times (1) and followers rejoined 6 times (2)." in world.last
     assert len(world.last) < 200
 
 
@@ -1110,7 +1109,7 @@ def test_a_znode_that_was_deleted_with_all_below_it_is_not_said_to_be_below_itse
     for path in paths:
         world.put(path)
     world.wait(5_000).delete(*reversed(paths))
-    assert world.last.startswith("4 znodes were deleted at and below /app (1).")
+    assert world.last.startswith("4 znodes were deleted at and under /app (1).")
 
 
 @pytest.mark.parametrize("lab", [True, False])

@@ -175,20 +175,20 @@ def test_a_leader_that_is_stopped_leads_nobody_though_the_others_follow_it_still
     stopped(world)
     silent = world.now
     assert [one.id for one in world.cluster_state.doubted] == ["1", "3"]
-    assert world.last == "Server 2 no longer answers: connection refused (1)."
+    assert world.last == "Server 2 stopped responding: connection refused (1)."
     assert world.value("status").state == "live"
     world.cluster_state.on_pulse(False, world.now)
     status = world.value("status")
     assert (status.state, status.since) == ("no-quorum", silent)
     assert status.problem.message == "Enough servers are up, but none leads, so nothing can be written."
-    assert world.last.endswith("The ensemble has to elect another leader: until then nothing can be written.")
+    assert world.last.endswith("Writes are blocked until the ensemble elects a new leader.")
     for _ in range(7):
         world.seconds(1, s1="follower", s3="follower")
         world.cluster_state.on_pulse(False, world.now)
     assert world.alarms[0] == (
         "The ensemble has no leader: enough servers are up, but none leads, so nothing can be written."
     )
-    assert world.last.endswith("There is no quorum (2): 2 of 3 servers answer, but none leads.")
+    assert world.last.endswith("There is no quorum (2): 2 of 3 servers respond, but there is no leader.")
     world.session("stale")
     world.seconds(1, s1="looking", s3="looking")
     assert world.value("status").state == "no-quorum"
@@ -198,7 +198,7 @@ def test_a_leader_that_is_stopped_leads_nobody_though_the_others_follow_it_still
     assert world.value("status").state == "live"
     told = " ".join(world.story)
     assert "server 1 was seen leading the ensemble" in told
-    assert "the quorum is back after 9.0 s" in told
+    assert "the quorum was restored after 9.0 s" in told
 
 
 def test_a_leader_that_zooscope_alone_cannot_reach_leads_all_the_same() -> None:
@@ -225,8 +225,8 @@ def test_all_servers_that_do_not_answer_are_named_when_the_quorum_is_lost() -> N
     world.session("stale")
     world.seconds(2, s1="looking")
     assert world.last == (
-        "Server 2 no longer answers: connection refused (1) and server 3 no longer answers: connection refused (2). "
-        "There is no quorum (3): 1 of 3 servers answers, and 2 are needed."
+        "Server 2 stopped responding: connection refused (1) and server 3 stopped responding: connection refused (2). "
+        "There is no quorum (3): 1 of 3 servers responds, and 2 are needed."
     )
 
 
@@ -249,6 +249,7 @@ def test_a_session_that_is_served_disproves_that_nobody_leads() -> None:
     assert world.ensemble.quorum.held and world.ensemble.quorum.words == "needs 2 of 3, and serves Zooscope"
     assert world.value("status").state == "live" and not any("quorum" in words for words in world.alarms)
     assert "no quorum" not in world.told() and "none leads" not in world.told()
+    assert "there is no leader" not in world.told()
     world.session("stale")
     world.seconds(10, s1="looking", s2="looking")
     assert world.value("status").state == "no-quorum"
@@ -266,7 +267,7 @@ def test_servers_that_only_answer_late_have_lost_no_quorum(modes: dict[str, str]
     assert world.value("status").state == "stale"
     world.session("live")
     world.seconds(1, **UP)
-    assert "no longer answers: no answer within 1 s" in world.last
+    assert "stopped responding: no answer within 1 s" in world.last
     assert "no quorum" not in world.told() and "lost its quorum" not in world.told() and "is back" not in world.last
 
 
@@ -279,7 +280,7 @@ def test_servers_that_nobody_reaches_are_lost() -> None:
     world.seconds(7, s1="looking")
     assert world.value("status").state == "no-quorum" and "There is no quorum" in world.last
     world.seconds(1, 11, s1="follower", s2="leader")
-    assert "the quorum is back after" in world.last
+    assert "the quorum was restored after" in world.last
 
 
 def test_a_loss_is_taken_back_where_the_same_leader_leads_on() -> None:

@@ -167,7 +167,7 @@ def test_that_it_was_ordered_and_how_it_ended_is_told() -> None:
     ordered(world)
     assert world.story == [
         *before,
-        "A workload of 10 tasks of 20 ms each was requested: node-1 gives them to 2 workers (1).",
+        "A workload of 10 tasks of 20 ms each was requested: node-1 assigns them to 2 workers (1).",
     ]
     Working.made(world, 10)  # type: ignore[arg-type]
     for number in range(10):
@@ -177,7 +177,7 @@ def test_that_it_was_ordered_and_how_it_ended_is_told() -> None:
     world.wait(3_000)
     assert world.story[len(before) + 1 :] == [
         "All 10 tasks of the workload are done, 1.0 s after the workload was requested; 3 "
-        "were given to another worker because the first one had died; each has one result (1)."
+        "were reassigned after a worker failed; each has one result (1)."
     ]
     assert world.chapters[-1].at == last, "when its last result came, and not when that was seen"
     world.wait(20_000)
@@ -196,9 +196,7 @@ def test_that_it_was_stopped_and_cleared_away_is_told() -> None:
         "The workload was stopped: no new tasks are created, and the 6 of 10 tasks that exist will still be done (1)."
     )
     world.put("/tasks", write(Order()))
-    assert world.wait(1_000).last == (
-        "The workload was cleared away. At the last count, 0 of its 6 tasks were done (1)."
-    )
+    assert world.wait(1_000).last == ("The workload was cleared. At the last count, 0 of its 6 tasks were done (1).")
 
 
 def test_one_that_was_under_way_already_is_told_as_such() -> None:
@@ -208,7 +206,7 @@ def test_one_that_was_under_way_already_is_told_as_such() -> None:
     world.wait(1_000)
     assert world.last == (
         "A workload of 10 tasks of 20 ms each is running: 6 tasks were created so far, and "
-        "2 of them done; node-1 gives them to 2 workers (1)."
+        "2 of them done; node-1 assigns them to 2 workers (1)."
     )
 
 
@@ -229,5 +227,5 @@ def test_what_stays_wrong_is_told_at_the_end() -> None:
         world.put(f"/status/{name(number)}", write(Result("node-2", "n_0000000000")))
     world.put(f"/status/{name(4)}", write(Result("node-3", "n_0000000001")))
     assert world.wait(8_000).last.endswith(
-        "after the workload was requested; 1 task was lost, in two places, or done twice (1)."
+        "after the workload was requested; 1 task was lost, duplicated or run twice (1)."
     )

@@ -38,7 +38,7 @@ HIVE = Group(
     state="ok",
     says="1 member.",
 )
-STRANGE = Group("/sync", "", "", [Member("/sync/a", "0x4")], name="sync", says="1 session holds ephemerals here.")
+STRANGE = Group("/sync", "", "", [Member("/sync/a", "0x4")], name="sync", says="1 session owns ephemeral znodes here.")
 
 
 def told(*groups: Group, state: str = "live") -> dict[str, Any]:

@@ -168,7 +168,7 @@ class Absences:
             (path for entry in absent for path in entry.data),
             (session for entry in absent for session in entry.sessions),
         )
-        words = f"{names} {'is' if len(away) == 1 else 'are'} away."
+        words = f"{names} {'is' if len(away) == 1 else 'are'} missing."
         return msgspec.structs.replace(
             group,
             away=away,

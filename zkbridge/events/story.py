@@ -22,6 +22,7 @@ from zkbridge.events.words import (
     event_sources,
     format_detail,
     format_failover,
+    has_role,
     label,
     leads,
     part_sources,
@@ -616,7 +617,7 @@ class Storyteller:
         for group in list(dict.fromkeys(event.group for event in left))[:_GROUPS]:
             woken = len({event.who for event in events if isinstance(event, ev.WatchFired) and event.group == group})
             if woken > 1:
-                told.text(f" One had to wake, and {woken} did.")
+                told.text(f" {woken} nodes woke up where one was enough (herd effect).")
             awaited |= self._tell_leader(told, draft, group)
         return (outage and self._tell_ensemble(told, draft)) or awaited
 
@@ -634,19 +635,19 @@ class Storyteller:
                 ev.SessionEnded,
                 ev.SessionLossNoticed,
             }:
-                told.text(" ").node(who, who).text("'s session lives on.")
+                told.text(" ").node(who, who).text("'s session is still alive.")
             return False
         if not any(one in events for one in (trouble, *causes(trouble))):
             return False
         if isinstance(trouble, ev.ProcessStopping):
             return True
         if chronicle.lost is not None:
-            told.text(" Without a quorum its session cannot end.")
+            told.text(" Its session cannot expire without a quorum.")
         elif chronicle.gap is not None:
-            told.text(" Zooscope does not see what becomes of its session.")
+            told.text(" Zooscope is disconnected, so the state of its session is unknown.")
         else:
-            after = f"after {timeout(process.timeout)} without a sign of life" if process.timeout else "in the end"
-            told.text(f" Its session lives on: {after} ZooKeeper deletes ").znode(owned[0])
+            after = f"after {timeout(process.timeout)} without a heartbeat" if process.timeout else "when it expires"
+            told.text(f" Its session is still alive: {after}, ZooKeeper deletes ").znode(owned[0])
             told.text(f" and {count(len(owned) - 1, 'more znode')}." if len(owned) > 1 else ".")
         return True
 
@@ -659,16 +660,14 @@ class Storyteller:
         if not who:
             if not chronicle.led_by_one(group):
                 return False
-            told.text(f" Nobody {leads(known)} ")
-            teller.group(group)
-            told.text(".")
+            self._add_vacancy(told.text(" "), known)
             return False
         trouble = chronicle.process(who).trouble
         since = chronicle.log.get(("leads", known.leader))
         if trouble is not None and not isinstance(trouble, ev.ClientSuspended) and known.line:
             told.text(" First in line at ").znode(group, whole=True).text(" is ")
             teller.name(who)
-            told.text(f", which {_FAULT_STATES.get(type(trouble), 'ended')}.")
+            told.text(f", which {_FAULT_STATES.get(type(trouble), 'has exited')}.")
             return True
         if since is None or since not in draft.events or silent(since, chronicle):
             told.text(" ")
@@ -686,11 +685,11 @@ class Storyteller:
         lost = next((event for event in events if isinstance(event, ev.QuorumLost)), None)
         # Without a quorum, it goes without saying that nothing new was seen.
         if blind and lost is None:
-            told.text(" What is shown is from before that.")
+            told.text(" The data shown may be stale.")
         elif back is not None and lost is None:
             verb = "was" if back.count == 1 else "were"
-            changes = f"{count(back.count, 'change')} {verb} found" if back.count else "Nothing was found different"
-            told.text(f" {changes} afterwards.")
+            changes = f"{count(back.count, 'change')} {verb} found" if back.count else "No changes were found"
+            told.text(f" {changes} after reconnecting.")
         if quorum is None or {type(event) for event in events} <= {ev.BridgeDisconnected, ev.BridgeReconnected}:
             return blind
         if lost is not None and lost.duration_ms is not None:
@@ -721,8 +720,8 @@ class Storyteller:
         if quorum.size == 1:
             told.text(".")
             return
-        answer = f"{quorum.up or 'none'} of {quorum.size} {quorum.of} {'answers' if quorum.up < 2 else 'answer'}"
-        why = "but none leads" if quorum.up >= quorum.needs else f"and {quorum.needs} are needed"
+        answer = f"{quorum.up or 'none'} of {quorum.size} {quorum.of} {'responds' if quorum.up < 2 else 'respond'}"
+        why = "but there is no leader" if quorum.up >= quorum.needs else f"and {quorum.needs} are needed"
         told.text(f": {answer}, {why}.")
 
     def _tell_election(self, told: Sentence, draft: Draft, quorum: Quorum) -> bool:
@@ -738,7 +737,7 @@ class Storyteller:
         }
         fell = f"server-{chronicle.led}" in fallen and (not chronicle.leader or f"server-{chronicle.leader}" in unseen)
         if fell or not (chronicle.leader or quorum.held):
-            told.text(" The ensemble has to elect another leader: until then nothing can be written.")
+            told.text(" Writes are blocked until the ensemble elects a new leader.")
             return True
         elected = any(
             isinstance(event, ev.ServerLeading) and event.who == f"server-{chronicle.leader}" for event in events
@@ -769,7 +768,7 @@ class Storyteller:
                 f"The tree has {count(opening.znodes, 'znode')}; no election, lock or other group was detected."
             )
         elif more := sum(bool(group.kind) for group in groups[_GROUPS:]):
-            what = "more group" if chronicle.lab else "more system"
+            what = "more group" if chronicle.lab else "more application"
             told.text(f" There {'is' if more == 1 else 'are'} {count(more, what)}.")
         if quorum is None or quorum.size < 2:
             told.text(" The ensemble is a single server." if quorum is not None and quorum.size else "")
@@ -785,20 +784,26 @@ class Storyteller:
         """Whether it is a system that must have a leader, and has none."""
         return group.state == "broken" and not group.leader and self._chronicle.system(group.path) is not None
 
+    def _add_vacancy(self, text: Sentence, group: Group) -> None:
+        """State that a group has no leader, using the application's own term for the role."""
+        role = group.role if has_role(group) else "holder" if group.kind == "lock" else "leader"
+        Teller(text, self._chronicle).group(group.path)
+        text.text(f" has no {role}.")
+
     def _tell_group(self, told: Sentence, group: Group, at: Ms) -> None:
         members = len(group.members)
         told.go_on()
         if self._leaderless(group):
-            told.text(f"Nobody {leads(group)} ")
-            Teller(told, self._chronicle).group(group.path)
-            told.text(".")
+            self._add_vacancy(told, group)
             return
         if not group.leader:
             if group.kind:
-                told.text(f"{count(members, 'member') if members else 'Nobody'} {'is' if members < 2 else 'are'} in ")
+                told.text(
+                    f"{count(members, 'member') if members else 'No members'} {'is' if members == 1 else 'are'} in "
+                )
             else:
                 sessions = len({member.session for member in group.members} - {""})
-                told.text(f"{count(sessions, 'session')} {'holds' if sessions == 1 else 'hold'} ephemerals in ")
+                told.text(f"{count(sessions, 'session')} {'owns' if sessions == 1 else 'own'} ephemeral znodes in ")
             told.znode(group.path, whole=True).text(".")
             return
         who, teller = self._chronicle.leads(group.path), Teller(told, self._chronicle)
@@ -806,16 +811,16 @@ class Storyteller:
         told.text(f" {leads(group)} ")
         teller.group(group.path)
         told.mark("node", who, at, path=group.leader, label="leads")
-        more = f"; {members - 1:,} more {'is' if members == 2 else 'are'} {'in line' if group.line else 'there'}."
+        more = f"; {members - 1:,} more {'is' if members == 2 else 'are'} {'in line' if group.line else 'registered'}."
         # Others may stand by without a znode, where nobody stands in line.
-        told.text(more if members > 1 else ", alone." if group.line else ".")
+        told.text(more if members > 1 else "; it is the only candidate." if group.line else ".")
 
 
 _FAULT_STATES: dict[type[Event], str] = {
     ev.ProcessKilled: "was killed",
     ev.ProcessPaused: "is paused",
-    ev.LinkCut: "was cut off",
-    ev.ProcessStopping: "is ending",
+    ev.LinkCut: "is partitioned",
+    ev.ProcessStopping: "is shutting down",
 }
 
 

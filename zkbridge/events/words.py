@@ -35,50 +35,50 @@ PHRASES: dict[type[Event], Phrase] = {
     ev.ProcessKilled: Phrase("killed", "{who} was killed{by}{detail}{later}", "{who} were killed{by}{detail}{later}"),
     ev.ProcessPaused: Phrase("paused", "{who} was paused{by}", "{who} were paused{by}"),
     ev.ProcessResumed: Phrase("resumed", "{who} was resumed{by}{later}", "{who} were resumed{by}{later}"),
-    ev.LinkCut: Phrase("cut", "{whose} link with {peer} was cut{by}{detail}"),
-    ev.LinkSlowed: Phrase("cut", "{whose} link with {peer} was slowed down{by}{detail}"),
+    ev.LinkCut: Phrase("cut", "{who} was partitioned from {peer}{by}{detail}"),
+    ev.LinkSlowed: Phrase("cut", "{whose} link to {peer} was slowed down{by}{detail}"),
     ev.LinkHealed: Phrase("healed", "{whose} link was healed{by}{later}"),
-    ev.SessionOpened: Phrase("session", "{who} got a session", silent=True),
+    ev.SessionOpened: Phrase("session", "{who} opened a session", silent=True),
     ev.ClientSuspended: Phrase("suspended", "{who} lost its connection", "{who} lost their connections"),
     ev.ClientReconnected: Phrase(
-        "reconnected", "{who} was connected again, its session kept", "{who} were connected again, their sessions kept"
+        "reconnected", "{who} reconnected with the same session", "{who} reconnected with the same sessions"
     ),
-    ev.ExpiryRequested: Phrase("other", "{by} asked for the end of {whose} session", silent=True),
+    ev.ExpiryRequested: Phrase("other", "expiry of {whose} session was requested{by}", silent=True),
     ev.SessionEnded: Phrase("expired", "{whose} session ended"),
-    ev.SessionLossNoticed: Phrase("other", "{who} learnt that its session was gone{later}"),
+    ev.SessionLossNoticed: Phrase("other", "{who} learned that its session had expired{later}"),
     ev.WatchSet: Phrase("other", "{who} now watches {whom}", "{who} now watch {whom}"),
     ev.WatchFired: Phrase("watch", "{whose} watch fired", "the watches of {who} fired"),
     ev.LeaderAcknowledged: Phrase("acknowledged", "{who} acknowledges {whom}", silent=True),
-    ev.WriteRefused: Phrase("other", "the storage refused {whose} write: {detail}"),
+    ev.WriteRefused: Phrase("other", "the storage rejected {whose} write: {detail}"),
     ev.TasksInherited: Phrase("other", "{who} took over {detail}"),
-    ev.TasksReassigned: Phrase("other", "{n} unfinished tasks were handed to others"),
+    ev.TasksReassigned: Phrase("other", "{n} unfinished tasks were reassigned"),
     ev.MemberJoined: Phrase("created", "{who} joined {group} as {znode}", "{n} members joined {group}"),
     ev.MemberUnregistered: Phrase("other", "{who} left {group}", silent=True),
     ev.JoinReported: Phrase("other", "{who} joined as {znode}"),
     ev.EphemeralDeleted: Phrase("deleted", "{znode} of {who} was deleted", "{n} members left {group}"),
-    ev.LeaderElected: Phrase("leads", "{who} leads {group}", "who leads {group} changed {n} times"),
-    ev.LeaderLost: Phrase("other", "nobody leads {group}"),
-    ev.MemberAbsent: Phrase("other", "{detail} is away", silent=True),
-    ev.GroupRemoved: Phrase("other", "{group} is gone", silent=True),
+    ev.LeaderElected: Phrase("leads", "{who} leads {group}", "{group} changed leaders {n} times"),
+    ev.LeaderLost: Phrase("other", "{group} has no leader"),
+    ev.MemberAbsent: Phrase("other", "{detail} is missing", silent=True),
+    ev.GroupRemoved: Phrase("other", "{group} was removed", silent=True),
     ev.ZnodeCreated: Phrase("created", "{path} was created{detail}", "{n} znodes were created {scope} {path}{detail}"),
     ev.ZnodeChanged: Phrase("data", "{path} was changed", "{n} writes were made at {path}"),
     ev.ZnodeDeleted: Phrase("deleted", "{path} was deleted", "{n} znodes were deleted {scope} {path}"),
-    ev.AclChanged: Phrase("other", "{path} got other access rules", "{n} znodes got other access rules {scope} {path}"),
-    ev.ServerDown: Phrase("down", "{who} no longer answers{detail}", "a server did not answer {n} times"),
-    ev.ServerLooking: Phrase("looking", "{who} looks for a leader", silent=True),
+    ev.AclChanged: Phrase("other", "the ACL of {path} was changed", "{n} ACLs were changed {scope} {path}"),
+    ev.ServerDown: Phrase("down", "{who} stopped responding{detail}", "servers stopped responding {n} times"),
+    ev.ServerLooking: Phrase("looking", "{who} is looking for a leader", silent=True),
     ev.ServerLeading: Phrase(
-        "leading", "{who} was seen leading the ensemble{later}{detail}", "a server began to lead the ensemble {n} times"
+        "leading", "{who} was seen leading the ensemble{later}{detail}", "the ensemble elected a leader {n} times"
     ),
-    ev.ServerFollowing: Phrase("following", "{who} was seen following{later}", "one followed again {n} times"),
-    ev.ServerServing: Phrase("following", "{who} serves again{later}", "it served again {n} times"),
+    ev.ServerFollowing: Phrase("following", "{who} was seen following{later}", "followers rejoined {n} times"),
+    ev.ServerServing: Phrase("following", "{who} resumed serving{later}", "it resumed serving {n} times"),
     ev.EnsembleReconfigured: Phrase("other", "{detail}"),
-    ev.ReconfigRolledBack: Phrase("other", "{who} was to join the ensemble, and could not: that was undone"),
+    ev.ReconfigRolledBack: Phrase("other", "{who} failed to join the ensemble, so the change was rolled back"),
     ev.RollingRestartFinished: Phrase("other", "{detail}{by}"),
     ev.QuorumLost: Phrase("other", "the ensemble lost its quorum"),
-    ev.QuorumRestored: Phrase("other", "the quorum is back after {since}"),
-    ev.EnsembleReached: Phrase("other", "the ensemble answers", silent=True),
+    ev.QuorumRestored: Phrase("other", "the quorum was restored after {since}"),
+    ev.EnsembleReached: Phrase("other", "the ensemble is reachable", silent=True),
     ev.BridgeDisconnected: Phrase("gap", "{who} lost its connection", "{who} lost its connection {n} times"),
-    ev.BridgeReconnected: Phrase("reconnected", "{who} was connected again{later}"),
+    ev.BridgeReconnected: Phrase("reconnected", "{who} reconnected{later}"),
     ev.WorkloadUpdated: Phrase("other", "{detail}"),
 }
 
@@ -86,7 +86,7 @@ SYSTEMS: dict[type[Event], Phrase] = {
     ev.MemberJoined: Phrase("created", "{who} joined {group}{detail}", "{n} members joined {group}"),
     ev.EphemeralDeleted: Phrase("deleted", "{who} left {group}", "{n} members left {group}"),
     ev.LeaderElected: Phrase(
-        "leads", "{who} {became} {group}{detail}{after}{later}", "who {leads} {group} changed {n} times"
+        "leads", "{who} {became} {group}{detail}{after}{later}", "{group} changed {leaders} {n} times"
     ),
     ev.LeaderLost: Phrase("other", "{who} {lost} {group}", "{group} lost its leader {n} times"),
 }
@@ -94,26 +94,28 @@ SYSTEMS: dict[type[Event], Phrase] = {
 
 _DELETION_DISCOVERED = Phrase("deleted", "Zooscope found {znode} of {who} deleted")
 _DEPARTURE_DISCOVERED = Phrase(
-    "deleted", "{who} left {group} while Zooscope saw nothing", "{n} members left {group} unseen"
+    "deleted",
+    "{who} left {group} while Zooscope was disconnected",
+    "{n} members left {group} while Zooscope was disconnected",
 )
 _DELETED_WITH_SESSION = Phrase("deleted", "ZooKeeper deleted {znode}", "{n} members left {group}")
-_LOCK_ACQUIRED = Phrase("leads", "{who} holds {group}", "who holds {group} changed {n} times")
+_LOCK_ACQUIRED = Phrase("leads", "{who} holds {group}", "{group} changed holders {n} times")
 _QUORUM_UNREACHABLE = Phrase("other", "no quorum was seen")
 _QUORUM_REACHABLE = Phrase("other", "the same leader was seen again after {since}")
 
 _EXITS = {
     ev.ExitReason.STOPPED: Phrase("exited", "{who} was stopped{by}"),
-    ev.ExitReason.WIPED: Phrase("exited", "{who} was ended, and its data deleted{by}"),
-    ev.ExitReason.CRASHED: Phrase("exited", "{who} ended by itself, with {detail}{by}"),
+    ev.ExitReason.WIPED: Phrase("exited", "{who} was stopped and wiped{by}"),
+    ev.ExitReason.CRASHED: Phrase("exited", "{who} exited unexpectedly with {detail}{by}"),
 }
-_SIGNALED = Phrase("exited", "{who} was ended by {detail}{by}")
+_SIGNALED = Phrase("exited", "{who} was terminated by {detail}{by}")
 
 _START_MODES = {ev.StartMode.FIRST: "", ev.StartMode.RESTART: " again", ev.StartMode.WIPED: ", without data"}
 
 _DIRECTIONS = {
     ev.Direction.BOTH: "",
-    ev.Direction.INBOUND: ", but only to it",
-    ev.Direction.OUTBOUND: ", but only from it",
+    ev.Direction.INBOUND: " (inbound only)",
+    ev.Direction.OUTBOUND: " (outbound only)",
 }
 
 _CREATE_MODES = {
@@ -126,14 +128,14 @@ ENDINGS = {
     "": PHRASES[ev.SessionEnded],
     "expired": Phrase("expired", "{whose} session expired{later}"),
     "closed": Phrase("expired", "{who} closed its session"),
-    "ended": Phrase("expired", "{whose} session was ended{by}"),
-    "unseen": Phrase("expired", "{whose} session ended while Zooscope saw nothing"),
+    "ended": Phrase("expired", "{whose} session was expired{by}"),
+    "unseen": Phrase("expired", "{whose} session ended while Zooscope was disconnected"),
 }
 """The end of a session, by its cause."""
 
 _OURS = {"bridge": "the bridge", "zooscope": "Zooscope"}
 
-_BEGAN: dict[type[Event], str] = {ev.ProcessPaused: "paused", ev.LinkCut: "cut off", ev.LinkSlowed: "slowed down"}
+_BEGAN: dict[type[Event], str] = {ev.ProcessPaused: "paused", ev.LinkCut: "partitioned", ev.LinkSlowed: "slowed down"}
 
 _NAMED = 4
 """So many clients are named, at the most."""
@@ -247,8 +249,8 @@ def format_detail(event: Event) -> str:
             slowdown = format_slowdown(event.latency_ms, event.jitter_ms, event.rate_kb_per_second, event.loss_percent)
             return f"{_DIRECTIONS[event.direction]}: {slowdown}"
         case ev.WriteRefused():
-            holder = f"{event.current_holder}'s" if event.current_holder else "the one that the storage holds"
-            return f"token {event.token[:18]} is lower than {holder}, {event.current_token[:18]}"
+            holder = f"{event.current_holder}'s" if event.current_holder else "the highest accepted token"
+            return f"fencing token {event.token[:18]} is lower than {holder}, {event.current_token[:18]}"
         case ev.TasksInherited():
             return count(event.task_count, "unfinished task")
         case ev.MemberJoined() if event.absence_ms is not None:
@@ -273,7 +275,7 @@ def format_detail(event: Event) -> str:
             return _format_rolling_restart(event.server_ids)
         case ev.QuorumLost() if event.duration_ms is not None:
             if event.is_unconfirmed:
-                return f"No quorum was seen for {duration(event.duration_ms)}, but the leader had stayed."
+                return f"No quorum was seen for {duration(event.duration_ms)}, but the leader did not change."
             return f"There was no quorum for {duration(event.duration_ms)}."
         case ev.WorkloadUpdated():
             return _format_workload(event)
@@ -295,13 +297,11 @@ def format_failover(timing: FailoverTiming) -> str:
 
 def _format_reconfiguration(change: Shift) -> str:
     are_observers = change.observers and set(change.joined) == change.observers
-    demoted = (
-        "lost its vote and is an observer now" if len(change.lost) == 1 else "lost their votes and are observers now"
-    )
+    demoted = "became an observer" if len(change.lost) == 1 else "became observers"
     clauses = (
         (change.joined, "joined without a vote" if are_observers else "joined"),
         (change.left, "left the ensemble"),
-        (change.gained, "got a vote"),
+        (change.gained, "became a voter" if len(change.gained) == 1 else "became voters"),
         (change.lost, demoted),
     )
     text = "; ".join(f"{listing([f'server {sid}' for sid in ids])} {verb}" for ids, verb in clauses if ids)
@@ -321,13 +321,13 @@ def _format_workload(event: ev.WorkloadUpdated) -> str:
     report = event.report
     created = count(report.created_tasks, "task")
     if event.leader and event.worker_count:
-        assignment = f"{event.leader} gives them to {count(event.worker_count, 'worker')}"
+        assignment = f"{event.leader} assigns them to {count(event.worker_count, 'worker')}"
     elif event.leader:
-        assignment = f"{event.leader} leads, but has no worker"
+        assignment = f"{event.leader} leads, but has no workers"
     else:
-        assignment = "nobody leads, so nobody gives them out"
+        assignment = "there is no leader to assign them"
     cost = f" of {report.task_duration_ms:,} ms each" if report.task_duration_ms else ""
-    rate = f", {report.tasks_per_second:,} a second," if report.tasks_per_second else ""
+    rate = f", {report.tasks_per_second:,} per second," if report.tasks_per_second else ""
     subject = f"A workload of {count(report.requested_tasks, 'task')}{cost}{rate}"
     match report.phase:
         case "ordered":
@@ -342,16 +342,16 @@ def _format_workload(event: ev.WorkloadUpdated) -> str:
             return f"The workload was stopped: no new tasks are created, and {backlog}"
         case "cleared":
             progress = f"{report.completed_tasks:,} of its {created} were done"
-            return f"The workload was cleared away. At the last count, {progress}"
+            return f"The workload was cleared. At the last count, {progress}"
     text = f"All {created} of the workload are done"
     if report.requested_at is not None:
         text += f", {duration(report.at - report.requested_at)} after the workload was requested"
     if report.created_tasks < report.requested_tasks:
         text += f"; it was stopped before all {report.requested_tasks:,} were created"
     if reassigned := report.reassigned_tasks:
-        text += f"; {reassigned:,} {_was(reassigned)} given to another worker because the first one had died"
+        text += f"; {reassigned:,} {_was(reassigned)} reassigned after a worker failed"
     if report.violations:
-        text += f"; {count(report.violations, 'task')} {_was(report.violations)} lost, in two places, or done twice"
+        text += f"; {count(report.violations, 'task')} {_was(report.violations)} lost, duplicated or run twice"
     elif report.verified_tasks >= report.created_tasks:
         text += "; each has one result"
     return text
@@ -478,8 +478,9 @@ class Teller:
         group = self.chronicle.groups.get(events[0].group)
         self.told.text(f"became the {group.role} of" if group is not None and has_role(group) else leads(group))
 
-    def _leads(self, events: Sequence[Event]) -> None:
-        self.told.text(leads(self.chronicle.groups.get(events[0].group)))
+    def _leaders(self, events: Sequence[Event]) -> None:
+        group = self.chronicle.groups.get(events[0].group)
+        self.told.text("holders" if group is not None and group.kind == "lock" else "leaders")
 
     def _after(self, events: Sequence[Event]) -> None:
         """Whom it replaced, where nothing else was told of that."""
@@ -503,7 +504,7 @@ class Teller:
     def _scope(self, events: Sequence[Event]) -> None:
         event = events[0]
         assert isinstance(event, ev.ZnodeEvent)
-        self.told.text("at and below" if event.includes_path else "under")
+        self.told.text("at and under" if event.includes_path else "under")
 
     def _detail(self, events: Sequence[Event]) -> None:
         self.told.text(format_detail(events[0]))
@@ -514,7 +515,7 @@ class Teller:
     def _by(self, events: Sequence[Event]) -> None:
         action = events[0].cause if isinstance(events[0], ev.SessionEnded) else events[0]
         if isinstance(action, ev.Action) and action.is_automatic:
-            self.told.text(" by itself")
+            self.told.text(" automatically")
         elif isinstance(action, ev.Action) and action.user:
             self.told.text(f" by {clean(action.user.partition(',')[0], 40)}")
 
@@ -540,7 +541,7 @@ _FILL: dict[str, Callable[[Teller, Sequence[Event]], None]] = {
     "path": Teller._path,
     "group": Teller._group,
     "became": Teller._became,
-    "leads": Teller._leads,
+    "leaders": Teller._leaders,
     "after": Teller._after,
     "lost": Teller._lost,
     "peer": Teller._peer,

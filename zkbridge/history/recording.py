@@ -309,7 +309,7 @@ class Recording:
         try:
             self._take(topic, computed, now)
         except Exception:
-            logger.exception("a value of topic %s could not be recorded", topic.key[:200])
+            logger.exception("Cannot record topic %s", topic.key[:200])
 
     def _take(self, topic: Topic, computed: Computed, now: Ms) -> None:
         """This is the value of a topic ``now``."""

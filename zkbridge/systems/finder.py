@@ -59,11 +59,11 @@ _SYSTEM = "/zookeeper/"
 _NAMELESS = System("", "", "")
 _NOTHING = Tally()
 
-_UNREAD = "Not all of its data have been read."
+_UNREAD = "Some of its data has not been read yet."
 _REJECTED = "The status is incomplete: some znode data is malformed or too large to analyze."
 _DENIED = "The status is incomplete: an ACL keeps Zooscope from reading some of its znodes."
 _DEFERRED = "The status may be out of date: Zooscope is still analyzing recent changes."
-_BROKE = "Its declaration failed: the bridge's log says why."
+_BROKE = "Its declaration raised an error. See the bridge's log."
 
 _index = lru_cache(4)(Index)
 
@@ -469,9 +469,9 @@ class Finder:
             return None
         members = [_member(place, _said(place), _NAMELESS) for place in places[:MOST_MEMBERS]]
         used |= look.used
-        holds = "1 session holds" if sessions == 1 else f"{sessions:,} sessions hold"
-        why = f"{holds} ephemerals here. No known system has this layout."
-        return Group(path, "", "", members, why=why, name=name_of(path), says=f"{holds} ephemerals here.")
+        holds = "1 session owns" if sessions == 1 else f"{sessions:,} sessions own"
+        why = f"{holds} ephemeral znodes here. No known application uses this layout."
+        return Group(path, "", "", members, why=why, name=name_of(path), says=f"{holds} ephemeral znodes here.")
 
     def _group(self, path: str, system: System, look: Look) -> Group | None:
         marked = self._marked.get(path, {}).get(system, ())
@@ -520,7 +520,7 @@ class Finder:
         if leader is not None and leader not in members:
             members.insert(0, leader)
             absent.discard(leader.label)
-        why = "Recognised by the names of its znodes."
+        why = "Recognized by its znode names."
         if system.line:
             why += f" The lowest number {'holds the lock' if system.kind == 'lock' else 'leads'}."
         total = len(members) if system.deep else total
@@ -629,7 +629,9 @@ class Finder:
     def _fails(self, system: System) -> None:
         if system not in self._failed:
             self._failed.add(system)
-            logger.exception("the declaration of %s failed; what it is about is shown as 'unknown'", system.title)
+            logger.exception(
+                "The declaration of %s raised an error. Its status is reported as 'unknown'.", system.title
+            )
 
 
 class Lines(Finder):
@@ -713,12 +715,12 @@ def describe(
             says += f", {after[0]} is next in line"
         elif after:
             who = listing(after) if len(after) < 4 else f"{len(after)} others"
-            says += f", {who} {'stands' if len(after) == 1 else 'stand'} by"
+            says += f", {who} {'is' if len(after) == 1 else 'are'} on standby"
         says += "."
     elif must:
-        says = f"There is no {system.role}." if system.role else "Nobody leads."
+        says = f"There is no {system.role or 'leader'}."
     elif not members:
-        says = "Nobody takes part."
+        says = "There are no members."
     else:
         says = "" if state.says else count(len(members), "member") + "."
     empty = not members and system.kind != "lock"

@@ -17,7 +17,7 @@ def _hdfs(at: Place, found: list[Place]) -> State:
         [(lock, ["", *said][-1])] if lock else [],
         lock,
         notes={lock.path: said[1]} if len(said) > 2 else {},
-        wrong=[f"{before[-1]}, which was active before, has not been fenced yet."] if fences else [],
+        wrong=[f"{before[-1]}, which was previously active, has not been fenced yet."] if fences else [],
     )
 
 

@@ -33,7 +33,7 @@ def _read(at: Place, found: list[Place]) -> State | None:
     what = "segment" if at["PROPERTYSTORE/CONFIGS/TABLE"] else "partition"
     total, differ = at.counted.get("all", 0), at.counted.get("differ", 0)
     wrong = [f"{count(differ, f'{what} differs', f'{what}s differ')} from the ideal state."] * bool(differ)
-    says = f"All {total:,} {what}s are as they should be." if total > 2 and not wrong else ""
+    says = f"All {total:,} {what}s match the ideal state." if total > 2 and not wrong else ""
     belongs = [key[0] for key in at.counted if isinstance(key, tuple)]
     return State(members, leader, says=says, wrong=wrong, belongs=belongs)
 

@@ -38,14 +38,14 @@ def _address(broker: Place) -> str:
 
 
 def _stuck(at: Place, brokers: set[str]) -> list[str]:
-    """Topics that cannot be deleted, because a broker that has a part of them is away."""
+    """Topics that cannot be deleted, because a broker that has a part of them is offline."""
     found = []
     for name in at["admin/delete_topics"].names:
         replicas = at["brokers/topics"][name].json.get("partitions")
         lists = replicas.values() if isinstance(replicas, dict) else ()
         away = {str(broker) for brokers_of in lists if isinstance(brokers_of, list) for broker in brokers_of} - brokers
         if away:
-            found.append(f"Topic {name} cannot be deleted while broker {listing(sorted(away))} is away.")
+            found.append(f"Topic {name} cannot be deleted while broker {listing(sorted(away))} is offline.")
     return found
 
 
@@ -63,7 +63,7 @@ def _read(at: Place, found: list[Place]) -> State | None:
     critical = [f"{count(leaderless, 'partition has', 'partitions have')} no leader."] * bool(leaderless)
     wrong = [f"{count(short, 'partition is', 'partitions are')} under-replicated."] * bool(short)
     wrong += _stuck(at, {one.name for one in brokers})
-    well = f"All {total:,} partitions have all of their replicas." if total > 2 and not (wrong or critical) else ""
+    well = f"All {total:,} partitions are fully replicated." if total > 2 and not (wrong or critical) else ""
     notes = {one.path: _address(one) for one in brokers}
     if leads := next((one for one in brokers if one.owner == controller.owner), None):
         notes[leads.path] += f", epoch {at['controller_epoch'].text}" * bool(at["controller_epoch"])

@@ -37,11 +37,11 @@ def installed() -> Iterator[System]:
         try:
             system = point.load()
             if not isinstance(system, System):
-                raise TypeError(f"{point.value} is no zkbridge.systems.declaring.System")
+                raise TypeError(f"{point.value} is not a zkbridge.systems.declaring.System")
             msgspec.convert(system.kind, Kind)
             Index([system])
         except Exception:
-            logger.exception("the system %s cannot be used", point.name)
+            logger.exception("Cannot load the application declaration %s", point.name)
         else:
             yield system
 

@@ -46,18 +46,18 @@ def _read(at: Place, found: list[Place]) -> State | None:
         notes[one.path] = role
         told = len(wrong)
         if state not in _WELL:
-            wrong.append(f"PostgreSQL does not run on {one.name}: {state}.")
+            wrong.append(f"PostgreSQL is not running on {one.name}: {state}.")
         elif one is not primary and isinstance(end, int) and isinstance(at_byte, int):
             behind = max(0, end - at_byte)
             notes[one.path] += f", {behind:,} bytes behind"
             if isinstance(most, int) and behind > most:
-                wrong.append(f"{one.name} is {behind:,} bytes behind, too many to take over.")
+                wrong.append(f"{one.name} is {behind:,} bytes behind, too far to be promoted.")
         elif timeline:
             notes[one.path] += f", timeline {timeline}"
         if timeline and ahead and timeline != ahead:
             wrong.append(f"{one.name} is on timeline {timeline}, the primary on {ahead}.")
         able += one is not primary and len(wrong) == told
-    stuck = paused or "No replica can take over." * (len(members) > 1 and not able)
+    stuck = paused or "No replica can be promoted." * (len(members) > 1 and not able)
     # Patroni 4 keeps the slot of a replica that is away for half an hour. '_' may stand for another letter of its name.
     retained = status.get("retain_slots")
     slots = {str(slot) for slot in retained[:_MAX_RETAINED_SLOTS]} if isinstance(retained, list) else set()

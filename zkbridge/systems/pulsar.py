@@ -37,8 +37,10 @@ def _bookies(at: Place, found: list[Place]) -> State | None:
     # Each bookie that ever took part left a cookie, until it is decommissioned.
     away = sorted({*at["cookies"].names} - {one.name for one in (*writable, *reading)})
     short = at.counted.get("ledgers", 0)
-    wrong = [f"{listing([one.name for one in reading])} can only be read."] * bool(reading)
-    wrong += [f"{listing(away)} {'is' if len(away) == 1 else 'are'} away."] * bool(away)
+    wrong = [f"{listing([one.name for one in reading])} {'is' if len(reading) == 1 else 'are'} read-only."] * bool(
+        reading
+    )
+    wrong += [f"{listing(away)} {'is' if len(away) == 1 else 'are'} unavailable."] * bool(away)
     wrong += [f"{count(short, 'ledger is', 'ledgers are')} under-replicated."] * bool(short)
     notes = dict.fromkeys((one.path for one in reading), "read-only")
     return State([(one, one.name) for one in (*writable, *reading)], notes=notes, wrong=wrong)

@@ -96,7 +96,7 @@ def _read(at: Place, ephemerals: list[Place]) -> State | None:
             inactive += number
     warnings = []
     if inactive:
-        subject = "its node lives" if inactive == 1 else "their nodes live"
+        subject = "its node is live" if inactive == 1 else "their nodes are live"
         warnings.append(f"{count(inactive, 'replica is', 'replicas are')} not active, though {subject}.")
     if stranded:
         subject = count(stranded, "replica is on a node that is", "replicas are on nodes that are")

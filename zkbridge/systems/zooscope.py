@@ -7,4 +7,4 @@ from zkbridge.systems.declaring import N, System
 CANDIDATE, BOOK = "zooscope-", "alerts"
 """Names of its znodes."""
 
-ZOOSCOPE = System("Zooscope", CANDIDATE + N, "election", line=True, role="sender of alerts", owns=frozenset((BOOK,)))
+ZOOSCOPE = System("Zooscope", CANDIDATE + N, "election", line=True, role="alert sender", owns=frozenset((BOOK,)))

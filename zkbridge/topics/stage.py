@@ -243,10 +243,10 @@ def _began_again(process: Process, slot: Slot) -> bool:
 
 
 _ENDED = {
-    "": "its session ended",
-    "expired": "its session expired",
-    "closed": "it closed its session",
-    "ended": "its session was ended",
+    "": "session ended",
+    "expired": "session expired",
+    "closed": "session closed",
+    "ended": "session expired by a user",
 }
 
 
@@ -258,14 +258,14 @@ def _cause(process: Process, slot: Slot, state: NodeState, link: str, phone: Pho
     if state == "silent":
         if phone is not None:
             return phone.reason
-        return link if link.endswith(("off", "way")) else "not heard"
+        return link if link.endswith(("off", "way")) else "unresponsive"
     ended = (
         next((one for one in causes(slot.went) if isinstance(one, ev.SessionEnded)), None)
         if slot.went is not None
         else None
     )
     if ended is None:
-        return "its znode is gone"
+        return "znode deleted"
     if isinstance(ended.cause, (ev.ProcessPaused, ev.LinkCut)):
         return "paused too long" if isinstance(ended.cause, ev.ProcessPaused) else "cut off too long"
     return _ENDED[why_ended(ended)]

@@ -33,7 +33,7 @@ const AHEAD = 5_000;
 
 /** The topics that the history can tell. Others exist only in the present. */
 const OF_HISTORY = /^(children|znode|changes)\?/;
-const UNRECORDED = { value: null, problem: { code: "unrecorded", message: "This is not recorded.", hint: "Go back to live to see it." } };
+const UNRECORDED = { value: null, problem: { code: "unrecorded", message: "Not available during time travel.", hint: "Return to the live view to see it." } };
 
 export interface Parts {
   store: Store;

@@ -52,11 +52,11 @@ export class SaveDialog extends FormDialog {
 
   protected fields(): TemplateResult {
     const { overview, received } = this;
-    return html`<h2 id="dialog-title">Save a part of the recording</h2>
-      <p>Saves one file that plays by itself in a browser, without Zooscope and without a network.</p>
+    return html`<h2 id="dialog-title">Save recording</h2>
+      <p>Saves a standalone HTML file that plays offline in any browser.</p>
       ${this.time("From", this.from, (from) => (this.from = from))} ${this.time("To", this.to, (to) => (this.to = to))}
-      ${note("plain", html`${overview ? html`<b>About ${size(this.bytes)}, with ${plural(overview.parts[0] ?? 0, "change")}.</b> ` : nothing}It has all pages, and the znodes that everybody may read. Others are left out, with all that names them. Whoever gets the file can read it.`)}
-      ${this.busy ? html`<p role="status">${received ? html`<progress max=${Math.max(this.bytes, received)} value=${received}></progress> ${size(received)}` : "Collecting the znodes."}</p>` : nothing}`;
+      ${note("plain", html`${overview ? html`<b>About ${size(this.bytes)}, with ${plural(overview.parts[0] ?? 0, "change")}.</b> ` : nothing}The file contains all pages and the world-readable znodes. Other znodes, and anything that names them, are excluded. The file is not encrypted.`)}
+      ${this.busy ? html`<p role="status">${received ? html`<progress max=${Math.max(this.bytes, received)} value=${received}></progress> ${size(received)}` : "Collecting znodes…"}</p>` : nothing}`;
   }
 
   protected submit(): Submit {
@@ -80,7 +80,7 @@ export class SaveDialog extends FormDialog {
     if (this.ended.signal.aborted || !(file instanceof Blob) || !(headers instanceof Headers)) return;
     const name = save(file, headers);
     const out = Number(headers.get("Zooscope-Left-Out"));
-    const less = out ? `${plural(out, "znode is", "znodes are")} left out, with everything below, because not everybody may read ${out === 1 ? "it" : "them"}.` : "No znode had to be left out.";
+    const less = out ? `${plural(out, "subtree was", "subtrees were")} excluded because ${out === 1 ? "it is" : "they are"} not world-readable.` : "No znodes were excluded.";
     const close = (): void => this.context.close();
     this.context.open({ kind: "save", content: () => message("Saved", html`<p>${name}, ${size(file.size)}</p><p>${less}</p>`, close) });
   }
@@ -96,7 +96,7 @@ export class SaveDialog extends FormDialog {
   }
 
   private time(label: "From" | "To", value: string, set: (value: string) => void): TemplateResult {
-    const wrong = momentFrom(value, this.clock) === null ? "Type a time, such as 03:12 or yesterday 03:12." : label === "To" && !this.span ? "This is not after the beginning." : "";
+    const wrong = momentFrom(value, this.clock) === null ? "Enter a time, such as 03:12 or yesterday 03:12." : label === "To" && !this.span ? "The end must be after the start." : "";
     const input = (typed: string): void => {
       this.change(() => set(typed));
       clearTimeout(this.timer);

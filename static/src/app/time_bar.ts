@@ -19,10 +19,10 @@ const DAY = 24 * HOUR;
 
 /** What the buttons show at a time, in ms. */
 const SPANS: readonly [string, string, number][] = [
-  ["All", "The whole recording", Infinity],
-  ["Day", "A day", DAY],
-  ["Hour", "An hour", HOUR],
-  ["Min", "A minute", MINUTE],
+  ["All", "Show the entire recording", Infinity],
+  ["Day", "Show one day", DAY],
+  ["Hour", "Show one hour", HOUR],
+  ["Min", "Show one minute", MINUTE],
 ];
 
 const SHORTEST = 2 * SECOND;
@@ -141,7 +141,7 @@ export class TimeBar {
     if (!shown || !overview) return nothing;
     return html`<div class="time-bar">
       ${this.field(view)}
-      <div class="time-spans" role="group" aria-label="Shown time">
+      <div class="time-spans" role="group" aria-label="Time range">
         ${SPANS.map(([words, title, span]) => html`<button type="button" title=${title} aria-pressed=${this.span === span} @click=${() => this.show(view, span)}>${words}</button>`)}
       </div>
       <div class="time-track">${sized({ width: Math.max(240, view.width - 640), height: heightsOf(view).whole }, () => ({}), ({ width }) => this.track(view, overview, width))}</div>
@@ -226,7 +226,7 @@ export class TimeBar {
       event.preventDefault();
       const field = (event.currentTarget as HTMLFormElement).elements[0] as HTMLInputElement;
       const at = momentFrom(field.value, view.clock);
-      field.setCustomValidity(at === null ? "Type a time, such as 03:12, yesterday 03:12 or 3 Mar 03:12:09." : "");
+      field.setCustomValidity(at === null ? "Enter a time, such as 03:12, yesterday 03:12 or 3 Mar 03:12:09." : "");
       if (!field.reportValidity()) return;
       view.send({ want: "moment", at: at! });
       field.blur();
@@ -248,14 +248,14 @@ export class TimeBar {
     };
     const back = html`<button type="button" class="btn-quiet" aria-label="Previous event" title="Previous event (←)" @click=${() => view.send({ want: "event", way: -1 })}>${icon("i-left")}</button>`;
     const save = view.znodes.permits.may("subtree.export", ROOT)
-      ? html`<button type="button" class="btn-quiet" aria-label="Save…" title="Save a part of the recording as a file" @click=${() => view.send({ want: "dialog", which: "save" })}>${icon("i-export")}</button>`
+      ? html`<button type="button" class="btn-quiet" aria-label="Save…" title="Save a time range as a recording file" @click=${() => view.send({ want: "dialog", which: "save" })}>${icon("i-export")}</button>`
       : nothing;
     if (!view.past) return html`<div class="time-controls"><button type="button" class="btn-quiet" @click=${() => view.send({ want: "event", way: -1 })}>${icon("i-left")}Last event</button>${save}</div>`;
     return html`<div class="time-controls">
       ${back}
-      <button type="button" class="btn-quiet" aria-label=${past.playing ? "Stop" : "Play"} title="${past.playing ? "Stop" : "Play"} (space)" @click=${() => (past.playing ? view.send({ want: "pause" }) : past.play())}>${icon(past.playing ? "i-pause" : "i-play")}</button>
+      <button type="button" class="btn-quiet" aria-label=${past.playing ? "Pause" : "Play"} title="${past.playing ? "Pause" : "Play"} (space)" @click=${() => (past.playing ? view.send({ want: "pause" }) : past.play())}>${icon(past.playing ? "i-pause" : "i-play")}</button>
       <button type="button" class="btn-quiet" aria-label="Next event" title="Next event (→)" @click=${() => view.send({ want: "event", way: 1 })}>${icon("i-right")}</button>
-      <button type="button" class="btn-quiet time-speed" title="How fast it plays" @click=${faster}>${past.speed}×</button>
+      <button type="button" class="btn-quiet time-speed" title="Playback speed" @click=${faster}>${past.speed}×</button>
       ${save}
       ${view.past.live ? html`<button type="button" class="time-now" title="Back to live (Esc)" @click=${() => view.send({ want: "live" })}>Now</button>` : nothing}
     </div>`;
@@ -322,7 +322,7 @@ export class TimeBar {
     const x = placeIn(window, width);
     const { point, leave, drag, wheel } = this.gestures(view, overview.marks, window, width);
     const handle = shown === null ? null : x(shown);
-    return html`<svg class="time-svg" width=${width} height=${whole} viewBox="0 0 ${width} ${whole}" tabindex="0" role="slider" aria-label="Moment"
+    return html`<svg class="time-svg" width=${width} height=${whole} viewBox="0 0 ${width} ${whole}" tabindex="0" role="slider" aria-label="Time travel"
       aria-valuemin=${Math.round(window.from)} aria-valuemax=${Math.round(window.to)} aria-valuenow=${Math.round(shown ?? view.clock)} aria-valuetext=${shown === null ? "now" : said(shown, view)}
       @keydown=${(event: KeyboardEvent) => this.key(event, view)} @pointerdown=${drag} @pointermove=${point} @pointerleave=${leave} @wheel=${{ handleEvent: wheel, passive: false }}>
       <defs><pattern id="time-gap" width="6" height="6" patternUnits="userSpaceOnUse" patternTransform="rotate(45)"><path class="time-gap-line" d="M0 0V6"></path></pattern></defs>

@@ -6,9 +6,9 @@ import { verb, type Action, type Cost } from "./consequences";
 import type { View } from "../lib/view";
 
 const GROUPS: readonly { cost: Cost; title: string; severity: number }[] = [
-  { cost: "picture", title: "Changes the picture only", severity: 0 },
-  { cost: "undo", title: "Can be undone", severity: 1 },
-  { cost: "ends", title: "Ends the process", severity: 2 },
+  { cost: "picture", title: "Affects only the diagram", severity: 0 },
+  { cost: "undo", title: "Reversible", severity: 1 },
+  { cost: "ends", title: "Terminates the process", severity: 2 },
 ];
 
 /** `possible` are the verbs that make sense now; what this person may not do is not shown at all. */
@@ -47,6 +47,6 @@ function row(view: View, id: string, action: Action, possible: boolean, words: s
     >
       ${icon(action.icon)}${action.label}${action.asks ? "…" : nothing}
     </button>
-    <span>${cut && possible ? "Not possible while the page is offline." : isAsked(view) ? nothing : words}</span>
+    <span>${cut && possible ? "Unavailable while offline." : isAsked(view) ? nothing : words}</span>
   </div>`;
 }

@@ -28,12 +28,12 @@ export function changeWords(change: Change): { sign: string; what: string; path:
   const path = visible(change.path);
   const sign = SIGNS[change.kind];
   if (change.kind === "gap" && change.held)
-    return { sign, what: "The whole tree was read again", path: "", more: "there were too many changes to list each one" };
+    return { sign, what: "The tree was reloaded", path: "", more: "there were too many changes to list each one" };
   if (change.kind === "gap") return { sign, what: `Zooscope was disconnected ${change.lost === undefined ? "" : duration(change.lost)}`.trim(), path: "", more: "changes during this time are not listed" };
   const more: string[] = [];
-  if (change.holder) more.push(`${change.kind === "deleted" ? "was " : ""}held by ${visible(change.holder)}`);
+  if (change.holder) more.push(`${change.kind === "deleted" ? "was " : ""}owned by ${visible(change.holder)}`);
   if (change.session && !(change.holder && change.session === change.owner)) more.push(`by ${visible(change.by || `session ${change.session}`)}`);
-  if (change.found || change.lost) more.push(change.lost ? `between ${timeOfDay(change.at - change.lost)} and ${timeOfDay(change.at)}` : "found when the tree was read again");
+  if (change.found || change.lost) more.push(change.lost ? `between ${timeOfDay(change.at - change.lost)} and ${timeOfDay(change.at)}` : "detected when the tree was reloaded");
   if ((change.writes ?? 1) > 1) more.push(`${change.writes} writes, the last shown`);
   const what = { created: "created", deleted: "deleted", data: "data set", children: "children changed", acl: "ACL set" }[change.kind];
   return { sign, what: change.kind === "data" && change.version !== undefined ? `${what}, version ${change.version}` : what, path, more: more.join("; ") };
@@ -103,7 +103,7 @@ export function drawLog(view: View, state: LogState, height: number): TemplateRe
   // Why watches tell the changes, where the leader was to do so.
   const told = html`${changes.problem ? html`<p class="log-source" role="status"><b>${visible(changes.problem.message)}</b> ${changes.problem.hint ?? ""}</p>` : nothing}
     ${source ? html`<p class="log-source"><b>${source.what}.</b> ${source.more}</p>` : nothing}`;
-  if (!rows.length) return html`${told}<p class="log-empty">No changes are known.</p>`;
+  if (!rows.length) return html`${told}<p class="log-empty">No changes recorded.</p>`;
   const { from, to } = shownRows(rows.length, state.scrollTop, height);
   const paths = rows.slice(from, to).map(({ path }) => visible(path));
   const scroll = (event: Event): void => {
@@ -114,7 +114,7 @@ export function drawLog(view: View, state: LogState, height: number): TemplateRe
   return html`<div class="log" tabindex="0" role="region" aria-label="Changes, newest first" @scroll=${scroll}>
     ${told}
     <table aria-rowcount=${rows.length + 1}>
-      <thead><tr><th scope="col">time</th><th scope="col" title="Time since the previous change">Δ</th><th scope="col">zxid</th><th scope="col">what</th></tr></thead>
+      <thead><tr><th scope="col">Time</th><th scope="col" title="Time since the previous change">Δ</th><th scope="col">Zxid</th><th scope="col">Change</th></tr></thead>
       <tbody>
         ${from ? html`<tr aria-hidden="true"><td colspan="4" height=${from * ROW}></td></tr>` : nothing}
         ${repeat(rows.slice(from, to), (one) => one.id || one.path, (one, i) => row(view, one, paths, from + i + 2))}

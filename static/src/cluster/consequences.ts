@@ -23,28 +23,28 @@ export function arithmetic(before: number, after: number): string {
 export function keptBecause(server: Server, ensemble: Ensemble): string {
   if (server.voter === false) return "";
   const rest = votes(ensemble).filter((one) => one.id !== server.id);
-  if (!rest.length) return "It is the last server with a vote.";
+  if (!rest.length) return "It is the last voting server.";
   const up = rest.filter((one) => SERVES.includes(one.role)).length;
   const needs = Math.floor(rest.length / 2) + 1;
-  return up < needs ? `Of the ${rest.length} that stay only ${up || "none"} would serve, and ${needs} are needed.` : "";
+  return up < needs ? `${up ? `Only ${up}` : "None"} of the ${rest.length} remaining voters would be serving, and ${needs} are needed.` : "";
 }
 
 /** One line beside the button. */
 function removeConsequence(server: Server, ensemble: Ensemble): string {
   const voters = votes(ensemble).length;
-  if (server.voter === false) return "It leaves the ensemble, and the process ends. The quorum is not affected.";
+  if (server.voter === false) return "It leaves the ensemble, and its process exits. The quorum is not affected.";
   return keptBecause(server, ensemble) || `Leaves ${arithmetic(voters, voters - 1)}.`;
 }
 
 function removeWords(server: Server, ensemble: Ensemble): string[] {
   const voters = votes(ensemble).length;
-  const words = [`It leaves the ensemble. Then the process ends and its files are deleted.`];
+  const words = [`It leaves the ensemble. Then its process exits and its files are deleted.`];
   if (server.voter !== false) words.push(`${arithmetic(voters, voters - 1)}.`);
-  if (server.role === "leading") words.push("It leads the ensemble, so another leader is elected at once. Connections are interrupted, but sessions stay alive.");
+  if (server.role === "leading") words.push("It leads the ensemble, so a new leader is elected immediately. Connections are interrupted, but sessions stay alive.");
   return words;
 }
 
-const WIPE = "It starts without data and copies everything from the leader.";
+const WIPE = "It starts empty and syncs a snapshot from the leader.";
 
 // The servers that vote. With groups or weights, the quorum does not simply count them.
 
@@ -109,9 +109,9 @@ export const LINK_ACTIONS: readonly Action[] = [
 
 export const HEAL: Action = { method: "lab.heal", label: "Heal everything", icon: "i-heal", cost: "undo", asks: false };
 
-export const ACCEPT: Action = { method: "ensemble.accept", label: "Accept its present state", icon: "i-check", cost: "picture", asks: false };
+export const ACCEPT: Action = { method: "ensemble.accept", label: "Accept current state", icon: "i-check", cost: "picture", asks: false };
 
-export const RESTART: Action = { method: "ensemble.restart", label: "Restart all, one by one", icon: "i-wipe", cost: "undo", asks: true };
+export const RESTART: Action = { method: "ensemble.restart", label: "Rolling restart", icon: "i-wipe", cost: "undo", asks: true };
 
 /** 'stop' of 'node.stop'. */
 export function verb(action: Action): string {
@@ -133,32 +133,32 @@ export function nodeConsequence(action: Action, node: Node, stage: Stage): strin
   const window = expiryWindow(stage);
   switch (action.method) {
     case "node.pause":
-      if (!possible) return node.state === "paused" ? "It is paused already." : "Only for a running node.";
-      if (isBereft(node)) return "Pauses the process. Its session has already ended.";
+      if (!possible) return node.state === "paused" ? "It is already paused." : "Only for a running node.";
+      if (isBereft(node)) return "Pauses the process. Its session has already expired.";
       return node.timeout
         ? `Pauses the process. After ${duration(node.timeout)} its session expires.`
         : "Pauses the process. Its session expires after its timeout.";
     case "node.resume":
       if (!possible) return "Only for a paused node.";
       return node.state === "paused" && (node.expires !== undefined || stage.leaderless)
-        ? "Lets the process continue. Its session is still alive."
-        : "Lets the process continue. It will find that its session has ended.";
+        ? "Resumes the process. Its session is still alive."
+        : "Resumes the process. It will find that its session has expired.";
     case "node.start":
-      if (possible) return "Starts it again with the same name and a new session.";
-      return node.ended === undefined || node.pid !== undefined ? "It is still running." : "Possible after its session has expired.";
+      if (possible) return "Restarts it with the same name and a new session.";
+      return node.ended === undefined || node.pid !== undefined ? "It is still running." : "Available after its session has expired.";
     case "node.stop":
       if (!possible) return gone(node, "stopped");
-      if (node.state === "dead") return "Ends the process. Its znodes are already gone.";
-      if (stage.leaderless) return "Ends the process. Its session and its znodes stay until there is a quorum.";
-      return "Closes its session. Its znodes are deleted at once.";
+      if (node.state === "dead") return "Stops the process. Its znodes are already deleted.";
+      if (stage.leaderless) return "Stops the process. Its session and its znodes stay until there is a quorum.";
+      return "Closes its session. Its znodes are deleted immediately.";
     case "node.kill":
       if (!possible) return gone(node, "killed");
-      if (isFrozen(node)) return "Ends the paused process. Its znodes are already gone.";
-      if (node.state === "dead") return "Ends the process at once. Its znodes are already gone.";
+      if (isFrozen(node)) return "Kills the paused process. Its znodes are already deleted.";
+      if (node.state === "dead") return "Kills the process. Its znodes are already deleted.";
       if (stage.leaderless) return "Its session and its znodes stay until there is a quorum.";
       return window ? `Its znodes are deleted when its session expires, after ${window}.` : "Its znodes are deleted when its session expires.";
     case "node.dismiss":
-      return "Removes it from the figure, for everyone.";
+      return "Removes it from the diagram for all users.";
     default:
       return "";
   }
@@ -166,31 +166,31 @@ export function nodeConsequence(action: Action, node: Node, stage: Stage): strin
 
 function gone(node: Node, done: string): string {
   if (node.state === "paused" || isFrozen(node)) return `A paused process cannot be ${done}.`;
-  return node.state === "starting" ? "It is still starting." : "Its process has ended.";
+  return node.state === "starting" ? "It is still starting." : "Its process has exited.";
 }
 
 /** What killing a node would do, for the dialog. */
 export function killNodeWords(node: Node, stage: Stage): string {
-  if (isFrozen(node)) return "Its session has ended and its znodes are gone. This ends the paused process.";
-  if (node.state === "dead") return "Its session has ended and its znodes are gone. This ends the process at once.";
-  if (stage.leaderless) return `The process ends at once. ${STAYS} ${after(node, stage)}`.trim();
+  if (isFrozen(node)) return "Its session has expired and its znodes are deleted. This kills the paused process.";
+  if (node.state === "dead") return "Its session has expired and its znodes are deleted. This kills the process.";
+  if (stage.leaderless) return `The process is killed. ${STAYS} ${after(node, stage)}`.trim();
   const window = expiryWindow(stage);
   const lives = window ? `stays alive for ${window}` : "stays alive until it times out";
-  return `The process ends at once and does not tell ZooKeeper. Its session ${lives}. Then its znodes are deleted. ${after(node, stage)}`.trim();
+  return `The process is killed without closing its session. Its session ${lives}. Then its znodes are deleted. ${after(node, stage)}`.trim();
 }
 
-const STAYS = "There is no quorum, so its session cannot end. Its znodes stay until there is a quorum again and the session times out.";
+const STAYS = "There is no quorum, so its session cannot expire. Its znodes stay until there is a quorum again and the session times out.";
 
 export function stopNodeWords(node: Node, stage: Stage): string {
-  if (node.state !== "dead" && stage.leaderless) return `The process ends. ${STAYS} ${after(node, stage)}`.trim();
-  return `It closes its session, so its znodes are deleted at once. Then the process ends. ${after(node, stage)}`.trim();
+  if (node.state !== "dead" && stage.leaderless) return `The process exits. ${STAYS} ${after(node, stage)}`.trim();
+  return `It closes its session, so its znodes are deleted immediately. Then the process exits. ${after(node, stage)}`.trim();
 }
 
 function after(node: Node, stage: Stage): string {
-  if (node.leads && !node.place) return "It leads now.";
+  if (node.leads && !node.place) return "It is the leader.";
   if (node.leads) {
     const next = stage.next ? stage.nodes[stage.next] : undefined;
-    return next ? `It leads now. ${next.name} is next in line and will take over.` : "It leads now. Nobody is next in line.";
+    return next ? `It is the leader. ${next.name} is next in line and will take over.` : "It is the leader and has no successor.";
   }
   if (!node.place) return "";
   return `It is ${ordinal(node.place)} in line. The leader does not change.`;
@@ -258,14 +258,14 @@ export function serverConsequence(action: Action, server: Server, ensemble: Ense
     if (!possible) return server.process === "paused" ? "It is paused. Resume it instead." : "It is running.";
     const { size, up, held } = ensemble.quorum;
     const now = held ? serving(ensemble) : up;
-    return server.voter === false ? "It answers reads again." : !byMajority(ensemble) ? "It catches up and votes again." : `It catches up. Then ${Math.min(size, now + 1)} of ${size} servers are up.`;
+    return server.voter === false ? "It serves reads again." : !byMajority(ensemble) ? "It catches up and votes again." : `It catches up. Then ${Math.min(size, now + 1)} of ${size} servers are up.`;
   }
   if (action.method === "server.remove") return removeConsequence(server, ensemble);
   if (action.method === "server.wipe" && possible && !quorumWithout(server, ensemble, action.method).lost) return WIPE;
-  if (action.method === "server.resume") return possible ? "Lets the process continue. It looks for the leader again." : "Only for a paused server.";
-  if (!possible) return server.process !== "paused" ? "It is not running." : action.method === "server.pause" ? "It is paused already." : "A paused process cannot be stopped.";
+  if (action.method === "server.resume") return possible ? "Resumes the process. It looks for the leader again." : "Only for a paused server.";
+  if (!possible) return server.process !== "paused" ? "It is not running." : action.method === "server.pause" ? "It is already paused." : "A paused process cannot be stopped.";
   const after = quorumWithout(server, ensemble, action.method);
-  if (action.method === "server.pause" && !after.lost) return server.role === "leading" ? "Pauses the process. The other servers elect a new leader." : "Pauses the process. It accepts connections but does not answer.";
+  if (action.method === "server.pause" && !after.lost) return server.role === "leading" ? "Pauses the process. The other servers elect a new leader." : "Pauses the process. It accepts connections but does not respond.";
   if (server.voter === false) return "Its clients move to other servers. The quorum is not affected.";
   if (!ensemble.quorum.held) return `${noQuorum(ensemble)}.`;
   if (!byMajority(ensemble)) return after.lost ? "The quorum is lost." : "There is still a quorum.";
@@ -279,7 +279,7 @@ export function serverWords(method: string, server: Server, ensemble: Ensemble):
   if (method === "server.remove") return removeWords(server, ensemble);
   const after = quorumWithout(server, ensemble, method);
   const words = [after.words];
-  if (method === "server.wipe") words.push(`The process ends, its data is deleted, and it starts again. ${WIPE}`);
+  if (method === "server.wipe") words.push(`The server is stopped, its data is deleted, and it is restarted. ${WIPE}`);
   if (server.role === "leading" && !after.lost) words.push("It leads the ensemble. Clients have to wait until a new leader is elected. All connections are interrupted, but sessions stay alive.");
   else if (server.connections && !after.lost)
     words.push(`Its ${plural(server.connections, "connection")} ${server.connections === 1 ? "moves" : "move"} to other servers. Their sessions stay alive.`);
@@ -294,10 +294,10 @@ export type Said = string | { id: string; name: string };
 /** 'leader', '3rd in line', 'paused' … beside its name. */
 export function placeWords(node: Node): string {
   if (isFrozen(node) || isBereft(node)) return "no session";
-  if (node.state === "dead") return "gone";
+  if (node.state === "dead") return "down";
   if (node.state === "starting") return "starting";
   if (node.leads) return "leader";
-  return node.place ? `${ordinal(node.place)} in line` : node.znode ? "member" : "not in the line";
+  return node.place ? `${ordinal(node.place)} in line` : node.znode ? "member" : "not a candidate";
 }
 
 /** One to three sentences on what the tree says of it. */
@@ -309,7 +309,7 @@ export function situation(node: Node, stage: Stage, now: number): Said[] {
   const said: Said[] = [];
   if (node.state === "paused") said.push(me, " is paused. It cannot send or receive anything. ", ...left(node, stage, now));
   else if (node.state === "silent")
-    said.push(me, node.ended !== undefined ? " has ended, but its session is still alive. " : " no longer answers. ", ...left(node, stage, now));
+    said.push(me, node.ended !== undefined ? " has exited, but its session is still alive. " : " is unresponsive. ", ...left(node, stage, now));
   if (node.leads) {
     const next = stage.next ? name(stage.next) : null;
     const dying = node.state !== "alive";
@@ -318,7 +318,7 @@ export function situation(node: Node, stage: Stage, now: number): Said[] {
       return said;
     }
     said.push(dying ? "According to the tree it still leads. " : "It leads, because its number is the lowest. ");
-    said.push(...(next ? [dying ? "When its znode is deleted, " : "If it fails, ", next, " leads."] : ["Nobody is next in line."]));
+    said.push(...(next ? [dying ? "When its znode is deleted, " : "If it fails, ", next, " leads."] : ["It has no successor."]));
     return said;
   }
   if (!node.place && !node.znode) return [...said, "It is not a candidate, so it cannot lead."];
@@ -335,16 +335,16 @@ export function situation(node: Node, stage: Stage, now: number): Said[] {
 /** Whom it watches; and that it does not watch the one just ahead, where that is so. */
 function watching(node: Node, stage: Stage, ahead: Node | undefined): Said[] {
   const watched = nodesWatchedBy(node, stage);
-  if (!watched.length) return [watchesUnknown(node) ? "It is not known which nodes it watches." : "It watches nobody."];
+  if (!watched.length) return [watchesUnknown(node) ? "It is not known which nodes it watches." : "It watches no other node."];
   const said: Said[] = ["It watches "];
   watched.forEach((one, i) => said.push(i === 0 ? "" : i === watched.length - 1 ? " and " : ", ", { id: one.id, name: one.name }, condition(one)));
-  if (ahead && !watched.includes(ahead)) said.push("; not ", { id: ahead.id, name: ahead.name }, ", which is just ahead");
+  if (ahead && !watched.includes(ahead)) said.push("; not its predecessor, ", { id: ahead.id, name: ahead.name });
   return [...said, "."];
 }
 
 function condition(ahead: Node): string {
   if (ahead.state === "paused") return ", which is paused";
-  if (ahead.state === "silent") return ", which is silent";
+  if (ahead.state === "silent") return ", which is unresponsive";
   return ahead.leads ? ", the leader" : "";
 }
 
@@ -357,7 +357,7 @@ function left(node: Node, stage: Stage, now: number): Said[] {
 }
 
 function obituary(node: Node, me: Said): Said[] {
-  if (isFrozen(node)) return [me, " is paused. Its session has ended and its znodes are gone. It will notice when it is resumed."];
+  if (isFrozen(node)) return [me, " is paused. Its session has expired and its znodes are deleted. It will notice when it is resumed."];
   if (isBereft(node)) {
     const cut = node.link && node.link !== "slow" ? `, ${node.link}` : "";
     const finds = node.elected !== undefined ? "It may still believe that it leads." : cut ? "It will notice when its link works again." : "It will notice when it reaches a server again.";
@@ -365,7 +365,7 @@ function obituary(node: Node, me: Said): Said[] {
   }
   const said: Said[] = [me];
   const cause = node.cause ? ` (${node.cause})` : "";
-  said.push(node.ended !== undefined ? ` ended at ${timeOfDay(node.ended)}${cause}. ` : ` is gone${cause}. `);
+  said.push(node.ended !== undefined ? ` exited at ${timeOfDay(node.ended)}${cause}. ` : ` has left${cause}. `);
   if (node.detected !== undefined)
     said.push(node.detected < 200 ? "Its znodes were deleted at the same time." : `ZooKeeper deleted its znodes ${duration(node.detected)} later.`);
   return said;
@@ -382,15 +382,15 @@ export function testimony(node: Node, stage: Stage): Testimony | null {
   const believesLeads = node.elected !== undefined;
   const leader = node.acknowledges ? (stage.nodes[node.acknowledges]?.name ?? node.acknowledges) : "";
   const parts: string[] = [];
-  if (believesLeads) parts.push(`“I lead”, since ${timeOfDay(node.elected ?? 0)}`);
+  if (believesLeads) parts.push(`“I am the leader”, since ${timeOfDay(node.elected ?? 0)}`);
   else if (leader) parts.push(`“${leader} leads”`);
   if (node.connection === "suspended") parts.push("connection suspended");
   if (node.connection === "lost") parts.push("session lost");
   if (!parts.length) return null;
   let disagrees = "";
-  if (believesLeads && !node.leads) disagrees = stage.leader ? `The tree says that ${stage.nodes[stage.leader]?.name ?? stage.leader} leads.` : "The tree says that nobody leads.";
+  if (believesLeads && !node.leads) disagrees = stage.leader ? `The tree shows that ${stage.nodes[stage.leader]?.name ?? stage.leader} leads.` : "The tree shows no leader.";
   else if (!believesLeads && node.acknowledges && stage.leader && node.acknowledges !== stage.leader && node.id !== stage.leader)
-    disagrees = `The tree says that ${stage.nodes[stage.leader]?.name ?? stage.leader} leads.`;
+    disagrees = `The tree shows that ${stage.nodes[stage.leader]?.name ?? stage.leader} leads.`;
   return { says: parts.join("; "), disagrees };
 }
 

@@ -56,9 +56,9 @@ export function loadsOf(workload: Workload | null, stage: Stage | null): Map<str
     const sum = sums.get(node.id);
     if (node.id === stage.leader) {
       const waiting = workload.waiting ?? 0;
-      loads.set(node.id, { part: waiting / FULL_WAITING, tone: "lead", wordings: [`${waiting} to hand out`, `${waiting} waiting`, `${waiting}`] });
+      loads.set(node.id, { part: waiting / FULL_WAITING, tone: "lead", wordings: [`${waiting} unassigned`, `${waiting} waiting`, `${waiting}`] });
     } else if (sum?.left) {
-      loads.set(node.id, { part: sum.left / FULL, tone: "fail", wordings: [`${sum.left} left behind`, `${sum.left} left`, `${sum.left}`] });
+      loads.set(node.id, { part: sum.left / FULL, tone: "fail", wordings: [`${sum.left} orphaned`, `${sum.left} left`, `${sum.left}`] });
     } else if (sum?.here) {
       const { queue } = sum;
       loads.set(node.id, { part: queue / FULL, tone: "worker", wordings: [`${queue} queued · ${rateWords(sum.rate)}`, `${queue} · ${rateWords(sum.rate)}`, `${queue}`] });
@@ -117,7 +117,7 @@ function barWidth(slots: Slots): number {
 /** The workload in one line, for the heading of the stage. */
 export function workloadLine(workload: Workload): string {
   const { tasks = 0, done = 0, rate = 0, violation_count: violated = 0 } = workload;
-  const wrong = violated ? `; ${count(violated)} lost or done twice` : "";
+  const wrong = violated ? `; ${count(violated)} lost or run twice` : "";
   return `${count(done)} of ${count(tasks)} tasks are done, ${rateWords(rate)}${wrong}.`;
 }
 
@@ -153,7 +153,7 @@ export function nodeText(node: Node, stage: Stage, slots: Slots, now: number, st
   const room = slots.detail === "small" ? 1 : slots.detail === "tiny" ? Math.min(2, slots.lineCount) : slots.lineCount < 4 ? 1 : 2;
   // Where there is room for one line, what is out of the ordinary is said first.
   const chosen = room === 1 && all.length > 1 ? [all.find((one) => one.tone === "fail") ?? all[0]!] : all.slice(0, room);
-  if (room === 1 && isFrozen(node)) chosen[0] = { ...chosen[0]!, wordings: ["paused, session ended", "paused, no session", "paused"] };
+  if (room === 1 && isFrozen(node)) chosen[0] = { ...chosen[0]!, wordings: ["paused, session expired", "paused, no session", "paused"] };
   // A short slot has no room for an age beside the place.
   // In a crowd all places are written alike.
   const crowd = slots.detail === "small" || slots.detail === "tiny";
@@ -229,7 +229,7 @@ export function drawNode(d: NodeDrawing): SVGTemplateResult {
       ${d.chip && node.state !== "dead" ? chip(d.chip, r) : nothing}
     </g>
     ${dead && d.mayDismiss ? svg`<g class="dismiss" role="button" tabindex="0" aria-label=${`Dismiss ${visible(node.name)}`} transform="translate(${r * 0.78} ${-r * 0.78})" @click=${d.dismiss} @keydown=${(event: KeyboardEvent) => press(event, d.dismiss)}>
-      <title>Remove this node from the figure</title><circle class="reach" r="16"></circle><circle r=${Math.min(10, r * 0.4)}></circle><path d=${CROSS}></path></g>` : nothing}
+      <title>Remove this node from the diagram</title><circle class="reach" r="16"></circle><circle r=${Math.min(10, r * 0.4)}></circle><path d=${CROSS}></path></g>` : nothing}
   </g>`;
 }
 

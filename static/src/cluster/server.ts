@@ -160,7 +160,7 @@ function meterFor(ensemble: Ensemble): Meter {
 function quorumWords(ensemble: Ensemble): { strong: string; rest: string } {
   const { quorum } = ensemble;
   const words = visible(quorum.words);
-  if (inOrder(ensemble.servers).length === 1 && quorum.size <= 1 && !quorum.lower_bound) return { strong: "one server", rest: quorum.held ? "no other can take over" : words };
+  if (inOrder(ensemble.servers).length === 1 && quorum.size <= 1 && !quorum.lower_bound) return { strong: "one server", rest: quorum.held ? "no fault tolerance" : words };
   return { strong: isLost(quorum) ? "no quorum:" : "quorum", rest: words };
 }
 

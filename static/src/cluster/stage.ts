@@ -51,10 +51,10 @@ export function arrowWords(stage: Stage, now = 0): string {
   const nodes = Object.values(stage.nodes);
   const arrows = nodes.flatMap((node) => nodesWatchedBy(node, stage).map((watched) => ({ node, watched })));
   const unknown = nodes.some((one) => !one.leads && watchesUnknown(one));
-  if (!arrows.length) return unknown ? "watches not known" : "";
+  if (!arrows.length) return unknown ? "watches unknown" : "";
   const since = stage.listed ? `, as of ${age(now - stage.listed)} ago` : "";
-  if (unknown) return `each arrow is a watch${since}; other watches are not known`;
-  if (arrows.every(({ node, watched }) => node.place !== undefined && watched.place === node.place - 1)) return `each node watches the node ahead of it${since}`;
+  if (unknown) return `each arrow is a watch${since}; other watches are unknown`;
+  if (arrows.every(({ node, watched }) => node.place !== undefined && watched.place === node.place - 1)) return `each node watches its predecessor${since}`;
   if (arrows.every(({ watched }) => watched.id === stage.leader)) return `all nodes watch the leader (herd effect)${since}`;
   return `each arrow is a watch${since}`;
 }
@@ -65,13 +65,13 @@ function lastGone(stage: Stage, kind: Group["kind"], now: number): string {
   if (!gone) return "";
   const { prefix, digits } = seqName(gone.znode!);
   const after = gone.detected !== undefined && gone.detected > 500 ? ` ${duration(gone.detected)} later` : "";
-  return `${visible(gone.name)} is gone: its ${kind === "registry" ? "address" : "znode"} ${digits ? `${prefix}…${digits}` : prefix} went${after || " with its session"}.`;
+  return `${visible(gone.name)} left: its ${kind === "registry" ? "address" : "znode"} ${digits ? `${prefix}…${digits}` : prefix} was deleted${after || " with its session"}.`;
 }
 
 /** A persistent znode is first in line. */
 function unheldWords(path: string, group: Group | undefined): string {
   const { prefix, digits } = seqName(path);
-  return `Nobody ${group?.kind === "lock" ? "holds the lock" : "leads"}: no session has ${digits ? `${prefix}…${digits}` : prefix}, the lowest number.`;
+  return `No ${group?.kind === "lock" ? "lock holder" : "leader"}: no session owns ${digits ? `${prefix}…${digits}` : prefix}, the lowest number.`;
 }
 
 /** What the group on the stage is, in one or two sentences. */
@@ -79,7 +79,7 @@ export function stageWords(stage: Stage, group: Group | undefined, beside = fals
   const path = visible(stage.group ?? "");
   if (!path) return "";
   if (group?.kind === "") return visible(group.why ?? "");
-  if (group?.kind === "membership" || group?.kind === "registry") return lastGone(stage, group.kind, now) || `Members of ${path}. None of them leads.`;
+  if (group?.kind === "membership" || group?.kind === "registry") return lastGone(stage, group.kind, now) || `Members of ${path}. This group has no leader.`;
   if (stage.unheld) return unheldWords(stage.unheld, group);
   const rule = group?.sure === false ? "A lock or an election. The lowest number wins" : group?.kind === "lock" ? "Lowest number holds the lock" : "Lowest number leads";
   const arrows = arrowWords(stage, now);
@@ -106,7 +106,7 @@ export function stageHeading(view: View): TemplateResult {
   const workload = working(view);
   const choice = groups.length > 1 || (stage?.group && !group && groups.length > 0);
   const crowded = Boolean(choice) && view.width < 1700;
-  const note = isAsked(view) ? "" : earlier ? `The figure shows the present, not ${timeOfDay(earlier.at)}.` : workload ? workloadLine(workload) : stage ? stageWords(stage, group, failover !== null, view.now) : "";
+  const note = isAsked(view) ? "" : earlier ? `The diagram shows the current state, not ${timeOfDay(earlier.at)}.` : workload ? workloadLine(workload) : stage ? stageWords(stage, group, failover !== null, view.now) : "";
   return html`<header class="stage-head">
     <h2>The application</h2>
     ${note ? html`<p class="stage-note ${earlier ? "of-now" : ""}"><bdi>${note}</bdi></p>` : nothing}
@@ -141,9 +141,9 @@ function chooser(view: View, stage: Stage, groups: Group[]): TemplateResult {
   const chosen = (event: Event): void => view.send({ want: "group", path: (event.target as HTMLSelectElement).value });
   const shown = stage.group ?? "";
   const paths = groups.map((one) => one.path);
-  return html`<label class="stage-group"><span class="sr">Group in the figure</span>
+  return html`<label class="stage-group"><span class="sr">Group shown in the diagram</span>
     <select @change=${chosen}>
-      ${groups.some((one) => one.path === shown) ? nothing : html`<option value=${shown} .selected=${true}>${visible(shown).slice(0, 60)} (gone)</option>`}
+      ${groups.some((one) => one.path === shown) ? nothing : html`<option value=${shown} .selected=${true}>${visible(shown).slice(0, 60)} (removed)</option>`}
       ${groups.map((one) => html`<option value=${one.path} title=${visible(one.path)} .selected=${one.path === shown}>${brief(one.path, PATH, paths)} (${groupWord(one)})</option>`)}
     </select></label>`;
 }
@@ -154,7 +154,7 @@ function failoverBar(failover: Failover, brief: boolean): TemplateResult | typeo
   if (detect === undefined || elect === undefined) return nothing;
   const whole = Math.max(1, detect + elect);
   const chosen = Math.max(2, (elect / whole) * 96);
-  const cause = way === "ended" ? "session ended" : way ? `leader ${way}` : "";
+  const cause = way === "ended" ? "session expired" : way ? `leader ${way}` : "";
   const says = `Last failover, ${timeOfDay(failover.at)}: ${cause || "leader lost"}. It took ${duration(whole)}: ${duration(detect)} until its znode was deleted, ${duration(elect)} to elect a new leader`;
   const name = brief ? cause || "failover" : `Last failover, ${timeOfDay(failover.at)}${cause && `, ${cause}`}`;
   return html`<p class="failover" title=${says}>
@@ -354,7 +354,7 @@ function ringNote(nodes: Node[], lay: StageLayout): unknown {
 function empty(view: View, lay: StageLayout): unknown {
   const lab = view.status?.lab === true;
   const lines = !view.stage
-    ? ["The nodes are not known yet."]
+    ? ["The nodes have not been loaded yet."]
     : lab || view.stage.group
       ? [lab ? "No nodes. Add one." : "This group has no members now."]
       : ["No election or membership found yet.", "Zooscope looks for sequential ephemeral znodes: the course’s election,", "kazoo’s locks and parties, and Curator’s recipes."];
@@ -389,13 +389,13 @@ function strip(view: View, lay: StageLayout, places: Stand[]): unknown {
 /** What is to be said of the ensemble, in wordings from long to short. */
 export function ensembleNotes(ensemble: Ensemble): string[] {
   const leader = visible(ensemble.leader ?? "");
-  if (ensemble.answered === false) return ["No ZooKeeper server has answered yet."];
+  if (ensemble.answered === false) return ["No ZooKeeper server has responded yet."];
   if (Object.keys(ensemble.servers).length === 1 && !ensemble.quorum.lower_bound)
     return [`has only one server. ${leader ? "If it stops, nothing" : "Nothing"} can be read or written${leader ? "" : " until it runs again"}.`, "has only one server."];
-  if (ensemble.quorum.unsure) return ["may have a leader: too few servers answer Zooscope to tell.", "may have a leader."];
+  if (ensemble.quorum.unsure) return ["may have a leader: too few servers are reachable to confirm it.", "may have a leader."];
   if (!ensemble.quorum.held && ensemble.quorum.up >= ensemble.quorum.needs) return ["has no leader. Nothing can be written until one is elected.", "has no leader."];
   if (!ensemble.quorum.held) return ["cannot elect a leader, because too few servers are up.", "has no leader."];
-  if (!leader) return ["has a leader, but Zooscope cannot tell which server it is.", "has a leader."];
+  if (!leader) return ["has a leader, but Zooscope cannot identify it.", "has a leader."];
   return [
     `elected its own leader, server ${leader}, in a separate election. All writes go through it.`,
     `elected its own leader, server ${leader}, in a separate election.`,

@@ -35,7 +35,7 @@ export function platesFor(writes: readonly Write[], nodes: Readonly<Record<strin
   });
 }
 
-const RULE = ["is outside ZooKeeper. It refuses each token that is lower than one that it has accepted.", "refuses each token that is lower than one that it has accepted.", "refuses lower tokens.", ""];
+const RULE = ["is outside ZooKeeper. It rejects any fencing token lower than the highest it has accepted.", "rejects any fencing token lower than the highest it has accepted.", "rejects stale tokens.", ""];
 
 /** Its rule is told only with a refusal. Before that, the class may be asked about it. */
 export function drawStorage(plates: readonly Plate[], title: number, width: number): SVGTemplateResult {

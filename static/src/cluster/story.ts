@@ -26,8 +26,8 @@ export function gravesButton(view: View): TemplateResult | typeof nothing {
   const ids = view.may.has("node.dismiss") && !listsSystems(view) ? gravesOf(view.stage?.nodes ?? {}) : [];
   if (ids.length < 2) return nothing;
   const busy = ids.some((id) => view.busy.has(`node.dismiss ${id}`));
-  return html`<button class="story-graves" title="Removes ended nodes from the figure, for everyone" ?disabled=${view.liveness.held} aria-busy=${busy}
-    @click=${() => busy || view.send({ want: "dismiss", ids })}>Dismiss all ${ids.length} that ended</button>`;
+  return html`<button class="story-graves" title="Removes exited nodes from the diagram for all users" ?disabled=${view.liveness.held} aria-busy=${busy}
+    @click=${() => busy || view.send({ want: "dismiss", ids })}>Dismiss ${ids.length} exited nodes</button>`;
 }
 
 /** One after the other; the first that is refused is told, and the rest stay. Tells which are gone. */
@@ -110,8 +110,8 @@ export function withItsStory<Shown extends View>(view: Shown): Shown {
 
 function quiet(view: View): string {
   if (!view.status || view.status.state === "connecting") return "Waiting for ZooKeeper.";
-  if (view.stage?.group && view.stage.group !== view.stage.followed) return `Nothing is known to have happened in ${visible(view.stage.group)} lately.`;
-  return `Watching ${view.status.cluster}. Nothing has happened yet.`;
+  if (view.stage?.group && view.stage.group !== view.stage.followed) return `No recent events in ${visible(view.stage.group)}.`;
+  return `Watching ${view.status.cluster}. No events yet.`;
 }
 
 /** The sentence in runs that are not broken: a numeral stays with the word before it, punctuation with what it follows. */

@@ -11,11 +11,11 @@ import { disc, systemKind, memberName, saying, type Seat, seatsOf, stateGlyph, s
 const MEMBERS = 40;
 const FAILOVERS = 8;
 
-const MISSED = "There are too many systems to show them all. This one is left out, or gone.";
+const MISSED = "This application was removed, or is omitted because the list is too large.";
 
 export function systemPane(view: View, path: string): TemplateResult {
   const group = view.groups?.groups[path];
-  if (!group) return html`<h2 class="title">${visible(path)}</h2><p class="why">${view.groups ? (view.groups.more ? MISSED : "There is no such system now.") : "No data yet."}</p>`;
+  if (!group) return html`<h2 class="title">${visible(path)}</h2><p class="why">${view.groups ? (view.groups.more ? MISSED : "This application no longer exists.") : "No data yet."}</p>`;
   const led = view.groups?.led?.[path] ?? [];
   const now = led.at(-1);
   const next = group.members.find((one) => group.next && one.path === group.next);
@@ -25,15 +25,15 @@ export function systemPane(view: View, path: string): TemplateResult {
     <h2 class="title">${stateGlyph(view, group)}${visible(systemName(group))} <span>${systemKind(group)}</span></h2>
     <p class="why">${saying(group)}</p>
     <dl class="facts">
-      ${since ? html`<dt>${since.leader ? "Leads since" : "Nobody since"}</dt><dd>${moment(since.since, view.now)}${since.found ? " or earlier" : `, ${age(view.now - since.since)}`}</dd>` : nothing}
-      ${next ? html`<dt>Next</dt><dd>${narrow(memberName(next))}</dd>` : nothing}
+      ${since ? html`<dt>${since.leader ? "Leader since" : "No leader since"}</dt><dd>${moment(since.since, view.now)}${since.found ? " or earlier" : `, ${age(view.now - since.since)}`}</dd>` : nothing}
+      ${next ? html`<dt>Successor</dt><dd>${narrow(memberName(next))}</dd>` : nothing}
       <dt>Znode</dt><dd><button class="li" @click=${show}>${znodePath(path)}</button></dd>
     </dl>
     ${members(view, group)}
     ${failovers(led, view.now)}
     ${group.kind ? nothing : unknown(group)}
     ${group.kind && group.members.length
-      ? html`<button class="btn-line" title="Its members, their sessions and watches, and the servers (p)" @click=${() => view.send({ want: "present" })}>${icon("i-screen")}Show its figure</button>`
+      ? html`<button class="btn-line" title="Show its members, sessions, watches and servers (p)" @click=${() => view.send({ want: "present" })}>${icon("i-screen")}Show diagram</button>`
       : nothing}
   </div>`;
 }
@@ -42,13 +42,13 @@ function members(view: View, group: Group): TemplateResult {
   const seats = seatsOf(group);
   // In a line the order says who is next; elsewhere who leads is looked for first, and then who is missing.
   const listed = group.line ? seats : [...seats].sort((a, b) => Number(b.leads) - Number(a.leads) || Number(!b.member) - Number(!a.member));
-  return html`<h3 class="part">${plural(group.members.length, "member")}${group.away?.length ? `, ${count(group.away.length)} away` : nothing}</h3>
+  return html`<h3 class="part">${plural(group.members.length, "member")}${group.away?.length ? `, ${count(group.away.length)} missing` : nothing}</h3>
     <ul class="seats">${listed.slice(0, MEMBERS).map((one) => html`<li>${one.member ? row(view, group, one, one.member) : missing(group, one)}</li>`)}</ul>
     ${listed.length > MEMBERS ? html`<p class="aside">and ${count(listed.length - MEMBERS)} more</p>` : nothing}`;
 }
 
 function row(view: View, group: Group, seat: Seat, member: Member): TemplateResult {
-  const role = seat.leads ? visible(group.role || "leader") : member.path === group.next ? "next in line" : member.session ? "" : "no session holds it";
+  const role = seat.leads ? visible(group.role || "leader") : member.path === group.next ? "next in line" : member.session ? "" : "persistent znode";
   const note = visible(member.note ?? "");
   const words = [note.includes(role) ? "" : role, note].filter(Boolean).join(", ");
   const what = member.session ? ({ kind: "node", id: member.session } as const) : ({ kind: "znode", path: member.path } as const);
@@ -57,7 +57,7 @@ function row(view: View, group: Group, seat: Seat, member: Member): TemplateResu
 
 function missing(group: Group, seat: Seat): TemplateResult {
   const since = group.away?.find(({ name }) => name === seat.name)?.since;
-  return html`<div>${disc(seat)}<span><b>${visible(seat.name)}</b> <small class="bad">${since === undefined ? "away" : `away since ${timeOfDay(since)}`}</small></span></div>`;
+  return html`<div>${disc(seat)}<span><b>${visible(seat.name)}</b> <small class="bad">${since === undefined ? "missing" : `missing since ${timeOfDay(since)}`}</small></span></div>`;
 }
 
 /** A change of leader. `timing` is missing if Zooscope did not observe all of it. */
@@ -100,7 +100,7 @@ function failovers(led: readonly Leadership[], now: number): TemplateResult | ty
     ${found.length
       ? html`<ul class="failovers">${found.slice(0, FAILOVERS).map(({ at, before, after, timing }) => html`<li><time>${timeOfDay(at)}</time><span>${before === after ? html`<b>${narrow(after)}</b> again` : html`${narrow(before, [after])} to <b>${narrow(after, [before])}</b>`}<small>${formatTiming(timing)}</small></span></li>`)}</ul>
         ${found.length > FAILOVERS ? html`<p class="aside">and ${count(found.length - FAILOVERS)} more in the last 24 hours</p>` : nothing}`
-      : html`<p class="aside">No failover since ${moment(led[0]!.since, now)}. What was before is not known.</p>`}`;
+      : html`<p class="aside">No failover since ${moment(led[0]!.since, now)}. There is no earlier data.</p>`}`;
 }
 
 /** A declaration to begin with, in Python: names that begin alike are its members. */
@@ -111,10 +111,10 @@ export function declaration(group: Group): string {
   alike = alike.replace(/\d+$/, "");
   const parent = nameOf(group.path);
   const mark = alike.length < 3 && /^[\w-]+$/.test(parent) ? `${parent}/.+` : `${alike}.+`;
-  return `from zkbridge.systems.declaring import System\n\nMINE = System("My system", "${mark}", "membership")`;
+  return `from zkbridge.systems.declaring import System\n\nMINE = System("My application", "${mark}", "membership")`;
 }
 
-const unknown = (group: Group): TemplateResult => html`<h3 class="part">Describe it</h3>
-  <p class="aside">Zooscope does not know this layout, so it does not say who leads. A few lines of Python tell it:</p>
-  <pre class="declaration" tabindex="0" aria-label="Declaration to begin with">${declaration(group)}</pre>
-  <p class="aside"><code>docs/guide/applications.md</code> says where to put them, and how to tell members’ names and who leads.</p>`;
+const unknown = (group: Group): TemplateResult => html`<h3 class="part">Declare this application</h3>
+  <p class="aside">Zooscope does not recognize this layout, so it cannot identify a leader. You can declare it in a few lines of Python:</p>
+  <pre class="declaration" tabindex="0" aria-label="Declaration template">${declaration(group)}</pre>
+  <p class="aside">See <code>docs/guide/applications.md</code> for how to install a declaration and report member names and the leader.</p>`;

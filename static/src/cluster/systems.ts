@@ -96,10 +96,10 @@ const isNow = ({ liveness: { word } }: View): boolean => word === "LIVE" || word
 // Parts of a row that the column of one system uses too.
 
 const STATES: Record<State, [glyph: string, words: string]> = {
-  ok: ["s-ok", "ok"],
+  ok: ["s-ok", "healthy"],
   attention: ["s-warn", "needs attention"],
-  broken: ["s-bad", "broken"],
-  unknown: ["s-unknown", "not known"],
+  broken: ["s-bad", "critical"],
+  unknown: ["s-unknown", "unknown"],
 };
 
 /** Its state as shape and colour. What is not of now is not known. */
@@ -130,7 +130,7 @@ const CROWN = html`<svg class="crown" aria-hidden="true"><use href="#i-crown"></
 
 export function disc({ name, numeral, leads, member }: Seat, nameless = false): TemplateResult {
   const state = leads ? "leads" : !member ? "away" : !member.session ? "unheld" : nameless ? "nameless" : "";
-  return html`<span class="seat ${state}" title="${visible(name)}${member ? "" : " is away"}">${leads ? CROWN : nothing}${numeral}</span>`;
+  return html`<span class="seat ${state}" title="${visible(name)}${member ? "" : " is missing"}">${leads ? CROWN : nothing}${numeral}</span>`;
 }
 
 /** So many stand side by side. Of more, those that matter most do, and the others are counted. */
@@ -179,22 +179,22 @@ function ribbon(group: Group, led: readonly Leadership[], now: number, hours: nu
   // Where little is known, there is room for the name before it.
   const outside = newest?.leader && newest.until === undefined && 100 - place(newest.since) < NAMED && first > 50;
   return html`<span class="led" role="img" aria-label=${ledWords(shown)}>
-    ${first > 0 ? html`<i class="not-known" title="Not known: Zooscope did not watch then" style=${styles({ width: `${first}%` })}></i>` : nothing}
+    ${first > 0 ? html`<i class="not-known" title="No data for this period" style=${styles({ width: `${first}%` })}></i>` : nothing}
     ${outside ? html`<i class="outside" style=${styles({ right: `${100 - first}%` })}>${narrow(newest.leader)}</i>` : nothing}
     ${shown.map((one) => {
       const left = place(one.since);
       const width = place(one.until ?? now) - left;
       // What lasts ends at now, and can be seen however short it is.
       const at = one.until === undefined ? { left: `min(${left}%, 100% - 5px)`, right: "0" } : { left: `${left}%`, width: `${width}%` };
-      const title = `${one.leader ? visible(one.leader) : "Nobody"}, ${timeOfDay(one.since)} to ${one.until === undefined ? "now" : timeOfDay(one.until)}`;
+      const title = `${one.leader ? visible(one.leader) : "No leader"}, ${timeOfDay(one.since)} to ${one.until === undefined ? "now" : timeOfDay(one.until)}`;
       return html`<i class=${one.leader ? (one.until === undefined ? "leads" : "") : "nobody"} title=${title} style=${styles(at)}>${one.leader && width >= NAMED ? narrow(one.leader) : nothing}</i>`;
     })}
   </span>`;
 }
 
 function ledWords(led: readonly Leadership[]): string {
-  if (!led.length) return "Who led is not known";
-  return [...led].reverse().slice(0, 4).map(({ leader, since }) => `${leader ? visible(leader) : "nobody"} since ${timeOfDay(since)}`).join(", before that ");
+  if (!led.length) return "No leader history";
+  return [...led].reverse().slice(0, 4).map(({ leader, since }) => `${leader ? visible(leader) : "no leader"} since ${timeOfDay(since)}`).join(", before that ");
 }
 
 // The panel.
@@ -267,7 +267,7 @@ function draw(view: View, state: Listed): TemplateResult {
     <section class="what-changes" aria-label="Changes">
       ${groups.length
         ? html`<button class="fold" aria-expanded=${changes} @click=${turn}>${icon(changes ? "i-down" : "i-right")}<h2>Changes</h2></button>`
-        : html`<header><h2>What changes here</h2><p>${formatEmptyState(view)}</p></header>`}
+        : html`<header><h2>Changes</h2><p>${formatEmptyState(view)}</p></header>`}
       ${changes ? html`<div class="changes-frame">${drawLog(view, state.log, Math.max(260, view.height))}</div>` : nothing}
     </section>`;
 }
@@ -285,31 +285,31 @@ function list(view: View, state: Listed, groups: readonly Group[]): TemplateResu
   };
   const hours = hoursOf(view.groups?.led ?? {}, view.now);
   const first = rows.find((row) => "group" in row && row.group.path === view.group) ?? rows[0];
-  return html`<section aria-label="What runs here">
+  return html`<section aria-label="Applications">
     <header>
-      <h2>What runs here</h2>
+      <h2>Applications</h2>
       <p>${headWords(view, groups)}</p>
-      ${groups.length > AT_A_GLANCE ? html`<label class="find-system">${icon("i-search")}<input type="search" placeholder="Find a system" aria-label="Find a system" .value=${live(state.search)} @input=${type} /></label>` : nothing}
-      <p class="led-title">who led, last ${hours === 1 ? "hour" : `${hours} hours`}</p>
+      ${groups.length > AT_A_GLANCE ? html`<label class="find-system">${icon("i-search")}<input type="search" placeholder="Filter applications" aria-label="Filter applications" .value=${live(state.search)} @input=${type} /></label>` : nothing}
+      <p class="led-title">Leader, last ${hours === 1 ? "hour" : `${hours} hours`}</p>
     </header>
     <ul class=${rows.length > AT_A_GLANCE ? "dense" : ""} @keydown=${walk} @focusin=${state.use} @pointermove=${state.use} @pointerdown=${state.use}>
-      ${repeat(rows, keyOf, (row) => ("group" in row ? system(view, row.group, names, hours, row === first) : "many" in row ? many(view, state, row, row === first) : html`<li class="system-gone">${narrow(row.gone)} is gone.</li>`))}
+      ${repeat(rows, keyOf, (row) => ("group" in row ? system(view, row.group, names, hours, row === first) : "many" in row ? many(view, state, row, row === first) : html`<li class="system-gone">${narrow(row.gone)} was removed.</li>`))}
     </ul>
-    ${found.length > rows.length ? html`<p class="none-found">There are ${count(found.length - rows.length)} more. Search for those that you need.</p>` : nothing}
-    ${view.groups?.more ? html`<p class="none-found">${count(view.groups.more)} more are left out, because there are too many to show. Those that need attention come first.</p>` : nothing}
-    ${rows.length ? nothing : html`<p class="none-found">No system has “${visible(state.search.trim())}” in its name, path or members.</p>`}
+    ${found.length > rows.length ? html`<p class="none-found">${count(found.length - rows.length)} more are not shown. Use the filter to find them.</p>` : nothing}
+    ${view.groups?.more ? html`<p class="none-found">${count(view.groups.more)} more are omitted because the list is too large. Applications that need attention are listed first.</p>` : nothing}
+    ${rows.length ? nothing : html`<p class="none-found">No application has “${visible(state.search.trim())}” in its name, path or members.</p>`}
   </section>`;
 }
 
-/** '9 systems, 2 need attention.' */
+/** '9 applications, 2 need attention.' */
 export function headWords(view: View, groups: readonly Group[]): string {
   const known = groups.filter(({ kind }) => kind);
   const more = view.groups?.more;
-  const said = more ? `The first ${plural(known.length, "system")}` : plural(known.length, "system");
+  const said = more ? `The first ${plural(known.length, "application")}` : plural(known.length, "application");
   if (!isNow(view)) return `${said}, as of ${timeOfDay(view.liveness.since)}.`;
   const wrong = known.filter((group) => !calm(group)).length;
-  if (wrong) return `${said}, ${known.length === 1 ? "and it" : wrong} ${wrong === 1 ? "needs" : "need"} attention.`;
-  return !more && known.length && known.every((group) => stateOf(group) === "ok") ? `${said}, ${known.length === 1 ? "and it is" : "all"} well.` : `${said}.`;
+  if (wrong) return `${said}, ${wrong} ${wrong === 1 ? "needs" : "need"} attention.`;
+  return !more && known.length && known.every((group) => stateOf(group) === "ok") ? `${said}, ${known.length === 1 ? "" : "all "}healthy.` : `${said}.`;
 }
 
 function system(view: View, group: Group, names: readonly string[], hours: number, reachable: boolean): TemplateResult {
@@ -322,12 +322,12 @@ function system(view: View, group: Group, names: readonly string[], hours: numbe
     ${stateGlyph(view, group)}
     <span class="who" title=${visible(group.path)}><b>${narrow(systemName(group), names)}</b><small>${systemKind(group)}</small></span>
     ${discs(group)}
-    <span class="says">${saying(group)}${group.kind ? nothing : html` <u>Describe it</u>`}</span>
+    <span class="says">${saying(group)}${group.kind ? nothing : html` <u>Declare it</u>`}</span>
     ${ribbon(group, view.groups?.led?.[group.path] ?? [], view.now, hours)}
   </a></li>`;
 }
 
-export const systemKind = (group: Group): string => (group.kind ? `${group.sure === false ? "perhaps " : ""}${visible(group.layout)}` : "not a known system");
+export const systemKind = (group: Group): string => (group.kind ? `${group.sure === false ? "possibly " : ""}${visible(group.layout)}` : "unrecognized layout");
 
 function many(view: View, state: Listed, { kind, many, open }: Extract<Row, { many: readonly Group[] }>, reachable: boolean): TemplateResult {
   const turn = (): void => {
@@ -337,9 +337,9 @@ function many(view: View, state: Listed, { kind, many, open }: Extract<Row, { ma
   const members = many.reduce((sum, group) => sum + group.members.length, 0);
   return html`<li><button class="system many" tabindex=${reachable ? 0 : -1} aria-expanded=${open} @click=${turn}>
     ${icon(open ? "i-down" : "i-right")}
-    <span class="who"><b>${visible(kind) || "Unknown systems"}</b><small>${count(many.length)} of them</small></span>
+    <span class="who"><b>${visible(kind) || "Unrecognized layouts"}</b><small>${count(many.length)} instances</small></span>
     <span class="discs"></span>
-    <span class="says">${plural(members, "member")} in all. ${many.every((group) => stateOf(group) === "ok") ? "None of them needs attention." : nothing}</span>
+    <span class="says">${plural(members, "member")} in total. ${many.every((group) => stateOf(group) === "ok") ? "All are healthy." : nothing}</span>
   </button></li>`;
 }
 
@@ -376,9 +376,9 @@ function ensembleLine(view: View, ensemble: Ensemble): TemplateResult {
   const latency = leader?.recent ?? leader?.latency ?? 0;
   const alone = ensemble.answered === false || ensemble.quorum.size <= 1;
   return html`<div class="ensemble-foot"><a class="ensemble-line ${view.liveness.held ? "of-then" : isLost(ensemble.quorum) ? "lost" : ""}" href=${at("/servers")} @click=${open}>
-    <h2>The ensemble</h2>
+    <h2>Ensemble</h2>
     <span class="squares" aria-hidden="true">${servers.slice(0, 9).map((server) => html`<s class="is-${server.role}" title="server ${visible(server.id)}: ${roleWord(server, ROLE_WORDS)}">${visible(server.id).slice(0, 3)}</s>`)}</span>
-    <p>${view.liveness.held ? `As of ${timeOfDay(view.now)}: ` : nothing}${alone ? html`<b>${ensembleNotes(ensemble)[0]!.replace(/^has /, "Has ")}</b>` : html`<b>${quorumLine(ensemble)}</b> ${leader ? `Server ${visible(leader.id)} leads${latency < 0.1 ? "" : `, ${duration(latency)} a request${leader.recent === undefined ? " (lifetime average)" : ""}`}.` : nothing}`}
+    <p>${view.liveness.held ? `As of ${timeOfDay(view.now)}: ` : nothing}${alone ? html`<b>${ensembleNotes(ensemble)[0]!.replace(/^has /, "Has ")}</b>` : html`<b>${quorumLine(ensemble)}</b> ${leader ? `Server ${visible(leader.id)} leads${latency < 0.1 ? "" : `, ${duration(latency)} per request${leader.recent === undefined ? " (lifetime average)" : ""}`}.` : nothing}`}
       ${alerts.length ? html`<b class="bad">${plural(alerts.length, "alert")}: ${visible(alerts[0]!.words)}</b>` : nothing}</p>
   </a></div>`;
 }

@@ -85,8 +85,8 @@ function draw(view: View, size: Size, state: TimelineState): unknown {
     if (view.recording) view.send({ want: "moment", at, after: true });
   };
   return html`
-    ${view.present ? nothing : html`<div class="timeline-modes" role="group" aria-label="View of the events">
-      <button aria-pressed=${!state.table} @click=${() => state.show(false, view)}>Lanes</button><button aria-pressed=${state.table} @click=${() => state.show(true, view)}>Log</button>
+    ${view.present ? nothing : html`<div class="timeline-modes" role="group" aria-label="Event view">
+      <button aria-pressed=${!state.table} @click=${() => state.show(false, view)}>Timeline</button><button aria-pressed=${state.table} @click=${() => state.show(true, view)}>Log</button>
     </div>`}
     ${state.table && !view.present
       ? html`<div class="log-frame ${tall > 200 ? "tall" : ""}">${drawLog(view, state.log, 320)}</div>`
@@ -110,7 +110,7 @@ function draw(view: View, size: Size, state: TimelineState): unknown {
 /** Before the first event that is shown, there were others. */
 function cut(view: View, { cut, moments }: Timeline): TemplateResult {
   const first = Math.min(...Object.values(moments).map(({ at }) => at));
-  return html`<p class="timeline-cut">${cut} older events are not shown. ${view.recording ? momentLink(view, first, "Go back to them", true) : nothing}</p>`;
+  return html`<p class="timeline-cut">${cut} older events are not shown. ${view.recording ? momentLink(view, first, "Time travel to them", true) : nothing}</p>`;
 }
 
 /** The strut asks for the height of all lanes; what there is of it is measured, and known at the next drawing. */

@@ -31,7 +31,7 @@ export function drawAxis(scale: Scale, width: number, live: boolean): SVGTemplat
   });
   return svg`
     ${axisTicks(scale, narrow ? 64 : 72).filter((tick) => tick.x < edgeFrom - 32 && captions.every((caption) => Math.abs(tick.x - caption.x) > caption.half + 34)).map((tick) => svg`<text class="tick-words" x=${round(tick.x)} y="17">${timeOfDay(tick.at)}</text><path class="axis-tick" d="M${round(tick.x)} 22v5"></path>`)}
-    ${captions.map(({ one, text, x }) => svg`<text class="stretch-words" x=${round(x)} y="16">${text}<title>Drawn wider than the time around it, to show what came first.</title></text><path class="bracket" d="M${round(one.from)} 21v8M${round(one.from)} 25H${round(one.to)}M${round(one.to)} 21v8"></path>`)}
+    ${captions.map(({ one, text, x }) => svg`<text class="stretch-words" x=${round(x)} y="16">${text}<title>This interval is magnified to show the order of events.</title></text><path class="bracket" d="M${round(one.from)} 21v8M${round(one.from)} 25H${round(one.to)}M${round(one.to)} 21v8"></path>`)}
     <text class="edge-words" x=${width} y="17">${edge}</text>`;
 }
 

@@ -222,7 +222,7 @@ export function foldedWords(folded: readonly Lane[], timeline: Timeline, window:
   const names = folded.slice(0, 4).map((lane) => visible(lane.name));
   const more = folded.length - names.length;
   const list = more ? `${names.join(", ")} and ${more} more` : names.length > 1 ? `${names.slice(0, -1).join(", ")} and ${names.at(-1)}` : names[0];
-  return `${folded.length} that ${folded.length === 1 ? (over ? "has ended" : "was not there then") : over ? "have ended" : "were not there then"}: ${list}`;
+  return `${folded.length} ${over ? "exited" : "not running at that time"}: ${list}`;
 }
 
 // Places labels so that none covers another label or a mark. The most important ones are placed first. Pure.
@@ -413,7 +413,7 @@ function spanLabels(timeline: Timeline, window: Window, pieces: readonly Piece[]
     const label = (text: string, mark: number, weight: number, tone: string): Label[] => [
       { id: `span ${piece.id}`, y: piece.y, x: piece.from, mark, weight, side: "right", bold: true, tone, wordings: fits([text], true).filter((one) => one.width + mark + 10 < piece.to - piece.from) },
     ];
-    if (piece.kind === "silent") return label(`silent ${duration(end - start)}`, 10, 5.2, "fail");
+    if (piece.kind === "silent") return label(`no heartbeat ${duration(end - start)}`, 10, 5.2, "fail");
     if (piece.kind === "paused") return label(duration(end - start), 10, 5.2, "fail");
     return piece.kind === "leading" && piece.opensBefore ? label(piece.endsAfter ? "leads" : "led", 6, 5.1, "") : [];
   });

@@ -75,7 +75,7 @@ function remaining(node: Node, now: number): string[] {
   return [...(node.timeout ? [`${seconds} left of ${duration(node.timeout)}`] : []), `${seconds} left`, seconds];
 }
 
-const KINDS: Record<Group["kind"], string> = { "": "ephemerals", election: "election", lock: "lock", membership: "group", registry: "registry" };
+const KINDS: Record<Group["kind"], string> = { "": "ephemeral znodes", election: "election", lock: "lock", membership: "group", registry: "registry" };
 
 /** What a group is, in a word or by the name of its system. */
 export function groupWord(group: Group): string {
@@ -91,43 +91,43 @@ function leaderWord(stage: Stage): string {
 export function nodeLines(node: Node, stage: Stage, now: number): Line[] {
   const line = (tone: Tone, ...wordings: string[]): Line => ({ wordings, tone });
   const cause = visible(node.cause ?? "");
-  if (isFrozen(node)) return [line("fail", "paused"), line("fail", "session ended", "no session")];
-  if (isBereft(node)) return [line("fail", ...(node.link && node.link !== "slow" ? [`lives, ${node.link}`, node.link] : ["lives, no session", "no session"])), node.elected === undefined ? line("fail", "session ended", "ended") : line("lead", "says “I lead”", "“I lead”")];
+  if (isFrozen(node)) return [line("fail", "paused"), line("fail", "session expired", "no session")];
+  if (isBereft(node)) return [line("fail", ...(node.link && node.link !== "slow" ? [`running, ${node.link}`, node.link] : ["running, no session", "no session"])), node.elected === undefined ? line("fail", "session expired", "expired") : line("lead", "claims to lead", "“I lead”")];
   if (node.state === "dead") {
     const when = node.ended ?? node.since;
-    const lines = [line("strong", `${cause || "gone"} at ${timeOfDay(when)}`, cause || "gone", "gone")];
+    const lines = [line("strong", `${cause || "down"} at ${timeOfDay(when)}`, cause || "down", "down")];
     if (node.detected !== undefined) lines.push(line("plain", `detected after ${duration(node.detected)}`, `after ${duration(node.detected)}`, duration(node.detected)));
     return lines;
   }
-  if (node.state === "unheld") return [line("fail", "persistent", "stays"), ...placeLines(node, now, false)];
+  if (node.state === "unheld") return [line("fail", "persistent", "persists"), ...placeLines(node, now, false)];
   if (node.state === "starting") return [line("new", "starting"), line("plain", "no session yet", "no session", "")];
   const dying = remaining(node, now);
   if (node.state === "paused" || node.state === "silent") {
-    const word = node.state === "paused" ? "paused" : cause || "silent";
+    const word = node.state === "paused" ? "paused" : cause || "unresponsive";
     const first = node.leads ? line("fail", `${leaderWord(stage)}, ${word}`, word) : line("fail", word);
-    if (stage.leaderless) return [first, line("fail", "no quorum: session stands", "session stands", "stands")];
+    if (stage.leaderless) return [first, line("fail", "no quorum: cannot expire", "cannot expire", "on hold")];
     return dying.length ? [first, line("fail", ...dying)] : [first];
   }
   if (node.connection === "lost") return [line("fail", "session lost", "lost"), ...(node.link ? [line("fail", node.link)] : [])];
   if (node.connection === "suspended") return [line("fail", ...(node.link && node.link !== "slow" ? [node.link] : ["connection lost", "conn. lost", "lost"])), ...(node.leads ? [line("lead", leaderWord(stage))] : placeLines(node, now))];
   if (node.link && !node.leads) return [line("fail", node.link === "slow" ? "slow link" : node.link, node.link), ...placeLines(node, now)];
-  if (node.wrong) return [...(node.leads ? [line("lead", leaderWord(stage))] : placeLines(node, now, false)), line("fail", "makes a mistake", "mistake")];
+  if (node.wrong) return [...(node.leads ? [line("lead", leaderWord(stage))] : placeLines(node, now, false)), line("fail", "election bug", "bug")];
   if (node.leads) {
     if (node.link) return [line("lead", leaderWord(stage)), line("fail", node.link === "slow" ? "slow link" : node.link, node.link)];
     const unaware = node.lab && node.elected === undefined;
     // How long a leader that was found leading has led is not known.
     const since = node.leads_since;
     const known = since === undefined ? [] : [line("plain", `for ${age(now - since)}`, age(now - since))];
-    return [line("lead", leaderWord(stage)), ...(unaware ? [line("fail", "does not know yet", "unaware")] : known)];
+    return [line("lead", leaderWord(stage)), ...(unaware ? [line("fail", "not notified yet", "unaware")] : known)];
   }
-  if (node.acknowledges === node.id && stage.leader && stage.leader !== node.id) return [line("fail", "still says it leads", "says it leads"), ...placeLines(node, now)];
+  if (node.acknowledges === node.id && stage.leader && stage.leader !== node.id) return [line("fail", "still claims to lead", "claims to lead"), ...placeLines(node, now)];
   if (isNew(node, now)) return [line("new", "just joined", "new"), ...placeLines(node, now, false)];
   return placeLines(node, now);
 }
 
 function placeLines(node: Node, now: number, withAge = true): Line[] {
   const since = withAge && node.joined !== undefined ? age(now - node.joined) : "";
-  const where = node.place !== undefined ? `${ordinal(node.place)} in line` : node.znode ? "member" : "not in line";
+  const where = node.place !== undefined ? `${ordinal(node.place)} in line` : node.znode ? "member" : "not a candidate";
   const short = node.place !== undefined ? [ordinal(node.place)] : [];
   return [{ wordings: [...(since ? [`${where} · ${since}`] : []), where, ...short], tone: "plain" }];
 }
@@ -148,14 +148,14 @@ export function nodeAria(node: Node, stage: Stage, ensemble: Ensemble | null, no
   if (node.znode) parts.push(`znode ${visible(node.znode)}`);
   const watched = nodesWatchedBy(node, stage);
   if (watched.length) parts.push(`watches ${listed(watched.map((one) => visible(one.name)))}`);
-  else if (watchesUnknown(node)) parts.push("watches not known");
+  else if (watchesUnknown(node)) parts.push("watches unknown");
   if (node.server && node.state !== "dead") parts.push(`session on server ${visible(node.server)}${ensemble?.leader === node.server ? ", the quorum leader" : ""}`);
   return parts.join(", ");
 }
 
 const ROLES: Record<Server["role"], string> = {
   leading: "quorum leader", following: "follower", observing: "observer", standalone: "standalone", looking: "looking",
-  "read-only": "read-only", down: "down", unknown: "not known",
+  "read-only": "read-only", down: "down", unknown: "unknown",
 };
 
 /** Whether nothing is known about the server because Zooscope gets no answer from it. */
@@ -173,7 +173,7 @@ export function roleDuration(server: Server, now: number): string {
 
 /** Where a server answers, as far as that is known. */
 export function addressWords(server: Server): string {
-  if (!server.address) return "address not known";
+  if (!server.address) return "address unknown";
   return `${visible(server.address)}${server.guessed ? ", unconfirmed" : ""}`;
 }
 
@@ -183,11 +183,11 @@ export function serverLines(server: Server, now: number): [string[], string[]] {
   if (server.link && server.role !== "down" && server.role !== "unknown")
     return [[server.link === "slow" ? "slow links" : `${server.link} from the others`, server.link === "slow" ? "slow" : server.link, ...(server.link.startsWith("partly") ? ["partly cut"] : [])], [server.link_since === undefined ? "" : `for ${age(now - server.link_since)}`]];
   if (server.role === "down" || server.role === "unknown") {
-    const why = visible(server.reason || process || "no answer");
-    if (server.role === "unknown") return [server.address ? [why, "state unknown", "unknown"] : ["address not known", "no address"], [""]];
+    const why = visible(server.reason || process || "no response");
+    if (server.role === "unknown") return [server.address ? [why, "state unknown", "unknown"] : ["address unknown", "no address"], [""]];
     return [[why, ...(process && why !== process ? [process] : [])], [roleDuration(server, now)]];
   }
-  if (server.role === "looking") return [[visible(server.reason || "knows no leader"), "no leader"], [roleDuration(server, now)]];
+  if (server.role === "looking") return [[visible(server.reason || "no leader elected"), "no leader"], [roleDuration(server, now)]];
   const lifetimeAverage = server.latency === undefined ? "" : `avg ${duration(server.latency)}`;
   const latency = server.recent === undefined ? lifetimeAverage : duration(server.recent);
   const count = server.connections;
@@ -195,7 +195,7 @@ export function serverLines(server: Server, now: number): [string[], string[]] {
   const first = latency && load.length ? [...load.map((one) => `${latency} · ${one}`), latency] : latency ? [latency] : load;
   const tail = server.role === "leading" ? "commits" : server.behind === undefined ? "" : `${server.behind} behind`;
   const zxid = server.zxid ? `zxid ${zxidWords(server.zxid)}` : "";
-  return [first.length ? first : server.contact ? ["in sync, unreachable", "unreachable"] : ["answers"], zxid && tail ? [`${zxid} · ${tail}`, tail] : [zxid || tail]];
+  return [first.length ? first : server.contact ? ["in sync, unreachable", "unreachable"] : ["responding"], zxid && tail ? [`${zxid} · ${tail}`, tail] : [zxid || tail]];
 }
 
 export function serverAria(server: Server, now: number): string {

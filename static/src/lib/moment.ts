@@ -53,7 +53,7 @@ function dayFrom(words: string, now: number): Date | null {
 
 /** In place of what the page reads of the present alone. */
 export function onlyNow(view: View): TemplateResult {
-  return html`<p class="only-now">This is not recorded. <button type="button" @click=${() => view.send({ want: "live" })}>Go back to live to see it</button></p>`;
+  return html`<p class="only-now">Not available during time travel. <button type="button" @click=${() => view.send({ want: "live" })}>Return to the live view</button></p>`;
 }
 
 /**
@@ -66,10 +66,10 @@ export function momentLink(view: View, at: number, words: unknown = timeOfDay(at
     event.stopPropagation();
     view.send({ want: "moment", at: exactly ? Math.ceil(at) : at, after: !exactly });
   };
-  return html`<button type="button" class="to-moment" title="Go to this moment" @click=${go}>${words}</button>`;
+  return html`<button type="button" class="to-moment" title="Time travel to this point" @click=${go}>${words}</button>`;
 }
 
-const SPANS = [[1, "Last hour"], [24, "Last day"], [0, "Whole record"]] as const;
+const SPANS = [[1, "Last hour"], [24, "Last day"], [0, "All time"]] as const;
 
 /** Choose the last hours of the record; 0 for all of it. */
 export function spanButtons(chosen: number, choose: (hours: number) => void): TemplateResult[] {

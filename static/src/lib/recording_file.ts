@@ -61,13 +61,13 @@ export class RecordingFile {
     if (pathname === "/api/recording/overview") return Response.json(this.overview(Number(asked["from"]), Number(asked["to"]), Number(asked["parts"])));
     if (pathname === "/api/recording/topic") return this.topic(asked["topic"] ?? "", Number(asked["at"]));
     if (pathname === "/api/history") return Response.json(this.history(asked));
-    return refusal("A recording cannot do this.", "Ask the Zooscope that it came from.");
+    return refusal("Not available in a recording file.", "Use the live dashboard instead.");
   };
 
   private stretch(at: number): Response {
     const { stretches } = this;
     const found = stretches.find(({ end }) => at < end) ?? stretches.at(-1);
-    return found ? unpack(found.line) : refusal("Nothing was recorded in this time.");
+    return found ? unpack(found.line) : refusal("Nothing was recorded in this time range.");
   }
 
   private overview(from: number, to: number, parts: number): Overview {

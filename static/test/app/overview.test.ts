@@ -31,7 +31,7 @@ it("counts whom a leader leads without itself", () => {
 it("tells of all systems of a real ensemble, not of one of them", () => {
   const asked: Intent[] = [];
   const view = { ...sample("systems-9"), page: "sessions" as const, send: (intent: Intent) => asked.push(intent) };
-  expect(text(overview(view))).toContain("8 systems, 2 need attention.");
+  expect(text(overview(view))).toContain("8 applications, 2 need attention.");
   root.querySelector<HTMLElement>(".groups button")!.click();
   expect(asked).toEqual([{ want: "group", path: "/service/orders-db" }, { want: "go", to: "cluster" }]);
 });

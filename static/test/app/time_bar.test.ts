@@ -49,7 +49,7 @@ it("leads to events, also to those that it does not show", async () => {
   };
   expect(await texts(-1, NOW)).toBe("node-2 leads");
   expect(await texts(1, NOW)).toBeNull();
-  root.querySelector<HTMLElement>("[title='A minute']")!.click();
+  root.querySelector<HTMLElement>("[title='Show one minute']")!.click();
   draw();
   await vi.waitFor(() => expect(bar.overview!.marks).toHaveLength(0));
   expect(await texts(-1, NOW - 3 * HOUR)).toBe("The quorum was lost");

@@ -31,15 +31,15 @@ describe("a cut-off leader whose session is gone", () => {
   const cut = node(0, { state: "dead", cause: "cut off too long", link: "cut off", connection: "suspended", elected: NOW - 60_000, actions: ["stop", "kill", "pause"] });
   const one = stage([cut, ...chain([node(1), node(2)])], { leader: "node-2" });
   it("is drawn and told as alive without a session", () => {
-    expect(nodeLines(cut, one, NOW).map((line) => line.wordings[0])).toEqual(["lives, cut off", "says “I lead”"]);
+    expect(nodeLines(cut, one, NOW).map((line) => line.wordings[0])).toEqual(["running, cut off", "claims to lead"]);
     expect(placeWords(cut)).toBe("no session");
     expect(said(situation(cut, one, NOW))).toBe("node-1 has lost its session and its znodes. The process is still running, cut off. It may still believe that it leads.");
-    expect(testimony(cut, one)).toEqual({ says: expect.stringContaining("“I lead”"), disagrees: "The tree says that node-2 leads." });
-    expect(nodeConsequence(action("node.pause"), cut, one)).toBe("Pauses the process. Its session has already ended.");
+    expect(testimony(cut, one)).toEqual({ says: expect.stringContaining("“I am the leader”"), disagrees: "The tree shows that node-2 leads." });
+    expect(nodeConsequence(action("node.pause"), cut, one)).toBe("Pauses the process. Its session has already expired.");
   });
   it("is none of the dead", () => {
     const killed = node(0, { state: "dead", cause: "kill -9", ended: NOW, actions: ["dismiss"] });
-    expect(placeWords(killed)).toBe("gone");
+    expect(placeWords(killed)).toBe("down");
   });
 });
 
@@ -47,9 +47,9 @@ describe("without a quorum", () => {
   const dying = node(1, { state: "silent", ended: NOW - 9_000, cause: "kill -9", place: 2, watches: ["node-1"] });
   const lost = stage([node(0, { place: 1, leads: true }), dying], { leaderless: true });
   it("counts no session down", () => {
-    expect(nodeLines(dying, lost, NOW).map((line) => line.wordings[0])).toEqual(["kill -9", "no quorum: session stands"]);
+    expect(nodeLines(dying, lost, NOW).map((line) => line.wordings[0])).toEqual(["kill -9", "no quorum: cannot expire"]);
     expect(said(situation(dying, lost, NOW))).toContain("Its session cannot expire while there is no quorum.");
-    expect(nodeConsequence(action("node.resume"), { ...dying, state: "paused", actions: ["resume"] }, lost)).toBe("Lets the process continue. Its session is still alive.");
+    expect(nodeConsequence(action("node.resume"), { ...dying, state: "paused", actions: ["resume"] }, lost)).toBe("Resumes the process. Its session is still alive.");
   });
   it("offers no Expire", () => {
     const root = document.createElement("div");
@@ -60,7 +60,7 @@ describe("without a quorum", () => {
   });
   it("promises no end of a session by Stop or Kill", () => {
     const whole = node(1, { place: 2 });
-    expect(nodeConsequence(action("node.stop"), whole, lost)).toBe("Ends the process. Its session and its znodes stay until there is a quorum.");
+    expect(nodeConsequence(action("node.stop"), whole, lost)).toBe("Stops the process. Its session and its znodes stay until there is a quorum.");
     expect(nodeConsequence(action("node.kill"), whole, lost)).toBe("Its session and its znodes stay until there is a quorum.");
     expect(stopNodeWords(whole, lost)).toContain("Its znodes stay until there is a quorum again");
     expect(killNodeWords(whole, lost)).toContain("Its znodes stay until there is a quorum again");

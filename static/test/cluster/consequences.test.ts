@@ -100,21 +100,21 @@ describe("nodes", () => {
   });
 
   it("says who takes over", () => {
-    expect(killNodeWords(one, three)).toContain("stays alive for 2.7–6 s. Then its znodes are deleted. It leads now. node-2 is next in line and will take over.");
+    expect(killNodeWords(one, three)).toContain("stays alive for 2.7–6 s. Then its znodes are deleted. It is the leader. node-2 is next in line and will take over.");
     expect(stopNodeWords(third, three)).toContain("It is 3rd in line. The leader does not change.");
   });
 
   it("says why an action is not possible", () => {
     expect(nodeConsequence(action("node.resume"), two, three)).toBe("Only for a paused node.");
-    expect(nodeConsequence(action("node.pause"), { ...two, state: "paused", actions: ["resume"] }, three)).toBe("It is paused already.");
-    expect(nodeConsequence(action("node.kill"), { ...two, state: "dead", actions: [] }, three)).toBe("Its process has ended.");
+    expect(nodeConsequence(action("node.pause"), { ...two, state: "paused", actions: ["resume"] }, three)).toBe("It is already paused.");
+    expect(nodeConsequence(action("node.kill"), { ...two, state: "dead", actions: [] }, three)).toBe("Its process has exited.");
   });
 
   it("says when a node that has ended can be started again", () => {
     const dead: Node = { ...two, state: "dead", ended: NOW, actions: ["start", "dismiss"] };
     delete dead.pid;
-    expect(nodeConsequence(action("node.start"), dead, three)).toBe("Starts it again with the same name and a new session.");
-    expect(nodeConsequence(action("node.start"), { ...dead, state: "silent", actions: [] }, three)).toBe("Possible after its session has expired.");
+    expect(nodeConsequence(action("node.start"), dead, three)).toBe("Restarts it with the same name and a new session.");
+    expect(nodeConsequence(action("node.start"), { ...dead, state: "silent", actions: [] }, three)).toBe("Available after its session has expired.");
     expect(nodeConsequence(action("node.start"), two, three)).toBe("It is still running.");
   });
 
@@ -130,7 +130,7 @@ describe("nodes", () => {
 
   it("tells whom a node watches, and whom it does not, and where that is not known", () => {
     const told = (watches: string[]) => plainSaid(situation({ ...third, lab: false, watches }, three, NOW));
-    expect(told(["node-1"])).toMatch(/^It watches node-1, the leader; not node-2, which is just ahead\. If node-2 fails,/);
+    expect(told(["node-1"])).toMatch(/^It watches node-1, the leader; not its predecessor, node-2\. If node-2 fails,/);
     expect(told(["node-1", "node-2"])).toMatch(/^It watches node-1, the leader and node-2\. /);
     expect(told([])).toMatch(/^It is not known which nodes it watches\. If node-2 fails, node-3 moves up to 2nd\./);
   });
@@ -140,10 +140,10 @@ describe("nodes", () => {
     const { place: _third, watches: _watches, ...reading } = third;
     const shared = stage([unplaced, reading], { leader: "node-1" });
     expect(plainSaid(situation(unplaced, shared, NOW))).toBe("It leads.");
-    expect(killNodeWords(unplaced, shared)).toContain("It leads now.");
+    expect(killNodeWords(unplaced, shared)).toContain("It is the leader.");
     const reader = shared.nodes["node-3"]!;
     expect(placeWords(reader)).toBe("member");
-    expect(plainSaid(situation(reader, shared, NOW))).toBe("It watches nobody.");
+    expect(plainSaid(situation(reader, shared, NOW))).toBe("It watches no other node.");
   });
 
   it("tells that a leader is dying", () => {
@@ -159,26 +159,26 @@ describe("nodes", () => {
 
   it("says how long a session has, and that it is a guess", () => {
     const silent: Node = { ...two, state: "silent", ended: NOW - 2000, expires: NOW + 1900, expiry: "estimated" };
-    expect(plainSaid(situation(silent, three, NOW))).toContain("node-2 has ended, but its session is still alive. Its session expires in about 1.9 s.");
+    expect(plainSaid(situation(silent, three, NOW))).toContain("node-2 has exited, but its session is still alive. Its session expires in about 1.9 s.");
   });
 
   it("tells a paused process whose session has ended from one that ended", () => {
     const asleep: Node = { ...two, state: "dead", cause: "paused too long", actions: ["resume", "kill"] };
     expect(placeWords(asleep)).toBe("no session");
-    expect(plainSaid(situation(asleep, three, NOW))).toContain("is paused. Its session has ended");
+    expect(plainSaid(situation(asleep, three, NOW))).toContain("is paused. Its session has expired");
     expect(nodeConsequence(action("node.stop"), asleep, three)).toBe("A paused process cannot be stopped.");
-    expect(nodeConsequence(action("node.kill"), asleep, three)).toBe("Ends the paused process. Its znodes are already gone.");
+    expect(nodeConsequence(action("node.kill"), asleep, three)).toBe("Kills the paused process. Its znodes are already deleted.");
   });
 
   it("tells how a node ended", () => {
     const dead: Node = { ...two, state: "dead", cause: "kill -9", ended: NOW, detected: 4200 };
-    expect(plainSaid(situation(dead, three, NOW))).toMatch(/^node-2 ended at \d\d:\d\d:\d\d \(kill -9\)\. ZooKeeper deleted its znodes 4\.2 s later\.$/);
+    expect(plainSaid(situation(dead, three, NOW))).toMatch(/^node-2 exited at \d\d:\d\d:\d\d \(kill -9\)\. ZooKeeper deleted its znodes 4\.2 s later\.$/);
   });
 
   it("sets what the node says against what the tree says", () => {
     expect(testimony({ ...one, elected: NOW }, three)).toMatchObject({ disagrees: "" });
-    expect(testimony({ ...two, elected: NOW }, three)?.disagrees).toBe("The tree says that node-1 leads.");
-    expect(testimony({ ...third, acknowledges: "node-2" }, three)).toEqual({ says: "“node-2 leads”", disagrees: "The tree says that node-1 leads." });
+    expect(testimony({ ...two, elected: NOW }, three)?.disagrees).toBe("The tree shows that node-1 leads.");
+    expect(testimony({ ...third, acknowledges: "node-2" }, three)).toEqual({ says: "“node-2 leads”", disagrees: "The tree shows that node-1 leads." });
     expect(testimony({ ...third, acknowledges: "node-1" }, three)?.disagrees).toBe("");
   });
 

@@ -21,7 +21,7 @@ function text(view: FullView): string {
 
 it("calls no herd a chain", () => {
   const nodes = chain([node(0), node(1), node(2)]);
-  expect(arrowWords(stage(nodes))).toBe("each node watches the node ahead of it");
+  expect(arrowWords(stage(nodes))).toBe("each node watches its predecessor");
   const herd = nodes.map((one) => (one.watches ? { ...one, watches: ["node-1"] } : one));
   expect(arrowWords(stage(herd))).toBe("all nodes watch the leader (herd effect)");
   expect(stageWords(stage(herd), ELECTION)).toBe("Lowest number leads; all nodes watch the leader (herd effect).");
@@ -32,15 +32,15 @@ it("calls no herd a chain", () => {
 it("claims no watch that nobody told", () => {
   const foreign = chain([node(0), node(1), node(2)]).map((one) => ({ ...one, lab: false }));
   const untold = foreign.map((one) => ({ ...one, watches: [] }));
-  expect(stageWords(stage(untold), { ...ELECTION, sure: false })).toBe("A lock or an election. The lowest number wins; watches not known.");
+  expect(stageWords(stage(untold), { ...ELECTION, sure: false })).toBe("A lock or an election. The lowest number wins; watches unknown.");
   expect(watches(stage(untold), slotsFor(912, 3), "", NOW)).toEqual([]);
-  expect(arrowWords(stage([foreign[0]!, untold[1]!, foreign[2]!]))).toBe("each arrow is a watch; other watches are not known");
-  expect(arrowWords(stage(foreign, { listed: NOW - 40_000 }), NOW)).toBe("each node watches the node ahead of it, as of 40 s ago");
+  expect(arrowWords(stage([foreign[0]!, untold[1]!, foreign[2]!]))).toBe("each arrow is a watch; other watches are unknown");
+  expect(arrowWords(stage(foreign, { listed: NOW - 40_000 }), NOW)).toBe("each node watches its predecessor, as of 40 s ago");
 });
 
 it("says that nobody leads where no session has the lowest number", () => {
   const waiting = stage([node(1, { place: 2 })], { leader: "", unheld: "/election/c_0000000003" });
-  expect(stageWords(waiting, ELECTION)).toBe("Nobody leads: no session has c_…3, the lowest number.");
+  expect(stageWords(waiting, ELECTION)).toBe("No leader: no session owns c_…3, the lowest number.");
 });
 
 const failing = (failover: Failover, groups: Group[] = [ELECTION, REGISTRY]): FullView => {
@@ -58,22 +58,22 @@ it("tells how the leader was lost beside how long that took", () => {
   expect(told).toContain("leader paused 4.5 s to detect");
   expect(told).toContain("3 ms to elect");
   const ended = text(failing({ at: NOW - 5_000, before: "node-2", after: "node-5", detect: 20, elect: 3, way: "ended" }));
-  expect(ended).toContain("session ended 20 ms to release");
+  expect(ended).toContain("session expired 20 ms to release");
 });
 
 it("says that the stage shows now while an earlier chapter is told", () => {
   const view = sample("failover");
   const earlier: Chapter = { id: "c0", at: NOW - 60_000, parts: [], marks: [] };
   const back = { ...view, chapter: "c0", story: { chapters: { ...view.story!.chapters, c0: earlier }, order: ["c0", ...view.story!.order] } };
-  expect(text(back)).toMatch(/The figure shows the present, not \d\d:\d\d:\d\d\./);
+  expect(text(back)).toMatch(/The diagram shows the current state, not \d\d:\d\d:\d\d\./);
   expect(text({ ...back, chapter: null })).not.toContain("The stage shows now");
 });
 
 it("tells of the address that went where a registry is on the stage", () => {
   const gone = node(3, { state: "dead", since: NOW - 3_000, znode: "/service_registry/n_0000000002", detected: 4_300, actions: ["dismiss"] });
   const registry = stage([gone, node(0, { znode: "/service_registry/n_0000000004" })], { group: "/service_registry", followed: "/election", leader: "" });
-  expect(stageWords(registry, REGISTRY, false, NOW)).toBe("node-4 is gone: its address n_…2 went 4.3 s later.");
-  expect(stageWords(registry, REGISTRY, false, NOW + 120_000)).toBe("Members of /service_registry. None of them leads.");
+  expect(stageWords(registry, REGISTRY, false, NOW)).toBe("node-4 left: its address n_…2 was deleted 4.3 s later.");
+  expect(stageWords(registry, REGISTRY, false, NOW + 120_000)).toBe("Members of /service_registry. This group has no leader.");
 });
 
 it("sets no numeral of an election's watches between members of a registry", () => {
@@ -89,7 +89,7 @@ it("offers the group that is gone by its name, so that another can be chosen", (
   const root = document.createElement("div");
   render(stageHeading({ ...view, stage: { ...view.stage!, group: "/election_herd" } }), root);
   expect(root.querySelector("select")!.value).toBe("/election_herd");
-  expect(root.querySelector("option")!.textContent).toBe("/election_herd (gone)");
+  expect(root.querySelector("option")!.textContent).toBe("/election_herd (removed)");
 });
 
 it("says in the side panel who leads the election beside a registry", () => {

@@ -15,7 +15,7 @@ const text = (what: unknown): string => (render(html`${what}`, root), root.textC
 const names = (groups: readonly Group[], search = "", opened = new Set<string>()): string[] =>
   rowsOf(groups, search, opened).map((row) => ("group" in row ? systemName(row.group) : "many" in row ? `${row.many.length} ${row.kind}` : `no ${row.gone}`));
 
-const unknown: Group = { path: "/a/sync", kind: "", layout: "", members: [{ path: "/a/sync/x", session: "0x1" }], says: "1 session holds ephemerals here." };
+const unknown: Group = { path: "/a/sync", kind: "", layout: "", members: [{ path: "/a/sync/x", session: "0x1" }], says: "1 session owns ephemeral znodes here." };
 
 beforeEach(() => render(html``, root));
 
@@ -86,7 +86,7 @@ describe("a long name", () => {
   it("is all there for who points at it, hears it or copies it", () => {
     expect(text(narrow(pods[0]!, pods))).toBe(pods[0]);
     expect(root.querySelector("[data-end]")!.getAttribute("data-end")).toBe("ster.local");
-    expect(text(narrowed(`${pods[0]} leads, ${pods[1]} stands by.`))).toBe(`${pods[0]} leads, ${pods[1]} stands by.`);
+    expect(text(narrowed(`${pods[0]} leads, ${pods[1]} is on standby.`))).toBe(`${pods[0]} leads, ${pods[1]} is on standby.`);
     expect(root.querySelectorAll(".narrow")).toHaveLength(2);
     const alike = ["blue", "green"].map((colour) => `${"x".repeat(40)}-${colour}-${"y".repeat(40)}`);
     text(narrow(alike[0]!, alike));
@@ -121,9 +121,9 @@ describe("the list", () => {
     text(systemsPanel(view));
     const row = (path: string): Element => root.querySelector(`a[href$="${encodeURIComponent(path)}"]`)!;
     expect(row("/service/orders-db").querySelector(".seat.leads")!.textContent).toBe("3");
-    expect(row("/service/orders-db").querySelector(".led")!.getAttribute("aria-label")).toMatch(/^pg3 since .*before that nobody since/);
+    expect(row("/service/orders-db").querySelector(".led")!.getAttribute("aria-label")).toMatch(/^pg3 since .*before that no leader since/);
     expect(row("/legacy/sync").querySelector(".leads, .led")).toBeNull();
-    expect(row("/legacy/sync").textContent).toContain("3 sessions hold ephemerals here.");
+    expect(row("/legacy/sync").textContent).toContain("3 sessions own ephemeral znodes here.");
   });
 
   it("opens a system", () => {
@@ -135,14 +135,14 @@ describe("the list", () => {
 
   it("says how many systems are left out", () => {
     const cut = { ...view, groups: { ...view.groups!, more: 2_000 } };
-    expect(headWords(cut, Object.values(cut.groups.groups))).toMatch(/^The first 8 systems/);
+    expect(headWords(cut, Object.values(cut.groups.groups))).toMatch(/^The first 8 applications/);
     text(systemsPanel(cut));
-    expect(root.textContent).toContain("2,000 more are left out");
+    expect(root.textContent).toContain("2,000 more are omitted");
   });
 
   it("says of no system that it is well while that is not known", () => {
     const cut = sample("systems-noquorum");
-    expect(headWords(cut, Object.values(cut.groups!.groups))).toMatch(/^8 systems, as of \d\d:\d\d:\d\d\.$/);
+    expect(headWords(cut, Object.values(cut.groups!.groups))).toMatch(/^8 applications, as of \d\d:\d\d:\d\d\.$/);
     text(systemsPanel(cut));
     expect(root.querySelectorAll(".is-s-ok, .is-s-warn, .is-s-bad")).toHaveLength(0);
     expect(root.textContent).toContain("No quorum: needs 2 of 3, only 1 up.");
@@ -161,7 +161,7 @@ describe("the list", () => {
   });
 
   it("shows what changes where nothing else is known", () => {
-    expect(text(systemsPanel(sample("systems-plain")))).toMatch(/The ensemble.*What changes here/);
+    expect(text(systemsPanel(sample("systems-plain")))).toMatch(/Ensemble.*Changes/);
     expect(root.querySelector(".changes-frame")).not.toBeNull();
   });
 });
@@ -174,11 +174,11 @@ describe("one system", () => {
     expect(said).toMatch(/pg3 primary, 10\.0\.3\.13:5432.*pg1 replica, 3\.2 GB behind/);
     expect(said).toMatch(/pg1 to pg3 ?Detection: up to about 30 s \(session timeout\)\. Election: 36 s/);
     expect(text(systemPane(view, "/apps/payments"))).toMatch(/worker-2 next in line/);
-    expect(text(systemPane(view, "/gone"))).toContain("There is no such system now.");
+    expect(text(systemPane(view, "/gone"))).toContain("This application no longer exists.");
   });
 
   it("begins a declaration for a layout that it does not know", () => {
-    expect(text(systemPane({ ...view, group: "/legacy/sync" }, "/legacy/sync"))).toContain('MINE = System("My system", "worker-.+", "membership")');
+    expect(text(systemPane({ ...view, group: "/legacy/sync" }, "/legacy/sync"))).toContain('MINE = System("My application", "worker-.+", "membership")');
     const members = ["a", "b"].map((name) => ({ path: `/x/jobs/${name}` }));
     expect(declaration({ ...unknown, path: "/x/jobs", members })).toContain('"jobs/.+"');
   });

@@ -30,8 +30,8 @@ it("folds the dead of whom nothing can be seen into one line, however long their
   const { lanes, folded } = orderLanes(all, WINDOW, null, 10);
   expect(ids(lanes)).toEqual(["n5", "n6", "n7", "n8", "ensemble"]);
   expect(ids(folded)).toEqual(DEAD);
-  expect(foldedWords(folded, all, WINDOW)).toBe("4 that have ended: n1, n2, n3 and n4");
-  expect(foldedWords(folded.slice(0, 1), all, WINDOW)).toBe("1 that has ended: n1");
+  expect(foldedWords(folded, all, WINDOW)).toBe("4 exited: n1, n2, n3 and n4");
+  expect(foldedWords(folded.slice(0, 1), all, WINDOW)).toBe("1 exited: n1");
 });
 
 it("does not fold the dead that the chapter is of", () => {
@@ -40,7 +40,7 @@ it("does not fold the dead that the chapter is of", () => {
 
 it("does not call ended what was not there yet in a window of long ago", () => {
   const all = timeline(["n1", "n2", "ensemble"], [], "", ["n2"]);
-  expect(foldedWords(orderLanes(all, WINDOW, null, 10).folded, all, WINDOW)).toBe("1 that was not there then: n2");
+  expect(foldedWords(orderLanes(all, WINDOW, null, 10).folded, all, WINDOW)).toBe("1 not running at that time: n2");
 });
 
 it("has who leads first where not all fit, then those that the chapter is of, then the living", () => {

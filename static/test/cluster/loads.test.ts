@@ -35,9 +35,9 @@ describe("the workload on the stage", () => {
     };
     const loads = loadsOf(value, five);
     expect([...loads.keys()]).toEqual(["node-1", "node-2", "node-3"]);
-    expect(loads.get("node-1")).toEqual({ part: 0.5, tone: "lead", wordings: ["250 to hand out", "250 waiting", "250"] });
+    expect(loads.get("node-1")).toEqual({ part: 0.5, tone: "lead", wordings: ["250 unassigned", "250 waiting", "250"] });
     expect(loads.get("node-2")).toMatchObject({ part: 0.5, tone: "worker", wordings: ["12 queued · 20/s", "12 · 20/s", "12"] });
-    expect(loads.get("node-3")).toMatchObject({ tone: "fail", wordings: ["3 left behind", "3 left", "3"] });
+    expect(loads.get("node-3")).toMatchObject({ tone: "fail", wordings: ["3 orphaned", "3 left", "3"] });
   });
 
   it("keeps its room below each row, whatever comes and goes", () => {
@@ -69,6 +69,6 @@ describe("the workload on the stage", () => {
   it("says rates and its line in words", () => {
     expect([0, 0.2, 3.44, 9.96, 142.4].map(rateWords)).toEqual(["0/s", "0.2/s", "3.4/s", "10/s", "142/s"]);
     expect(workloadLine({ state: "creating", tasks: 5_000, done: 1_200, rate: 50 })).toBe("1,200 of 5,000 tasks are done, 50/s.");
-    expect(workloadLine({ state: "creating", tasks: 5, done: 1, violation_count: 2 })).toBe("1 of 5 tasks are done, 0/s; 2 lost or done twice.");
+    expect(workloadLine({ state: "creating", tasks: 5, done: 1, violation_count: 2 })).toBe("1 of 5 tasks are done, 0/s; 2 lost or run twice.");
   });
 });

@@ -153,7 +153,7 @@ it("claims nothing of servers that never answered", () => {
   const ensemble = { ...view.ensemble!, answered: false, leader: "", quorum: { ...view.ensemble!.quorum, held: false } };
   const timeline = { ...view.timeline!, spans: {} };
   const drawn = draw({ ...view, ensemble, timeline });
-  expect(drawn.textContent).toContain("No ZooKeeper server has answered yet.");
+  expect(drawn.textContent).toContain("No ZooKeeper server has responded yet.");
   expect(drawn.querySelector(".quorum")).toBeNull();
   expect(drawn.querySelector(".common-line.ensemble")).toBeNull();
   expect(draw(view).querySelector(".common-line.ensemble")).not.toBeNull();

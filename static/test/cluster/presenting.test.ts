@@ -79,7 +79,7 @@ it("dismisses several graves at once, and none of those that can be woken", () =
   expect(gravesOf(stage(nodes).nodes)).toEqual(["node-1", "node-2"]);
   const view: View = { ...sample("healthy"), stage: stage(nodes), may: new Set(["node.dismiss"]), send: (intent) => asked.push(intent) };
   const button = drawn(gravesButton(view)).querySelector("button")!;
-  expect(button.textContent).toBe("Dismiss all 2 that ended");
+  expect(button.textContent).toBe("Dismiss 2 exited nodes");
   button.click();
   expect(asked).toEqual([{ want: "dismiss", ids: ["node-1", "node-2"] }]);
   expect(drawn(gravesButton({ ...view, may: new Set() })).querySelector("button")).toBeNull();

@@ -126,7 +126,7 @@ describe("the story", () => {
       expect(told(all)).toEqual(["its", "ensemble"]);
       expect(told({ ...all, stage: { ...stageOf("/election"), followed: "/election" } })).toEqual(["its", "ensemble", "main"]);
       const quiet = withItsStory({ ...all, stage: stageOf("/elsewhere"), story: { chapters, order: ["main"] } });
-      expect(drawn(quiet).querySelector(".headline")!.textContent).toBe("Nothing is known to have happened in /elsewhere lately.");
+      expect(drawn(quiet).querySelector(".headline")!.textContent).toBe("No recent events in /elsewhere.");
     });
 
     it("tells of a class what its own page tells, with numerals at the phones", () => {

@@ -17,7 +17,7 @@ it("names a system's leader as the system does", () => {
 });
 
 it("says of an unknown layout only who is there", () => {
-  const why = "2 sessions hold ephemerals here. No known system has this layout.";
+  const why = "2 sessions own ephemeral znodes here. No known application uses this layout.";
   expect(stageWords(stage(brokers, { leader: "" }), { path: "/x", kind: "", layout: "", members: [], why })).toBe(why);
 });
 

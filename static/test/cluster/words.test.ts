@@ -18,8 +18,8 @@ describe("nodeLines", () => {
     const [one] = chain([node(0)]);
     expect(nodeLines(one!, stage([one!]), NOW).map((line) => line.wordings[0])).toEqual(["LEADER", "for 3 min"]);
     const { elected: _, ...unaware } = one!;
-    expect(nodeLines(unaware, stage([unaware]), NOW)[1]!.wordings[0]).toBe("does not know yet");
-    expect(say({ place: 2, acknowledges: "node-2" })[0]).toBe("still says it leads");
+    expect(nodeLines(unaware, stage([unaware]), NOW)[1]!.wordings[0]).toBe("not notified yet");
+    expect(say({ place: 2, acknowledges: "node-2" })[0]).toBe("still claims to lead");
   });
   it("says of the dead what ended them and how long it took to notice", () => {
     const lines = say({ state: "dead", cause: "kill -9", ended: NOW, detected: 4_212 });
@@ -27,7 +27,7 @@ describe("nodeLines", () => {
     expect(lines[1]).toBe("detected after 4.2 s");
   });
   it("marks who takes part wrongly", () => {
-    expect(say({ place: 3, joined: NOW - 12_000, wrong: "Watches all children." })).toEqual(["3rd in line", "makes a mistake"]);
+    expect(say({ place: 3, joined: NOW - 12_000, wrong: "Watches all children." })).toEqual(["3rd in line", "election bug"]);
   });
   it("has a wording for a node outside of any line", () => {
     expect(say({ state: "starting" })[0]).toBe("starting");

@@ -102,7 +102,7 @@ describe("states", () => {
     const { text, sent } = await drawn(made, { may: new Set(["ensemble.restart"]) });
     expect(text).toContain("Restart server 2 now.");
     expect(text).toMatch(/1\s*back after 4(\.0)? s/);
-    expect(text).not.toContain("Restart all, one by one");
+    expect(text).not.toContain("Rolling restart");
     host.querySelector<HTMLElement>(".restart-buttons button:last-child")!.click();
     expect(sent.at(-1)).toEqual({ want: "act", method: "ensemble.restart", id: "", body: { do: "end" } });
     await drawn(made, { may: new Set() });

@@ -192,7 +192,7 @@ describe("Numbers of servers", () => {
     expect(keptBecause(two.servers["1"]!, two)).toBe("Of the 2 that stay only 1 would serve, and 2 are needed.");
     expect(keptBecause(two.servers["3"]!, two)).toBe("");
     const one = ensemble([server(1, { role: "leading" })]);
-    expect(keptBecause(one.servers["1"]!, one)).toContain("last server with a vote");
+    expect(keptBecause(one.servers["1"]!, one)).toContain("last voting server");
   });
 });
 

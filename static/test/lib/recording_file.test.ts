@@ -39,7 +39,7 @@ test("it answers what a server would: stretches, counts, and the history of a zn
   expect((await ask("/api/recording/overview?from=10&to=30&parts=2")).parts).toEqual([4, 2]);
   const history = await ask("/api/history?path=%2Fapp&latest=true&limit=3&gaps=true");
   expect(history.map(({ at }: { at: number }) => at)).toEqual([12, 14, 29]);
-  expect((await ask("/api/acl?path=%2Fapp")).problem.message).toBe("A recording cannot do this.");
+  expect((await ask("/api/acl?path=%2Fapp")).problem.message).toBe("Not available in a recording file.");
 });
 
 test("a file that breaks off is none", async () => {

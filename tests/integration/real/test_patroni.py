@@ -86,7 +86,7 @@ async def test_patroni(stack: Stack, patroni: Patroni) -> None:
         await says(page, PATH, rf"{before.leader} is the primary\.")
         await asyncio.to_thread(patroni.programs.kill, before.leader)
         after = await agree(page, PATH, lambda: patroni.said(members=2))
-        await says(page, PATH, rf"{after.leader} is the primary\. {before.leader} is away\.")
+        await says(page, PATH, rf"{after.leader} is the primary\. {before.leader} is missing\.")
         await tells(page, f"{before.leader}.*{after.leader}.* became the primary of orders-db.*")
         patroni.start(before.leader)
         await agree(page, PATH, lambda: patroni.said(members=3))
