@@ -73,20 +73,20 @@ class Reconfiguration(Command):
         actions.find_verdict(hub, row, question, method="ensemble.verdict")
 
 
-@router.post("/preview", summary="Preview a change of the members", openapi_extra=answers(Preview))
+@router.post("/preview", summary="Preview a reconfiguration", openapi_extra=answers(Preview))
 async def preview(request: HttpRequest, body: WantedMembers) -> HttpResponse:
     """Changes nothing. New servers are asked at their client ports."""
     await permissions.require(request.auth, "ensemble.reconfig")
     return JsonResponse(await ask(request, "ensemble.preview", body.dict()))
 
 
-@router.post("/reconfig", summary="Change the members of the ensemble", openapi_extra=answers(Reconfigured, acted=True))
+@router.post("/reconfig", summary="Reconfigure the ensemble", openapi_extra=answers(Reconfigured, acted=True))
 async def reconfig(request: HttpRequest, body: WantedMembers) -> HttpResponse:
     """Makes the change once, and only if the configuration still has this ``version``."""
     await permissions.require(request.auth, "ensemble.reconfig")
     if not body.version:
-        words = "The version of the configuration is missing."
-        raise Refused(errors.problem("bad-request", words, "A preview gives it."))
+        words = "The configuration version is required."
+        raise Refused(errors.problem("bad-request", words, "Use the version that the preview returns."))
     changed = [*(spec.id for spec in body.add), *body.remove, *body.roles]
     return await carry_out(request, Reconfiguration("ensemble.reconfig", ", ".join(changed)[:200], body.dict()))
 
@@ -103,7 +103,7 @@ class RestartStep(Schema):
 
 @router.post(
     "/restart",
-    summary="Restart all servers, one after the other",
+    summary="Start, advance or cancel a rolling restart",
     openapi_extra=answers(RollingRestart, acted=True),
 )
 async def restart(request: HttpRequest, body: RestartStep | None = Body(None)) -> HttpResponse:  # noqa: B008
@@ -114,7 +114,9 @@ async def restart(request: HttpRequest, body: RestartStep | None = Body(None)) -
     return await act(request, "ensemble.restart", about=about, **step)
 
 
-@router.post("/accept", response=ActionResult, summary="Accept the current state of an ensemble that has lost changes")
+@router.post(
+    "/accept", response=ActionResult, summary="Accept the current state of an ensemble that has lost transactions"
+)
 async def accept(request: HttpRequest, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
     """Changes nothing in the ensemble. Refused if it has lost no changes, as far as Zooscope knows."""
     return await act(request, ACCEPT)

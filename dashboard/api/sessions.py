@@ -24,7 +24,7 @@ router = Router(tags=["sessions"])
 ID = re.compile(r"0x[0-9a-f]{1,16}")
 
 
-NO_ID = errors.problem("bad-request", "This is not the id of a session.", "An id looks like '0x100a2b3c4d50001'.")
+NO_ID = errors.problem("bad-request", "Invalid session ID.", "A session ID looks like '0x100a2b3c4d50001'.")
 
 
 class Expiry(Schema):
@@ -55,14 +55,12 @@ class End(Command):
         actions.find_verdict(hub, row, question, "session.verdict")
 
 
-@router.get("/{id}", summary="What would end together with a session", openapi_extra=answers(Parting))
+@router.get("/{id}", summary="Preview the impact of expiring a session", openapi_extra=answers(Parting))
 async def read(request: HttpRequest, id: str) -> HttpResponse:
     return JsonResponse(await ask(request, "session.preview", {"id": sound_id(id)}))
 
 
-@router.post(
-    "/{id}/expire", summary="End a session and delete its ephemeral znodes", openapi_extra=answers(Ended, acted=True)
-)
+@router.post("/{id}/expire", summary="Expire a session", openapi_extra=answers(Ended, acted=True))
 async def expire(request: HttpRequest, id: str, body: Expiry | None = Body(None)) -> HttpResponse:  # noqa: B008
     await permissions.check(request.auth, "session.expire", "/")
     parameters: dict[str, Any] = {"id": sound_id(id)}

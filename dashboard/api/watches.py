@@ -14,7 +14,7 @@ from zkbridge.protocol.sessions import Watches
 router = Router(tags=["sessions"])
 
 
-@router.get("", summary="All watches, as the servers list them", openapi_extra=answers(Watches))
+@router.get("", summary="List watches", openapi_extra=answers(Watches))
 async def read(request: HttpRequest, path: str = "", session: str = "") -> HttpResponse:
     await permissions.check(request.auth, "watches.read", "/")
     if path:

@@ -47,7 +47,7 @@ export function sessionsOf(all: readonly Session[], query: URLSearchParams, kind
 export function partingOf(all: readonly Session[], id: string): Parting {
   const one = all.find((session) => session.id === id);
   if (!one) return { id, exists: false };
-  const losses: Loss[] = (one.places ?? []).map(({ group, kind, path, leads }) => ({ group, kind, members: [path], left: 6, led: leads ?? false, words: leads ? `It leads in ${group}: node-2 (c_0000000001) is next in line.` : kind === "election" ? `1 of 7 candidates in ${group} goes. Who leads stays.` : `1 of 7 members in ${group} goes.` }));
+  const losses: Loss[] = (one.places ?? []).map(({ group, kind, path, leads }) => ({ group, kind, members: [path], left: 6, led: leads ?? false, words: leads ? `It leads in ${group}: node-2 (c_0000000001) is next in line.` : kind === "election" ? `1 of 7 candidates in ${group} goes. The leader does not change.` : `1 of 7 members in ${group} goes.` }));
   return {
     id, exists: true, session: one, owns: one.owns ?? [], losses, groups: losses.length, mark: "2a-0123456789ab",
     warnings: ["2 ephemeral znodes go at once, in one transaction.", "Its client learns that the session has expired, and mostly comes back with a new one.", "Its watches end too. Zooscope does not know which ones until the servers are asked."],
@@ -63,7 +63,7 @@ export const watches: Answer = ({ address, query }) => {
   const path = query.get("path");
   return {
     at: NOW - 4_000, took: 21, znodes: 7, watchers: 7, watches: 7,
-    servers: [{ server: "1", how: "AdminServer", watches: 3 }, { server: "2", how: "AdminServer", watches: 4 }, { server: "3", problem: "AdminServer on port 8080 does not answer in time; wchs is not in its 4lw.commands.whitelist. It needs admin.enableServer=true and an admin.serverPort that Zooscope knows and reaches, or 4lw.commands.whitelist with wchs and wchp." }],
+    servers: [{ server: "1", how: "AdminServer", watches: 3 }, { server: "2", how: "AdminServer", watches: 4 }, { server: "3", problem: "AdminServer on port 8080 timed out; wchs is not in 4lw.commands.whitelist. It needs admin.enableServer=true and an admin.serverPort that Zooscope knows and reaches, or 4lw.commands.whitelist with wchs and wchp." }],
     paths: path ? Object.fromEntries(Object.entries(paths).filter(([one]) => one === path)) : { "/": { count: 1, sessions: [hex(90_000)] }, ...paths },
     sessions: { ...sessions, [hex(90_000)]: { count: 1, paths: ["/"], name: "Zooscope", own: true, server: "1" } },
     notes: ["These lists have the watches that clients set with exists and getData. ZooKeeper does not list a watch that was set with getChildren alone.", "A persistent recursive watch is listed at the znode where it was set, and it also sees all changes below. Zooscope has one such watch, on /."],

@@ -4,10 +4,10 @@ import { ensemble, NOW, server, type Parts } from "./samples";
 
 type Some<T> = { [K in keyof T]?: T[K] };
 
-const WHITELIST: Lack = { of: "mntr", why: "mntr is not in its 4lw.commands.whitelist", setting: "mntr in 4lw.commands.whitelist of its zoo.cfg" };
+const WHITELIST: Lack = { of: "mntr", why: "mntr is not in 4lw.commands.whitelist", setting: "mntr in 4lw.commands.whitelist in zoo.cfg" };
 const PORT: Lack = {
-  of: "AdminServer", why: "Zooscope does not ask AdminServer, because its port is not known",
-  setting: "admin_port of this cluster in Zooscope’s configuration; it is 8080 unless zoo.cfg says otherwise",
+  of: "AdminServer", why: "the AdminServer port is not configured",
+  setting: "admin_port in Zooscope's cluster settings (ZooKeeper's default is 8080)",
 };
 
 function detail(number: number, more: Some<Detail> = {}): Detail {
@@ -52,29 +52,29 @@ const gone = (more: Some<Server> = {}): Some<Server> => ({
 });
 
 function three(): Parts {
-  return parts(leading(1, 3), ["A quorum is 2 of 3: more than half of the voters.", "Any one may fail, and the others still have a quorum."]);
+  return parts(leading(1, 3), ["A quorum is 2 of 3: more than half of the voters.", "The quorum survives the failure of any one server."]);
 }
 
 function one(): Parts {
   const alone = server(1, { role: "standalone", behind: undefined as never });
-  return parts([alone], ["This is a single server. When it stops, ZooKeeper stops."], { reigns: { 1: { epoch: 0, leader: "1", since: NOW - 400_000, found: true } } }, {}, { epoch: 0, leader: "1" });
+  return parts([alone], ["This is a single server, with no fault tolerance."], { reigns: { 1: { epoch: 0, leader: "1", since: NOW - 400_000, found: true } } }, {}, { epoch: 0, leader: "1" });
 }
 
 function five(): Parts {
-  const list = leading(4, 5).map((each) => (each.id === "2" ? server(2, gone({ process: "killed", reason: "its process was killed" })) : each.id === "4" ? server(4, gone({ reason: "the program that answers is not ZooKeeper: it sends a web page" })) : each));
-  return parts(list, ["A quorum is 3 of 5: more than half of the voters.", "If one more server fails, nothing can be written and no session expires until it is back."]);
+  const list = leading(4, 5).map((each) => (each.id === "2" ? server(2, gone({ process: "killed", reason: "its process was killed" })) : each.id === "4" ? server(4, gone({ reason: "the service on this port is not ZooKeeper: it returned a web page" })) : each));
+  return parts(list, ["A quorum is 3 of 5: more than half of the voters.", "If one more server fails, the quorum is lost: writes fail and sessions stop expiring."]);
 }
 
 function seven(): Parts {
   const list = leading(4, 7).map((each) => (each.id === "6" ? server(6, gone()) : each.id === "7" ? server(7, { role: "observing", voter: false, behind: 1_204, latency: 42.4 }) : each));
-  return parts(list, ["A quorum is 4 of 6: more than half of the voters.", "Any one may fail, and the others still have a quorum.", "6 voters can lose no more than 5 voters can.", "Server 7 observes and has no vote."]);
+  return parts(list, ["A quorum is 4 of 6: more than half of the voters.", "The quorum survives the failure of any one server.", "6 voters tolerate no more failures than 5.", "Server 7 observes and has no vote."]);
 }
 
 function noQuorum(): Parts {
   const list = [server(1, gone({ process: "killed", reason: "its process was killed" })), server(2, gone({ process: "killed", reason: "its process was killed" })),
     server(3, { role: "looking", since: NOW - 11_200, reason: "", behind: undefined as never, version: "", zxid: "", latency: undefined as never, connections: undefined as never, outstanding: undefined as never, znodes: undefined as never })];
   return {
-    ...parts(list, ["A quorum is 2 of 3: more than half of the voters.", "1 more server must come up before anything can be written."],
+    ...parts(list, ["A quorum is 2 of 3: more than half of the voters.", "1 more server must come up to restore the quorum."],
       { details: {}, vacant: NOW - 12_400, reigns: { ...past(), 3: { ...past()["3"]!, until: NOW - 12_400, why: "its process was killed" } } }, {}, { leader: "" }),
     liveness: { word: "NO QUORUM", since: NOW - 12_000, why: "1 of 3 servers is up; 2 are needed. Nothing can be written.", held: false },
   };
@@ -87,7 +87,7 @@ function groups(): Parts {
   const weights = (name: string): Record<string, number> => Object.fromEntries(Object.entries(of).filter(([, [group]]) => group === name).map(([id, [, weight]]) => [id, weight]));
   return parts(
     list,
-    ["A quorum is 2 of 3 groups. A group counts if it has more than half of its weight.", "The quorum depends on servers 1 and 6: each loss alone ends it.", "With luck, the quorum survives the loss of 4.", "Server 7 weighs nothing in the vote."],
+    ["A quorum is 2 of 3 groups. A group counts if it has more than half of its weight.", "The quorum depends on servers 1 and 6 and is lost if any one of them fails.", "In the best case, the quorum survives 4 failures.", "Server 7 weighs nothing in the vote."],
     {},
     {
       headline: "6 of 7 up: can lose none", needs: 2, worst: ["1"],
@@ -102,7 +102,7 @@ function foreign(): Parts {
   const list = leading(0, 3).map(({ recent, requests, ...each }, i) => ({ ...each, address: `zk-${i + 1}.internal.example:2181`, process: "" as const, actions: [], version: i ? "3.9.2" : "3.8.4" }));
   const details = Object.fromEntries(list.map((each, i) => [each.id, { latency_min: 0, latency_max: 12 + i, lacks: [WHITELIST, PORT] }]));
   return {
-    ...parts(list, ["A quorum is 2 of 3: more than half of the voters.", "Any one may fail, and the others still have a quorum."],
+    ...parts(list, ["A quorum is 2 of 3: more than half of the voters.", "The quorum survives the failure of any one server."],
       { details, reigns: { 1: { epoch: 5, leader: "1", since: NOW - 400_000, found: true } } }),
     status: null,
   };
@@ -112,8 +112,8 @@ function foreign(): Parts {
 function odd(): Parts {
   const made = three();
   const topic = made.topics!["servers"] as Servers;
-  topic.details["1"] = { latency_min: 0, latency_max: 9, lacks: [{ of: "mntr", why: "mntr: the program that answers is not ZooKeeper: it sends a web page and more than 512 KB of it" }, { of: "AdminServer", why: "the program on port 8081 is not AdminServer: it sends compressed data", setting: "admin.enableServer=true and admin.serverPort=8081 in its zoo.cfg, within reach" }] };
-  topic.details["3"] = detail(3, { open_files: 18_000, snapshot_at: undefined as never, snapshot_zxid: "", lacks: [{ of: "AdminServer", why: "AdminServer on port 8083 does not answer in time", setting: "admin.enableServer=true and admin.serverPort=8083 in its zoo.cfg, within reach" }] });
+  topic.details["1"] = { latency_min: 0, latency_max: 9, lacks: [{ of: "mntr", why: "mntr: the service on this port is not ZooKeeper: it returned a web page larger than 512 KiB" }, { of: "AdminServer", why: "the service on port 8081 is not AdminServer: it returned compressed data", setting: "admin.enableServer=true and admin.serverPort=8081 in its zoo.cfg, within reach" }] };
+  topic.details["3"] = detail(3, { open_files: 18_000, snapshot_at: undefined as never, snapshot_zxid: "", lacks: [{ of: "AdminServer", why: "AdminServer on port 8083 timed out", setting: "admin.enableServer=true and admin.serverPort=8083 in its zoo.cfg, within reach" }] });
   return made;
 }
 

@@ -18,11 +18,11 @@ function previewOf(wanted: Partial<Wanted>, refuses = ""): object {
   const after = [...MEMBERS.filter(({ id }) => !remove.includes(id)).map((spec): ServerSpec => ({ ...spec, ...(roles[spec.id] ? { role: roles[spec.id] as Role } : {}) })), ...add];
   const voters = after.filter(({ role }) => role !== "observer");
   const silent = add.filter(({ host }) => host.endsWith(".9")).map(({ id }) => id);
-  const text = `Server ${silent[0]} does not answer: connection refused at its client port 2181, so nothing was changed.`;
-  const refused = refuses ? { code: refuses, message: "The ACL of /zookeeper/config does not let Zooscope write it, so it may not reconfigure.", hint: "docs/guide/reconfiguration.md has the steps." } : silent.length && !force ? { code: "invalid-state", text, hint: "Start it first." } : null;
+  const text = `Server ${silent[0]} does not respond: connection refused at its client port 2181, so nothing was changed.`;
+  const refused = refuses ? { code: refuses, message: "The ACL of /zookeeper/config does not let Zooscope write it, so it may not reconfigure.", hint: "docs/guide/reconfiguration.md has the steps." } : silent.length && !force ? { code: "invalid-state", message: text, hint: "Start it first." } : null;
   return {
     version: VERSION, before: MEMBERS, after, quorum_before: quorum(3, 3), quorum_after: quorum(voters.length, voters.length - silent.length), words: arithmetic(3, voters.length),
-    answers: Object.fromEntries(after.map(({ id }) => [id, silent.includes(id) ? { words: "does not answer: connection refused at its client port 2181" } : { words: id === "2" ? "leads" : "follows, in sync", counts: true }])),
+    answers: Object.fromEntries(after.map(({ id }) => [id, silent.includes(id) ? { words: "does not respond: connection refused at its client port 2181" } : { words: id === "2" ? "is the leader" : "is a follower, in sync", counts: true }])),
     notes: remove.length ? ["Removing a server does not stop its process. Clients stay connected to a server that is no longer a member. Stop it afterwards."] : [],
     ...(refused ? { refused } : {}),
   };

@@ -173,7 +173,7 @@ def share(page: Page) -> None:
 
 def members(page: Page) -> None:
     page.open("/servers")
-    page.button("Change the members…").click()
+    page.button("Reconfigure…").click()
 
 
 @pytest.mark.parametrize(

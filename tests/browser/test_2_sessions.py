@@ -29,8 +29,8 @@ def on_sessions(page: Page, demo: Demo) -> Page:
 @pytest.mark.thorough
 def test_who_has_a_session_and_for_how_long(operator: Page, demo: Demo) -> None:
     page = on_sessions(operator, demo)
-    first = page.sees("the leader's row", lambda: page.find(".ss-row", "leads /election")).first
-    expect(first).to_contain_text("server’s own")
+    first = page.sees("the leader's row", lambda: page.find(".ss-row", "leader of /election")).first
+    expect(first).to_contain_text("from leader")
     expect(first).to_contain_text("4 s")
     expect(page.find(".ss-row", "Zooscope’s own")).to_contain_text("Zooscope")
     part = page.find(".ss-row .ss-ring .rest").first
@@ -41,9 +41,9 @@ def test_who_has_a_session_and_for_how_long(operator: Page, demo: Demo) -> None:
         return len(seen) > 5
 
     page.sees("the ring drains and is filled", drains)
-    page.button("No connection").click()
+    page.button("Disconnected").click()
     expect(page.find(".ss-none")).to_have_text("All sessions are connected.")
-    page.tab.get_by_role("group", name="Which sessions").get_by_role("button", name="All").click()
+    page.tab.get_by_role("group", name="Session filter").get_by_role("button", name="All").click()
     name = first.locator(".ss-name").inner_text()
     page.find(".ss-find input").fill(name)
     page.sees("only it is left", lambda: names(page) == [name])
@@ -56,22 +56,22 @@ def test_who_has_a_session_and_for_how_long(operator: Page, demo: Demo) -> None:
 
 def test_a_session_is_ended_by_hand_and_its_owner_comes_back(operator: Page, demo: Demo) -> None:
     page = on_sessions(operator, demo)
-    leads = page.find(".ss-row", "leads /election").first
+    leads = page.find(".ss-row", "leader of /election").first
     name = leads.locator(".ss-name").inner_text()
     leads.locator(".ss-fold").click()
     before = page.find(".ss-detail .mono").first.inner_text()
     page.find(".ss-detail .ss-expire").click()
     dialog = page.find("dialog[open]")
-    expect(dialog).to_contain_text(f"Expire {name}?")
+    expect(dialog).to_contain_text(f"Expire the session of {name}?")
     expect(dialog).to_contain_text("is next in line")
     heir = re.search(r"(node-\d+) \(c_", dialog.inner_text())
     assert heir is not None
     dialog.locator(".btn-grave").click()
-    expect(page.find(".toast")).to_contain_text(f"The session of {name} has ended.")
+    expect(page.find(".toast")).to_contain_text(f"Expired the session of {name}.")
     # Others may have gone just before, by what another test did.
-    expect(row(page, name).filter(has_text="ended by ")).to_be_visible()
-    page.sees("it has a new session", lambda: row(page, name).filter(has_not_text="ended by").count())
-    page.sees("the next one leads", lambda: row(page, heir[1]).filter(has_text="leads /election").count())
+    expect(row(page, name).filter(has_text="expired by ")).to_be_visible()
+    page.sees("it has a new session", lambda: row(page, name).filter(has_not_text="expired by").count())
+    page.sees("the next one leads", lambda: row(page, heir[1]).filter(has_text="leader of /election").count())
     page.tab.goto(page.base + "/")
     # Its owner may have learnt of it before the bridge, and is named first then.
     told = f"{name}(.s session| learned .* its session) was expired by operator"
@@ -86,7 +86,7 @@ def test_who_watches_what_is_asked_when_somebody_asks(operator: Page, demo: Demo
     asked: list[str] = []
     operator.tab.on("request", lambda request: asked.append(request.url) if "/api/watches" in request.url else None)
     page = on_sessions(operator, demo)
-    page.button("Who watches what").click()
+    page.button("Watches").click()
     assert asked == []
     page.button("List watches").click()
     expect(page.find(".ww-list")).to_contain_text("/election/c_")

@@ -220,7 +220,7 @@ def test_all_servers_are_restarted(admin: Page) -> None:
     hands = Hands(admin)
     hands.click(admin.button("Rolling restart"))
     hands.press("Enter")
-    expect(admin.find(".restart")).to_contain_text("Restart of all servers")
+    expect(admin.find(".restart")).to_contain_text("Rolling restart")
     expect(admin.find(".ens-page")).to_contain_text("Servers 1, 2 and 3 were restarted.", timeout=90_000)
     assert hands.steps == 2
     admin.is_live()

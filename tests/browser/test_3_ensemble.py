@@ -48,14 +48,25 @@ def test_what_servers_tell(operator: Page) -> None:
     operator.open("/servers")
     expect(operator.find("#ens-quorum")).to_contain_text("3 of 3 up: can lose 1")
     assert sorted(roles(operator).values()) == ["follower", "follower", "quorum leader"]
-    for name in ("Behind", "Latency", "Queued", "Clients", "Watches", "Znodes", "Data", "Files", "Serves", "Snapshot"):
+    for name in (
+        "Lag",
+        "Latency",
+        "Outstanding",
+        "Connections",
+        "Watches",
+        "Znodes",
+        "Data size",
+        "Open files",
+        "Uptime",
+        "Snapshot",
+    ):
         expect(operator.find(".servers th", name)).to_be_visible()
     watches = operator.find(".servers .of-watches .figure-main")
     operator.sees("somebody watches something", lambda: any(int(text) for text in watches.all_inner_texts()))
     leading = row(operator, who(operator, "quorum leader"))
     expect(leading).to_contain_text(re.compile("2 followers(, . observers?)? in sync"))  # which other bridges are
     expect(operator.find(".lacks")).to_have_count(0)
-    expect(operator.find(".reigns")).to_contain_text("It is the first leader that Zooscope saw.")
+    expect(operator.find(".reigns")).to_contain_text("Election not observed.")
     operator.tab.set_viewport_size(PHONE)
     expect(watches.first).to_be_visible()
     assert operator.tab.evaluate("document.documentElement.scrollWidth") <= PHONE["width"]
@@ -75,7 +86,7 @@ def test_an_election_is_timed_by_whoever_knows_best(operator: Page) -> None:
     new = operator.find(".reign").first
     expect(new).to_contain_text(re.compile(r"\d m?s without a leader"))
     # The new leader says itself, when it is asked, when it began and how long it took.
-    expect(new).to_contain_text("it measured", timeout=20_000 * SCALE)
+    expect(new).to_contain_text("the leader reported", timeout=20_000 * SCALE)
     expect(operator.find(".reign").nth(1)).to_contain_text("Ended: its process was killed.")
     expect(operator.find(".quorum-facts")).to_contain_text(re.compile(r"Last election\s*\d"))
     start(operator, leader)
@@ -96,14 +107,14 @@ def test_a_server_that_answers_nonsense_does_no_harm_and_is_said_to(operator: Pa
         (member.port, hostile.words(srvr=good, mntr=hostile.flood(hostile.PAGE))), (member.admin_port, bomb)
     ):
         lacks = operator.find(".lacks")
-        expect(lacks).to_contain_text("it sends a web page and more than 512 KB of it", timeout=40_000 * SCALE)
-        expect(lacks).to_contain_text(f"the program on port {member.admin_port} is not AdminServer")
+        expect(lacks).to_contain_text("it returned a web page larger than 512 KiB", timeout=40_000 * SCALE)
+        expect(lacks).to_contain_text(f"the service on port {member.admin_port} is not AdminServer")
         expect(row(operator, number).locator(".of-watches")).to_have_class(re.compile("is-none"))
         row(operator, number).click()
-        expect(operator.find(".insp")).to_contain_text("Not told: mntr:")
+        expect(operator.find(".insp")).to_contain_text("Missing metrics: mntr:")
         operator.is_live()
     with hostile.instead((member.port, hostile.words(srvr=hostile.PAGE, mntr=b"", ruok=b""))):
-        said = "its process was killed; the program that answers is not ZooKeeper: it sends a web page"
+        said = "its process was killed; the service on this port is not ZooKeeper: it returned a web page"
         expect(row(operator, number)).to_contain_text(said)
         expect(operator.find("#ens-quorum")).to_contain_text("2 of 3 up: can lose none")
         operator.is_live()

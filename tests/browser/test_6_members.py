@@ -24,15 +24,15 @@ def test_a_server_is_added_and_removed(operator: Page, demo: Demo) -> None:
     operator.button("Add server").click()
     expect(operator.find(".adding", "one is starting and will join")).to_be_visible()
     toast = operator.find(".toasts, .toast").first
-    expect(toast).to_contain_text("4 servers, a quorum needs 3", timeout=40_000 * SCALE)
+    expect(toast).to_contain_text("4 voters, quorum of 3", timeout=40_000 * SCALE)
     follow = operator.sees("the fourth follows", lambda: [w for w in members(operator) if "follower" in w][2:], 10)
     number = follow[0].split()[1]
     assert len(members(operator)) == 4
-    expect(operator.find(".lab-quiet").filter(has_text="4 servers, a quorum needs 3: can lose 1")).to_be_visible()
+    expect(operator.find(".lab-quiet").filter(has_text="4 voters, quorum of 3, fault tolerance 1")).to_be_visible()
     with demo.zookeeper() as client:
         assert f"server.{number}=" in client.get("/zookeeper/config")[0].decode()
     operator.button(f"Remove server {number}").click()
-    expect(operator.find("dialog[open]")).to_contain_text("3 servers, a quorum needs 2: can lose 1, as 4 could")
+    expect(operator.find("dialog[open]")).to_contain_text("3 voters, quorum of 2, fault tolerance stays at 1")
     operator.find("dialog[open] .btn-grave").click()
     operator.sees("it is gone", lambda: len(members(operator)) == 3, 20)
     operator.is_live(20)
@@ -48,33 +48,31 @@ def sheet_page(open_page: Opener, operator_state: StorageState) -> Page:
 
 def test_the_sheet_shows_what_becomes_of_the_quorum_and_refuses(sheet_page: Page, demo: Demo) -> None:
     sheet_page.expected |= {"409"}
-    sheet_page.button("Change the members").click()
+    sheet_page.button("Reconfigure…").click()
     rows = sheet_page.find(".rc-members li")
     expect(rows).to_have_count(3)
     follower = sheet_page.sees(
-        "one follows in sync", lambda: [i for i in range(3) if "follows, in sync" in rows.nth(i).inner_text()]
+        "one follows in sync", lambda: [i for i in range(3) if "is a follower, in sync" in rows.nth(i).inner_text()]
     )[0]
-    rows.nth(follower).get_by_role("button", name="Take its vote").click()
+    rows.nth(follower).get_by_role("button", name="Make observer").click()
     expect(sheet_page.find(".rc-outcome")).to_contain_text("needs 2 of 2, can lose none")
-    rows.nth(follower).get_by_role("button", name="Give a vote").click()
-    sheet_page.button("Add a server").click()
+    rows.nth(follower).get_by_role("button", name="Make participant").click()
+    sheet_page.button("Add server").click()
     sheet_page.tab.get_by_label("Host", exact=True).fill("127.0.0.1")
     for label, port in (("Client port", "1"), ("Quorum port", "2"), ("Election port", "3")):
         sheet_page.tab.get_by_label(label).fill(port)
     refusal = sheet_page.find(".note[data-tone=problem]")
-    expect(refusal).to_contain_text(
-        "does not answer: no ZooKeeper server answers at its client port", timeout=10_000 * SCALE
-    )
+    expect(refusal).to_contain_text("does not respond: no ZooKeeper server on client port", timeout=10_000 * SCALE)
     expect(sheet_page.find("dialog[open] button[type=submit]")).to_be_disabled()
-    sheet_page.button("Do not add a server").click()
-    rows.nth(follower).get_by_role("button", name="Take its vote").click()
+    sheet_page.button("Discard new server").click()
+    rows.nth(follower).get_by_role("button", name="Make observer").click()
     submit = sheet_page.find("dialog[open] button[type=submit]")
     expect(submit).to_be_enabled()
     submit.click()
     expect(sheet_page.find("dialog[open]")).to_have_count(0, timeout=20_000 * SCALE)
     expect(sheet_page.find(".servers", "no vote")).to_be_visible(timeout=10_000 * SCALE)
-    sheet_page.button("Change the members").click()
-    rows.nth(follower).get_by_role("button", name="Give a vote").click()
+    sheet_page.button("Reconfigure…").click()
+    rows.nth(follower).get_by_role("button", name="Make participant").click()
     expect(sheet_page.find(".rc-outcome")).to_contain_text("needs 2 of 3")
     expect(submit).to_be_enabled()
     submit.click()

@@ -167,7 +167,7 @@ async def test_what_was_agreed_to_is_what_is_done(monkeypatch: pytest.MonkeyPatc
     bench = Bench(monkeypatch)
     seen = bench.cluster_state.mark
     newer, leads = mark([4, 6], []), mark([5], [LEADS])
-    for now, words in ((newer, "were not there when you looked"), (leads, "no longer leads the same groups")):
+    for now, words in ((newer, "created ephemeral znodes since the preview"), (leads, "leader roles have changed")):
         bench.cluster_state.mark = now
         problem = await bench.refused(A, owned=2, mark=seen)
         assert problem.code == "wrong-version" and words in problem.message and "Nothing was done" in problem.message

@@ -64,4 +64,4 @@ async def test_a_preview_does_not_tell_open_from_closed_ports() -> None:
 async def test_a_zookeeper_server_is_told_as_it_is() -> None:
     async with serving(saying(SRVR % (b"3.8.0", b"follower"))) as port:
         words, _ = await Members().told(port)
-    assert words == "follows, in sync"
+    assert words == "is a follower, in sync"

@@ -56,7 +56,7 @@ async def test_no_ticket_is_told_and_one_that_comes_is_enough(kerberos: Realm, c
     async with mirroring(cluster.zookeeper, identity=Identity(cluster)) as m:
         await m.until("a problem", lambda: m.mirror.facts.problem)
         problem = m.mirror.facts.problem
-        assert problem is not None and problem.code == "auth-refused" and "Kerberos says: " in problem.message
+        assert problem is not None and problem.code == "auth-refused" and "Kerberos error: " in problem.message
         assert not m.mirror.live
         kerberos.ticket()
         await m.live()

@@ -123,7 +123,7 @@ async def test_a_server_that_takes_no_more_connections_is_up(make_ensemble: Fact
             await own.live()
             (probe,) = await server_probes.round()
             assert probe.mode == "mute" and probe.zxid == own.session.zxid
-            assert "accepts no more connections" in probe.reason
+            assert "has reached its connection limit" in probe.reason
             without_session = ServerProbes(lambda: (alone,), clock)
             assert (await without_session.round())[0].at_limit
             await without_session.close()
@@ -132,7 +132,7 @@ async def test_a_server_that_takes_no_more_connections_is_up(make_ensemble: Fact
             while probe.mode != "leader":  # AdminServer's first answer takes a while.
                 assert time.monotonic() < deadline
                 (probe,) = await server_probes.round()
-            assert "accepts no more connections" in probe.reason
+            assert "has reached its connection limit" in probe.reason
             ensemble.kill(member.id)
             (probe,) = await server_probes.round()
             assert (probe.mode, probe.at_limit, probe.late, probe.reason) == ("", False, False, "connection refused")

@@ -29,7 +29,7 @@ async def test_one_heavy_server_is_the_quorum(make_ensemble: Factory) -> None:
             assert [ident for ident, server in servers.items() if server.get("decisive")] == ["1"]
             assert [server.get("weight", 1) for server in servers.values()] == [3, 1, 1]
             assert (
-                "The quorum depends on server 1: this loss alone ends it."
+                "The quorum depends on server 1 and is lost if it fails."
                 in page.values["servers"]["quorum"]["sentences"]
             )
             await page.until("what it does not tell", lambda: "lacks" in page.values["servers"]["details"]["1"])
@@ -111,8 +111,8 @@ async def test_servers_that_answer_late_have_lost_no_quorum(make_ensemble: Facto
             epoch = page.values["ensemble"]["epoch"]
             for member in late:
                 ensemble.signal(member.id, signal.SIGSTOP)
-            words = "needs 2 of 3, has 1 for sure: of 2 servers it is not known"
-            await told(page, "stale", words, "1 of 3 answer: quorum not known")
+            words = "needs 2 of 3, has 1 confirmed and 2 servers unreachable"
+            await told(page, "stale", words, "1 of 3 responding: quorum unknown")
             for member in late:
                 ensemble.signal(member.id, signal.SIGCONT)
             await told(page, "live", "needs 2 of 3, can lose 1", "3 of 3 up: can lose 1")

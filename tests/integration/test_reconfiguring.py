@@ -208,14 +208,14 @@ async def test_a_switch_that_is_off_is_named(make_ensemble: Factory, monkeypatch
 async def test_growing_and_shrinking_loses_no_write(bridge: Bridge, three: RunningEnsemble) -> None:
     with writing(three.hosts) as written:
         for ids, words in (
-            ("1234", "4 servers, a quorum needs 3: can lose 1, as 3 could"),
-            ("12345", "5 servers, a quorum needs 3: can lose 2; 4 could lose 1"),
+            ("1234", "4 voters, quorum of 3, fault tolerance stays at 1"),
+            ("12345", "5 voters, quorum of 3, fault tolerance rises from 1 to 2"),
         ):
             spec = await grow(three)
             await change(bridge, ids, words, add=[spec])
         assert (await bridge.refused("ensemble.reconfig", add=[spec])).code == "exists"
-        await change(bridge, "1234", "4 servers, a quorum needs 3: can lose 1; 5 could lose 2", remove=["5"])
-        await change(bridge, "123", "3 servers, a quorum needs 2: can lose 1, as 4 could", remove=["4"])
+        await change(bridge, "1234", "4 voters, quorum of 3, fault tolerance drops from 2 to 1", remove=["5"])
+        await change(bridge, "123", "3 voters, quorum of 2, fault tolerance stays at 1", remove=["4"])
         for gone in "54":
             three.kill(gone)
         await asyncio.sleep(0.2)
@@ -255,7 +255,7 @@ async def test_two_at_once_do_not_collide(three: RunningEnsemble) -> None:
         assert problem.code == "wrong-version" and version in problem.message
         await bridge.ready("1", "2", "3", observers=observer)
         done = await bridge.reconfig(version=done.version, roles={observer: "participant"})
-        assert done.words == "3 servers, a quorum needs 2: can lose 1; 2 could lose none"
+        assert done.words == "3 voters, quorum of 2, fault tolerance rises from 0 to 1"
         await bridge.ready("1", "2", "3")
 
 
@@ -264,7 +264,7 @@ async def test_the_leader_is_removed_and_the_answer_found(bridge: Bridge, three:
     await bridge.ready("1", "2", "3")
     old = bridge.room.leader
     found = await bridge.preview(remove=[old])
-    assert any("elects another leader" in note for note in found.notes)
+    assert any("triggers a leader election" in note for note in found.notes)
     assert any("does not stop its process" in note for note in found.notes)
     assert found.quorum_after.words == "needs 2 of 2, can lose none"
     back = next(spec for spec in found.before if spec.id == old)
@@ -307,7 +307,7 @@ async def test_wrong_ports_are_refused(bridge: Bridge, three: RunningEnsemble) -
     (unused,) = free_ports(1)
     taken = three.plan.ports[0]
     for wrong, code, words in (
-        ({"client": unused}, "invalid-state", f"no ZooKeeper server answers at its client port {unused}"),
+        ({"client": unused}, "invalid-state", f"no ZooKeeper server on client port {unused}"),
         ({"quorum": taken.quorum}, "exists", "Server 1 already uses the address"),
         ({"client": taken.client}, "exists", "Server 1 already uses the address"),
         ({"client": spec.quorum}, "bad-request", "one port for two purposes"),

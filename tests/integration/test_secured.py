@@ -95,14 +95,17 @@ async def refused(cluster: Cluster) -> str:
 
 async def test_who_does_not_authenticate_is_told(server: SecuredServer) -> None:
     words = await refused(Cluster("nobody", f"{HOST}:{server.plain}"))
-    assert words == f"auth-refused: {HOST}:{server.plain}: it requires credentials, and Zooscope has shown none."
+    reason = "the server requires authentication, but no credentials are configured."
+    assert words == f"auth-refused: {HOST}:{server.plain}: {reason}"
 
 
 async def test_a_wrong_password_is_told(server: SecuredServer, tmp_path: Path) -> None:
     (tmp_path / "wrong").write_text("wrong")
     sasl = Sasl("DIGEST-MD5", "zooscope", str(tmp_path / "wrong"))
     words = await refused(Cluster("wrong", f"{HOST}:{server.plain}", sasl=sasl))
-    assert words.startswith(f"auth-refused: {HOST}:{server.plain}: it refused Zooscope's credentials (SASL DIGEST")
+    assert words.startswith(
+        f"auth-refused: {HOST}:{server.plain}: the server rejected Zooscope's credentials (SASL DIGEST"
+    )
 
 
 async def test_a_file_that_is_gone_is_told_and_its_return_is_enough(server: SecuredServer, tmp_path: Path) -> None:

@@ -144,7 +144,7 @@ async def test_watches_of_all_servers_once(ensemble: RunningEnsemble) -> None:
         assert {member.how for member in first.told} == {"AdminServer"}
     without = WatchReader(lambda: (Member("1", ensemble.plan.members[0].host, ensemble.plan.members[0].port),), clock)
     (refused,) = (await without.ask()).told
-    assert refused.watchers is None and "wchs is not in its 4lw.commands.whitelist" in refused.problem
+    assert refused.watchers is None and "wchs is not in 4lw.commands.whitelist" in refused.problem
 
 
 @pytest.mark.thorough
@@ -185,7 +185,7 @@ async def test_connections_by_word_where_there_is_no_adminserver(ensemble: Runni
             (seen,) = [seen for seen in probes["2"].sessions or () if seen.session == one.session]
             assert seen.timeout == 6_000 and seen.client.startswith("127.0.0.1:")
             assert seen.heard is not None and abs(clock() - seen.heard) < 10_000
-            assert all("exact countdowns need" in probe.missing for probe in probes.values())
+            assert all("exact expiry times require" in probe.missing for probe in probes.values())
     finally:
         await server_probes.close()
 

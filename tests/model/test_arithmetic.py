@@ -24,14 +24,14 @@ def plain(size: int, observers: int = 0) -> list[Member]:
 @pytest.mark.parametrize(
     ("size", "up", "headline", "sentence"),
     [
-        (5, "123", "3 of 5 up: can lose none", "If one more server fails, nothing can be written"),
-        (5, "12345", "5 of 5 up: can lose 2", "Any 2 may fail, and the others still have a quorum."),
-        (5, "1234", "4 of 5 up: can lose 1", "Any one may fail"),
+        (5, "123", "3 of 5 up: can lose none", "If one more server fails, the quorum is lost"),
+        (5, "12345", "5 of 5 up: can lose 2", "The quorum survives the failure of any 2 servers."),
+        (5, "1234", "4 of 5 up: can lose 1", "survives the failure of any one server"),
         (5, "12", "2 of 5 up: no quorum", "1 more server must come up"),
         (5, "", "0 of 5 up: no quorum", "3 more servers must come up"),
         (3, "123", "3 of 3 up: can lose 1", "A quorum is 2 of 3: more than half of the voters."),
-        (4, "1234", "4 of 4 up: can lose 1", "4 voters can lose no more than 3 voters can."),
-        (1, "1", "1 of 1 up: can lose none", "This is a single server. When it stops, ZooKeeper stops."),
+        (4, "1234", "4 of 4 up: can lose 1", "4 voters tolerate no more failures than 3."),
+        (1, "1", "1 of 1 up: can lose none", "This is a single server, with no fault tolerance."),
         (0, "", "No servers are known", ""),
     ],
 )
@@ -44,7 +44,7 @@ def test_of_a_majority(size: int, up: str, headline: str, sentence: str) -> None
 def test_who_does_not_count_is_said() -> None:
     found = told(plain(3, observers=2), "123", serving="12")
     assert "Servers 4 and 5 are observers and have no vote." in found.sentences
-    assert "Server 3 is up but does not serve." in found.sentences
+    assert "Server 3 is up but not serving." in found.sentences
     assert found.headline == "3 of 3 up: can lose none"
     assert [group.weights for group in found.groups] == [{"1": 1, "2": 1, "3": 1}]
 
@@ -52,10 +52,7 @@ def test_who_does_not_count_is_said() -> None:
 def test_enough_without_a_leader() -> None:
     found = told(plain(3), "123", led=False, serving="")
     assert found.headline == "3 of 3 up: no quorum"
-    assert (
-        "Enough servers are up, but none leads. Nothing can be written until they have elected a leader."
-        in found.sentences
-    )
+    assert "Enough servers are up, but there is no leader. Writes fail until one is elected." in found.sentences
 
 
 def grouped(*groups: str, **weights: int) -> list[Member]:
@@ -71,9 +68,9 @@ def test_of_groups() -> None:
     assert found.headline == "9 of 9 up: can lose 3"
     assert found.sentences == [
         "A quorum is 2 of 3 groups. A group counts if it has more than half of its weight.",
-        "Any 3 may fail, and the others still have a quorum.",
+        "The quorum survives the failure of any 3 servers.",
         "If servers 1, 2, 4 and 5 fail together, the quorum is lost.",
-        "With luck, the quorum survives the loss of 5.",
+        "In the best case, the quorum survives 5 failures.",
     ]
     assert found.needs == 2
     assert [(group.name, group.needs, group.has) for group in found.groups] == [("1", 2, 3), ("2", 2, 3), ("3", 2, 3)]
@@ -82,16 +79,16 @@ def test_of_groups() -> None:
 def test_a_group_that_lacks_weight_is_named() -> None:
     found = told(grouped("123", "456", "789"), "1234")
     assert found.headline == "4 of 9 up: no quorum"
-    lacks = "group 2 has 1 of the 2 that it needs and group 3 has 0 of the 2 that it needs"
-    assert f"Nothing can be written: {lacks}." in found.sentences
+    lacks = "group 2 has weight 1 but needs 2 and group 3 has weight 0 but needs 2"
+    assert f"Writes fail: {lacks}." in found.sentences
 
 
 def test_a_heavy_server_is_named() -> None:
     found = told(grouped("123", s1=5, s3=0), "123")
     assert found.headline == "3 of 3 up: can lose none"
     assert found.sentences[0] == "A quorum is 4 of 6 votes: more than half of the weight."
-    assert "The quorum depends on server 1: this loss alone ends it." in found.sentences
-    assert "Server 3 has weight 0 in the vote." in found.sentences
+    assert "The quorum depends on server 1 and is lost if it fails." in found.sentences
+    assert "Server 3 has weight 0." in found.sentences
     assert found.worst == ["1"]
 
 

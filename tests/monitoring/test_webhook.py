@@ -93,7 +93,7 @@ async def test_in_order_and_again_until_taken(receiver: Receiver, begin: Any, mo
     await until("that is told", lambda: told[-1] == Delivery("ok"))
     assert [one["id"] for one in receiver.taken] == ["a-0", "a-1", "a-2"] and len(receiver.paths) == 7
     assert {one.words for one in told if one.state == "failing"} >= {"it answers 500", "it answers 404"}
-    assert any("no answer within" in one.words for one in told)
+    assert any("no response within" in one.words for one in told)
 
 
 async def test_redirects_are_not_followed(receiver: Receiver, begin: Any) -> None:
@@ -124,5 +124,5 @@ async def test_a_certificate_that_nobody_vouches_for_is_refused(begin: Any, tmp_
     hook, told = begin(f"https://127.0.0.1:{server.sockets[0].getsockname()[1]}/{SECRET}")
     hook.post({"id": "1"})
     await until("it is refused", lambda: told[-1].state == "failing")
-    assert told[-1].words == "its certificate cannot be verified"
+    assert told[-1].words == "the server's certificate cannot be verified"
     server.close()

@@ -72,7 +72,7 @@ def test_of_servers_that_never_answered_nothing_is_claimed() -> None:
     assert (world.timeline.moments, world.timeline.spans) == ({}, {})
     world.probe(s1="leader")
     assert world.ensemble.answered
-    assert world.ensemble.quorum.words == "needs 2 of 2, has 1 for sure: of 1 server it is not known"
+    assert world.ensemble.quorum.words == "needs 2 of 2, has 1 confirmed and 1 server unreachable"
     lane = [(span.kind, span.start) for span in world.timeline.spans.values() if span.lane == "ensemble"]
     assert ("alive", world.now) in lane
     world.probe(s1="")
@@ -81,7 +81,7 @@ def test_of_servers_that_never_answered_nothing_is_claimed() -> None:
 
 def test_enough_servers_without_a_leader_hold_nothing() -> None:
     found = quorum(Rule("abc"), "abc", led=False)
-    assert (found.held, found.words) == (False, "needs 2 of 3, but nobody leads")
+    assert (found.held, found.words) == (False, "needs 2 of 3, but has no leader")
 
 
 def test_a_voter_that_follows_proves_a_leader() -> None:
@@ -99,7 +99,7 @@ def test_followers_of_a_listed_server_that_does_not_answer_have_a_leader_too() -
     ensemble_state.take((probe("1", "follower"), probe("2", ""), probe("3", "follower")), 0.0)
     assert (ensemble_state.quorum().held, ensemble_state.quorum().words) == (True, "needs 2 of 3, can lose none")
     ensemble_state.take((probe("1", "looking"), probe("2", ""), probe("3", "looking")), 0.0)
-    assert (ensemble_state.quorum().held, ensemble_state.quorum().words) == (False, "needs 2 of 3, but nobody leads")
+    assert (ensemble_state.quorum().held, ensemble_state.quorum().words) == (False, "needs 2 of 3, but has no leader")
 
 
 def test_an_epoch_that_is_over_is_not_led_again_while_its_successor_is_not_heard() -> None:
@@ -177,7 +177,7 @@ def test_an_old_answer_is_no_answer() -> None:
     world.now += 6_000
     assert {server.role for server in world.ensemble.servers.values()} == {"unknown"}
     assert world.ensemble.leader == ""
-    assert world.ensemble.servers["1"].reason.startswith("not asked for ")
+    assert world.ensemble.servers["1"].reason.startswith("not polled for ")
 
 
 def test_since_is_when_the_role_began() -> None:

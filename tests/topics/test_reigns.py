@@ -61,7 +61,7 @@ def test_an_election_between_two_rounds() -> None:
 
 def test_the_same_server_elected_anew() -> None:
     old, new = Watch().leads("2", 5).leads("2", 6).all
-    assert (old.why, new.leader, new.epoch) == ("it was elected again", "2", 6)
+    assert (old.why, new.leader, new.epoch) == ("it was reelected", "2", 6)
 
 
 def test_a_server_that_gets_its_number_leads_on() -> None:
@@ -73,7 +73,7 @@ def test_a_server_that_gets_its_number_leads_on() -> None:
 
 
 def test_a_leader_that_was_not_heard_for_a_round_leads_on() -> None:
-    watch = Watch().leads("2", 5).nobody("no answer within 1 s")
+    watch = Watch().leads("2", 5).nobody("no response within 1 s")
     assert watch.all[0].until == 3_000
     watch.leads("2", 5)
     (reign,) = watch.all

@@ -45,10 +45,10 @@ def test_members_that_come_and_go_are_told_with_what_it_means_for_the_quorum() -
         told.append(world.last.partition(" (1).")[0])
         world.now += 9_000
     assert told == [
-        "Server 4 joined: 4 servers, a quorum needs 3: can lose 1, as 3 could",
-        "Server 4 left the ensemble: 3 servers, a quorum needs 2: can lose 1, as 4 could",
-        "Server 3 became an observer: 2 servers, a quorum needs 2: can lose none; 3 could lose 1",
-        "Server 3 became a voter: 3 servers, a quorum needs 2: can lose 1; 2 could lose none",
+        "Server 4 joined: 4 voters, quorum of 3, fault tolerance stays at 1",
+        "Server 4 left the ensemble: 3 voters, quorum of 2, fault tolerance stays at 1",
+        "Server 3 became an observer: 2 voters, quorum of 2, fault tolerance drops from 1 to 0",
+        "Server 3 became a voter: 3 voters, quorum of 2, fault tolerance rises from 0 to 1",
         "Server 4 joined without a vote; 3 servers still vote",
     ]
     assert told[0].replace("S", "s", 1) in {moment.label for moment in world.timeline.moments.values()}
@@ -63,7 +63,7 @@ def test_a_server_of_a_lab_that_is_started_and_joins_is_one_chapter() -> None:
     world.now += 2_000
     world.say("server-4", "shaped", action="joined")
     probe(world, **THREE, s4="follower")
-    assert world.last.startswith("Server 4 was started (1). Server 4 joined: 4 servers, a quorum needs 3")
+    assert world.last.startswith("Server 4 was started (1). Server 4 joined: 4 voters, quorum of 3")
     assert len(world.story) == before + 1
     world.now += 10_000
     world.say("server-4", "asked", action="server.remove", by="operator")
@@ -94,7 +94,7 @@ def test_the_leader_that_leaves() -> None:
     world.now += 1_000
     probe(world, 6, s1="leader", s3="follower")
     assert world.last == (
-        "Server 2 left the ensemble: 2 servers, a quorum needs 2: can lose none; 3 could lose 1 (1). Server 1 was seen "
+        "Server 2 left the ensemble: 2 voters, quorum of 2, fault tolerance drops from 1 to 0 (1). Server 1 was seen "
         "leading the ensemble 1.0 s later, in epoch 6 (2)."
     )
 

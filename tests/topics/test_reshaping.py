@@ -66,13 +66,13 @@ def test_a_configuration_is_read_as_zookeeper_writes_it() -> None:
 @pytest.mark.parametrize(
     ("before", "after", "words"),
     [
-        (3, 4, "4 servers, a quorum needs 3: can lose 1, as 3 could"),
-        (4, 5, "5 servers, a quorum needs 3: can lose 2; 4 could lose 1"),
-        (5, 4, "4 servers, a quorum needs 3: can lose 1; 5 could lose 2"),
-        (3, 2, "2 servers, a quorum needs 2: can lose none; 3 could lose 1"),
-        (1, 2, "2 servers, a quorum needs 2: can lose none, as 1 did not either"),
-        (2, 1, "1 server, a quorum needs 1: can lose none, as 2 could not either"),
-        (3, 3, "3 servers, a quorum needs 2: can lose 1"),
+        (3, 4, "4 voters, quorum of 3, fault tolerance stays at 1"),
+        (4, 5, "5 voters, quorum of 3, fault tolerance rises from 1 to 2"),
+        (5, 4, "4 voters, quorum of 3, fault tolerance drops from 2 to 1"),
+        (3, 2, "2 voters, quorum of 2, fault tolerance drops from 1 to 0"),
+        (1, 2, "2 voters, quorum of 2, fault tolerance stays at 0"),
+        (2, 1, "1 voter, quorum of 1, fault tolerance stays at 0"),
+        (3, 3, "3 voters, quorum of 2, fault tolerance 1"),
     ],
 )
 def test_what_numbers_mean(before: int, after: int, words: str) -> None:
@@ -97,21 +97,21 @@ def test_what_the_request_has() -> None:
 @pytest.mark.parametrize(
     ("wanted", "code", "words"),
     [
-        ({"version": "0x1", "remove": ["1"]}, "wrong-version", "is now 0x100000000"),
+        ({"version": "0x1", "remove": ["1"]}, "wrong-version", "to 0x100000000"),
         ({"remove": ["9"]}, "no-such-server", "no server '9'"),
-        ({"remove": ["1", "1"]}, "bad-request", "named twice"),
-        ({"remove": ["1"], "roles": {"1": "observer"}}, "bad-request", "named twice"),
+        ({"remove": ["1", "1"]}, "bad-request", "listed twice"),
+        ({"remove": ["1"], "roles": {"1": "observer"}}, "bad-request", "listed twice"),
         ({"roles": {"1": "participant"}}, "invalid-state", "is already a participant"),
         ({"remove": ["1", "2", "3"]}, "would-lose-quorum", "the last server"),
-        ({"roles": dict.fromkeys("123", "observer")}, "would-lose-quorum", "the last server with a vote"),
+        ({"roles": dict.fromkeys("123", "observer")}, "would-lose-quorum", "the last participant"),
         ({"add": [spec(3)]}, "exists", "Server 3 already exists"),
         ({"add": [spec(4, quorum=4001)]}, "exists", "Server 1 already uses the address 10.0.0.1:4001"),
         ({"add": [spec(4), spec(5, client=2004)]}, "exists", "Server 4 already uses the address"),
         ({"add": [spec(4, client=0)]}, "bad-request", "client port cannot be 0"),
         ({"add": [spec(4, client=70_000)]}, "bad-request", "client port cannot be 70000"),
         ({"add": [spec(4, client=3004)]}, "bad-request", "one port for two purposes"),
-        ({"add": [ServerSpec("256", "h", 1, 2, 3)]}, "bad-request", "not the id"),
-        ({"add": [ServerSpec("04", "h", 1, 2, 3)]}, "bad-request", "not the id"),
+        ({"add": [ServerSpec("256", "h", 1, 2, 3)]}, "bad-request", "not a valid server ID"),
+        ({"add": [ServerSpec("04", "h", 1, 2, 3)]}, "bad-request", "not a valid server ID"),
         ({"add": [ServerSpec("4", "h;x", 1, 2, 3)]}, "bad-request", "not a valid host"),
         ({"add": [ServerSpec("4", "h=1,server.5", 1, 2, 3)]}, "bad-request", "not a valid host"),
         ({"add": [ServerSpec("4", "", 1, 2, 3)]}, "bad-request", "not a valid host"),
@@ -127,7 +127,7 @@ def test_what_cannot_be_is_refused_in_words(wanted: dict[str, Any], code: str, w
 def test_ensembles_that_do_not_take_it() -> None:
     grouped = configuration(*["participant"] * 3, more="group.1=1:2:3\nweight.1=1")
     assert refused(grouped, remove=["1"])[0] == "unsupported"
-    assert "runs alone" in refused(read(""), remove=["1"])[1]
+    assert "standalone mode" in refused(read(""), remove=["1"])[1]
     assert "client port" in refused(read("server.1=a:1:2\nserver.2=b:1:2"), roles={"1": "observer"})[1]
 
 
@@ -142,17 +142,17 @@ def test_who_counts_for_the_new_quorum() -> None:
     found = preview(change(THREE, Reconfigure(add=[spec(4)])), UP, {"4": IN_SYNC})
     assert found.refused is None and found.quorum_after.words == "needs 3 of 4, can lose 1"
     assert found.quorum_before.words == "needs 2 of 3, can lose 1"
-    assert found.answers["4"].words == "follows, in sync" and found.answers["2"].words == "leads"
+    assert found.answers["4"].words == "is a follower, in sync" and found.answers["2"].words == "leads"
     assert "no more than 3 could" in found.notes[0]
 
 
 @pytest.mark.parametrize(
     ("heard", "words"),
     [
-        (JoiningServer(reason="connection refused at its client port 2004"), "does not answer: connection refused"),
-        (JoiningServer("looking"), "answers, but knows no leader"),
-        (JoiningServer("leader", 7 << 32), "leads an ensemble of its own"),
-        (JoiningServer("follower", 6 << 32), "follows, but has no transaction of the current epoch"),
+        (JoiningServer(reason="connection refused at its client port 2004"), "does not respond: connection refused"),
+        (JoiningServer("looking"), "responds but has no leader"),
+        (JoiningServer("leader", 7 << 32), "is the leader of a separate ensemble"),
+        (JoiningServer("follower", 6 << 32), "is a follower, but has no transaction of the current epoch"),
     ],
 )
 def test_one_that_does_not_follow_is_refused_unless_one_insists(heard: JoiningServer, words: str) -> None:
@@ -167,13 +167,13 @@ def test_one_that_does_not_follow_is_refused_unless_one_insists(heard: JoiningSe
 def test_an_observer_counts_only_once_it_votes() -> None:
     now = configuration("participant", "observer")
     found = preview(change(now, Reconfigure(roles={"2": "participant"})), ensemble(s1="leading", s2="observing"), {})
-    assert found.refused is not None and "counts only after" in found.refused.message
+    assert found.refused is not None and "does not count until" in found.refused.message
 
 
 def test_the_leader_that_leaves_and_processes_that_stay_are_told() -> None:
     notes = preview(change(THREE, Reconfigure(remove=["2"])), UP, {}).notes
-    assert "elects another leader" in notes[0] and "does not stop its process" in notes[1]
-    assert "loses its vote" in preview(change(THREE, Reconfigure(roles={"2": "observer"})), UP, {}).notes[0]
+    assert "triggers a leader election" in notes[0] and "does not stop its process" in notes[1]
+    assert "Making it an observer" in preview(change(THREE, Reconfigure(roles={"2": "observer"})), UP, {}).notes[0]
 
 
 roles = st.lists(st.sampled_from(["participant", "observer"]), min_size=1, max_size=7)

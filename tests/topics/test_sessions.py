@@ -297,7 +297,7 @@ def test_who_leads_next_when_the_leader_goes() -> None:
     ]
     assert "node-2 (c_0000000001) is next in line" in lost[0].words
     second = {loss.group: loss for loss in parting(world, world.sessions["node-2"]).losses}
-    assert not second["/election"].led and second["/election"].words.endswith("Who leads stays.")
+    assert not second["/election"].led and second["/election"].words.endswith("The leader does not change.")
     assert second["/service_registry"].left == 1
 
 
@@ -312,18 +312,18 @@ def test_what_was_seen_of_one_is_known_again() -> None:
     assert since(seen, parting(world, B).mark) == ""
     world.delete("/election/c_0000000000")
     world.wait(500)
-    assert "no longer leads the same groups" in since(seen, parting(world, B).mark), "with the same znodes"
+    assert "leader roles have changed" in since(seen, parting(world, B).mark), "with the same znodes"
     seen = parting(world, B).mark
     world.put("/mine", owner=B)
     world.wait(500)
     newer = parting(world, B).mark
-    assert "were not there" in since(seen, newer)
+    assert "created ephemeral znodes" in since(seen, newer)
     world.delete("/mine")
     world.wait(500)
     assert since(newer, parting(world, B).mark) == "", "less goes than was seen"
     world.put("/other", owner=B)
     world.wait(500)
-    assert "were not there" in since(newer, parting(world, B).mark), "as many as before, but another"
+    assert "created ephemeral znodes" in since(newer, parting(world, B).mark), "as many as before, but another"
 
 
 def test_nobody_follows_the_last_and_nobody_guesses_where_a_znode_says_who_leads() -> None:
@@ -331,7 +331,7 @@ def test_nobody_follows_the_last_and_nobody_guesses_where_a_znode_says_who_leads
     world.put("/locks/a/lock-0000000001", owner=A)
     world.wait(500)
     (alone,) = parting(world, A).losses
-    assert alone.led and alone.heir == "" and "nobody else is there" in alone.words
+    assert alone.led and alone.heir == "" and "it is the only member" in alone.words
     world.put("/app/leader", b"b", owner=B)
     world.put("/app/workers/w-1", b"a", owner=A)
     world.put("/app/workers/w-2", b"b", owner=B)

@@ -422,7 +422,7 @@ def test_a_persistent_znode_in_the_labs_election_is_told_of_everywhere() -> None
     (loss,) = world.value(f"session?id={hexadecimal(world.sessions['node-1'])}").losses
     assert (loss.heir, loss.words.partition(": ")[2]) == (
         "",
-        "then nobody leads, for no session holds c_0000000001, the next in line.",
+        "c_0000000001 is next in line, but no session owns it.",
     )
     kill(world, "node-1")
     world.expire("node-1")

@@ -30,7 +30,7 @@ class Foreign(World):
                     one,
                     self.now,
                     mode := modes.get(f"s{ident}", ""),  # type: ignore[arg-type]
-                    reason="" if mode else "no answer within 1 s" if self.late else "connection refused",
+                    reason="" if mode else "no response within 1 s" if self.late else "connection refused",
                     zxid=(epoch << 32) + 7 if mode else None,
                     late=self.late and not mode,
                 )
@@ -86,7 +86,7 @@ def test_servers_that_are_nowhere_are_neither_up_nor_down_and_alarm_nobody() -> 
     assert {one.role for one in world.ensemble.servers.values()} == {"unknown"}
     assert {one.address for one in world.ensemble.servers.values()} == {""}
     assert world.alarms == [] and world.value("status").state == "live"
-    assert world.ensemble.quorum.held and world.ensemble.quorum.words == "needs 2 of 3, and serves Zooscope"
+    assert world.ensemble.quorum.held and world.ensemble.quorum.words == "needs 2 of 3, confirmed by Zooscope's session"
     assert "no quorum" not in world.told() and "lost its quorum" not in world.told()
 
 
@@ -121,7 +121,7 @@ def test_without_a_session_it_is_said_of_how_many_servers_nothing_is_known() -> 
     world.session("stale")
     world.members |= {ident: Member(ident, "127.0.0.1", 0, where="nowhere") for ident in "12"}
     world.seconds(10, s3="looking")
-    assert world.ensemble.quorum.words == "needs 2 of 3, has 1 for sure: of 2 servers it is not known"
+    assert world.ensemble.quorum.words == "needs 2 of 3, has 1 confirmed and 2 servers unreachable"
     assert world.value("status").state == "stale" and not any("quorum" in words for words in world.alarms)
 
 
@@ -211,7 +211,7 @@ def test_a_leader_that_zooscope_alone_cannot_reach_leads_all_the_same() -> None:
     assert world.value("status").state == "live" and world.ensemble.quorum.held
     second = world.ensemble.servers["2"]
     assert world.ensemble.leader == "2" and second.role == "leading" and world.ensemble.epoch == 10
-    assert second.reason == "the others follow it, but it does not answer Zooscope: connection refused"
+    assert second.reason == "the other servers follow it, but it does not respond to Zooscope: connection refused"
     assert world.alarms == [] and [reign.leader for reign in world.value("servers").reigns.values()] == ["2"]
     world.cluster_state.on_pulse(False, world.now)
     assert world.ensemble.leader == "" and world.ensemble.servers["2"].role == "down"
@@ -246,7 +246,7 @@ def test_a_session_that_is_served_disproves_that_nobody_leads() -> None:
     """Enough servers answer, and none of them is seen to have a leader."""
     world = Foreign()
     world.seconds(20, s1="looking", s2="looking")
-    assert world.ensemble.quorum.held and world.ensemble.quorum.words == "needs 2 of 3, and serves Zooscope"
+    assert world.ensemble.quorum.held and world.ensemble.quorum.words == "needs 2 of 3, confirmed by Zooscope's session"
     assert world.value("status").state == "live" and not any("quorum" in words for words in world.alarms)
     assert "no quorum" not in world.told() and "none leads" not in world.told()
     assert "there is no leader" not in world.told()
@@ -267,7 +267,7 @@ def test_servers_that_only_answer_late_have_lost_no_quorum(modes: dict[str, str]
     assert world.value("status").state == "stale"
     world.session("live")
     world.seconds(1, **UP)
-    assert "stopped responding: no answer within 1 s" in world.last
+    assert "stopped responding: no response within 1 s" in world.last
     assert "no quorum" not in world.told() and "lost its quorum" not in world.told() and "is back" not in world.last
 
 

@@ -126,7 +126,7 @@ async def test_an_end_that_is_not_acknowledged_is_unsure(monkeypatch: pytest.Mon
 
 
 async def test_an_end_that_is_refused_is_none() -> None:
-    with pytest.raises(NotEnded, match="refused to close"):
+    with pytest.raises(NotEnded, match="rejected closeSession"):
         await ended(Server(77, 6_000, "refuse"))
 
 

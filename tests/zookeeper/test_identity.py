@@ -76,8 +76,8 @@ async def test_a_digest_goes_as_it_stands() -> None:
 @pytest.mark.parametrize(
     ("answer", "words"),
     [
-        (lambda n, token: (-115, b""), "it refused Zooscope's digest credentials"),
-        (lambda n, token: None, "it closed the connection when it was shown Zooscope's digest credentials"),
+        (lambda n, token: (-115, b""), "the server rejected Zooscope's digest credentials"),
+        (lambda n, token: None, "the server closed the connection after receiving Zooscope's digest credentials"),
     ],
 )
 async def test_a_digest_that_is_refused(answer: Answer, words: str) -> None:
@@ -89,14 +89,23 @@ async def test_a_digest_that_is_refused(answer: Answer, words: str) -> None:
 @pytest.mark.parametrize(
     ("answer", "words"),
     [
-        (lambda n, token: (-124, b""), "it refused Zooscope's credentials (SASL DIGEST-MD5)"),
-        (lambda n, token: None, "it closed the connection when it was shown Zooscope's credentials (SASL DIGEST-MD5)"),
-        (lambda n, token: (0, None), "it does not support SASL DIGEST-MD5, or it refused Zooscope's credentials"),
-        (lambda n, token: (0, CHALLENGE if n == 1 else None), "it does not support SASL DIGEST-MD5, or it refused"),
+        (lambda n, token: (-124, b""), "the server rejected Zooscope's credentials (SASL DIGEST-MD5)"),
+        (
+            lambda n, token: None,
+            "the server closed the connection after receiving Zooscope's credentials (SASL DIGEST-MD5)",
+        ),
+        (
+            lambda n, token: (0, None),
+            "the server does not support SASL DIGEST-MD5, or it rejected Zooscope's credentials",
+        ),
+        (
+            lambda n, token: (0, CHALLENGE if n == 1 else None),
+            "the server does not support SASL DIGEST-MD5, or it rejected",
+        ),
         (lambda n, token: (0, CHALLENGE if n == 1 else b"rspauth=0"), "Zooscope cannot answer the server's challenge"),
         (lambda n, token: (0, b"nonsense"), "Zooscope cannot answer the server's challenge"),
         (lambda n, token: (0, b"\xff=\xff"), "Zooscope cannot answer the server's challenge"),
-        (lambda n, token: (0, CHALLENGE), "the login with SASL DIGEST-MD5 did not end"),
+        (lambda n, token: (0, CHALLENGE), "the SASL DIGEST-MD5 exchange did not complete"),
     ],
 )
 async def test_a_sasl_exchange_that_goes_wrong(answer: Answer, words: str) -> None:
@@ -132,7 +141,7 @@ async def test_what_is_missing_is_named(cluster: Cluster, words: str) -> None:
     with pytest.raises(BadSetting) as caught:
         Identity(cluster, {"BARE": "ann"}).check()
     assert words in str(caught.value)
-    with pytest.raises(Denied, match="Zooscope could not log in there, because of"):
+    with pytest.raises(Denied, match="authentication failed because of"):
         await show(cluster, lambda n, token: (0, b""))
 
 
@@ -186,7 +195,7 @@ async def test_a_server_that_demands_another_identity_is_heard_out(error: int) -
         session = Session(parse(f"127.0.0.1:{port}"), clock)
         assert not await session.step()
     assert len(seen) == 1 and session.problem is not None
-    assert session.problem.code == "auth-refused" and "requires credentials" in session.problem.message
+    assert session.problem.code == "auth-refused" and "requires authentication" in session.problem.message
 
 
 async def test_kerberos_goes_token_by_token(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -201,7 +210,7 @@ async def test_kerberos_goes_token_by_token(monkeypatch: pytest.MonkeyPatch) -> 
 def test_kerberos_that_fails_and_layers_that_are_not_to_be_had() -> None:
     exchange = Kerberos("zookeeper", "host", FakeKerberos())
     exchange.answer(None)
-    with pytest.raises(ExchangeFailed, match="^Kerberos says: Server not found in Kerberos database$"):
+    with pytest.raises(ExchangeFailed, match="^Kerberos error: Server not found in Kerberos database$"):
         exchange.answer(b"bad")
     for offer in (b"\6\0\1\0", b"", b"\1\0\0\0\0"):
         exchange = Kerberos("zookeeper", "host", FakeKerberos(offer))

@@ -117,7 +117,7 @@ async def test_where_only_srvr_is_allowed_it_is_said_what_would_allow_more() -> 
     found = await inspect(words(mntr=REFUSED))
     assert (found.source, found.watches, found.snapshot_at) == ("", None, None)
     assert [lack.of for lack in found.lacks] == ["mntr", "AdminServer"]
-    assert found.lacks[0].why == "mntr is not in its 4lw.commands.whitelist"
+    assert found.lacks[0].why == "mntr is not in 4lw.commands.whitelist"
     assert "mntr in 4lw.commands.whitelist" in found.lacks[0].setting
     assert "admin_port" in found.lacks[1].setting
 
@@ -136,15 +136,15 @@ async def test_a_server_that_lost_its_leader_meanwhile_tells_nothing() -> None:
 
 
 WORDS: dict[str, tuple[Handler | bytes, str]] = {
-    "hangs": (hostile.hang, f"no answer within {SHORT:g} s"),
-    "drips": (hostile.drip, f"no answer within {SHORT:g} s"),
-    "says nothing": (b"", "closed the connection without an answer"),
-    "sends garbage": (bytes(range(256)) * 20, "its answer is not valid"),
-    "sends HTML": (PAGE, "a web page comes back"),
-    "sends HTTP": (b"HTTP/1.1 400 Bad Request\r\n\r\n" + PAGE, "its answer is not valid"),
-    "sends 10 MB": (b"x" * 10_000_000, "something else and more than 512 KB"),
-    "sends HTML for ever": (hostile.flood(PAGE), "a web page and more than 512 KB"),
-    "sends lines for ever": (hostile.flood(b"zk_watch_count\t1\n"), "more than 512 KB"),
+    "hangs": (hostile.hang, f"no response within {SHORT:g} s"),
+    "drips": (hostile.drip, f"no response within {SHORT:g} s"),
+    "says nothing": (b"", "connection closed without a response"),
+    "sends garbage": (bytes(range(256)) * 20, "invalid response"),
+    "sends HTML": (PAGE, "the response is a web page"),
+    "sends HTTP": (b"HTTP/1.1 400 Bad Request\r\n\r\n" + PAGE, "invalid response"),
+    "sends 10 MB": (b"x" * 10_000_000, "an unrecognized response larger than 512 KiB"),
+    "sends HTML for ever": (hostile.flood(PAGE), "a web page larger than 512 KiB"),
+    "sends lines for ever": (hostile.flood(b"zk_watch_count\t1\n"), "larger than 512 KiB"),
 }
 
 
@@ -160,24 +160,24 @@ async def test_a_mntr_that(kind: str) -> None:
 
 
 MONITORS: dict[str, tuple[Handler, str]] = {
-    "hangs": (hostile.hang, "does not answer in time"),
-    "drips": (hostile.drip_body, "does not answer in time"),
-    "closes": (saying(b""), "closes the connection without an answer"),
-    "is not HTTP": (saying(b"garbage\r\n\r\n"), "its answer is not HTTP"),
-    "is a web page": (http(PAGE), "not AdminServer: it sends a web page"),
-    "says 404": (http(PAGE, "404 Not Found"), "status 404"),
-    "says 500": (http(PAGE, "500 Server Error"), "status 500"),
-    "redirects": (http(b"", "302 Found", "Location: http://127.0.0.1:1/elsewhere\r\n"), "status 302"),
-    "sends a body for ever": (hostile.ENDLESS_BODY, "sends more than"),
-    "sends chunks for ever": (hostile.ENDLESS_CHUNKS, "sends more than"),
+    "hangs": (hostile.hang, "timed out"),
+    "drips": (hostile.drip_body, "timed out"),
+    "closes": (saying(b""), "connection closed without a response"),
+    "is not HTTP": (saying(b"garbage\r\n\r\n"), "the response is not HTTP"),
+    "is a web page": (http(PAGE), "not AdminServer: it returned a web page"),
+    "says 404": (http(PAGE, "404 Not Found"), "HTTP 404"),
+    "says 500": (http(PAGE, "500 Server Error"), "HTTP 500"),
+    "redirects": (http(b"", "302 Found", "Location: http://127.0.0.1:1/elsewhere\r\n"), "HTTP 302"),
+    "sends a body for ever": (hostile.ENDLESS_BODY, "exceeds"),
+    "sends chunks for ever": (hostile.ENDLESS_CHUNKS, "exceeds"),
     "sends headers for ever": (hostile.ENDLESS_HEADERS, "AdminServer on port"),
     "sends one header for ever": (hostile.ENDLESS_HEADER, "not HTTP"),
-    "sends huge JSON": (http(hostile.HUGE), "sends more than"),
+    "sends huge JSON": (http(hostile.HUGE), "exceeds"),
     "nests deeply": (http(hostile.DEEP), "not AdminServer"),
-    "is a packed bomb": (http(hostile.BOMB, more="Content-Encoding: gzip\r\n"), "it sends compressed data"),
+    "is a packed bomb": (http(hostile.BOMB, more="Content-Encoding: gzip\r\n"), "it returned compressed data"),
     "is a bomb that does not say so": (http(hostile.BOMB), "not AdminServer"),
     "is a list": (http(b"[1, 2]"), "not AdminServer"),
-    "breaks off": (saying(b"HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\n{"), "its answer is cut off"),
+    "breaks off": (saying(b"HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\n{"), "truncated response"),
     "sets cookies": (hostile.ENDLESS_COOKIES, ""),
 }
 

@@ -53,14 +53,14 @@ async def probe(port: int, admin: int | None) -> tuple[Probe, float]:
 @pytest.mark.parametrize(
     ("handler", "reason"),
     [
-        (silent, "no answer within 1 s"),
+        (silent, "no response within 1 s"),
         (endless, "not ZooKeeper"),
-        (saying(b"<html>"), "is not ZooKeeper: it sends a web page"),
-        (saying(b"HTTP/1.1 400 Bad Request\r\n\r\n"), "is not ZooKeeper: it sends a web page"),
-        (hostile.drip, "no answer within 1 s"),
-        (hostile.flood(hostile.PAGE), "it sends a web page and more than 64 KB of it"),
-        (saying(b"x" * 10_000_000), "it sends something else and more than 64 KB of it"),
-        (saying(b""), "closes connections without an answer"),
+        (saying(b"<html>"), "is not ZooKeeper: it returned a web page"),
+        (saying(b"HTTP/1.1 400 Bad Request\r\n\r\n"), "is not ZooKeeper: it returned a web page"),
+        (hostile.drip, "no response within 1 s"),
+        (hostile.flood(hostile.PAGE), "it returned a web page larger than 64 KiB"),
+        (saying(b"x" * 10_000_000), "it returned an unrecognized response larger than 64 KiB"),
+        (saying(b""), "closes connections without a response"),
     ],
 )
 async def test_a_server_that_answers_nonsense_is_said_to(handler: Handler, reason: str) -> None:
@@ -106,7 +106,7 @@ async def test_a_server_that_serves_the_own_session_keeps_its_role_when_srvr_goe
         (closing,) = await server_probes.round()
         await server_probes.close()
     assert (full.mode, full.version, full.zxid) == ("leader", "3.8.0", own.zxid)
-    assert full.reason.startswith("it accepts no more connections")
+    assert full.reason.startswith("it has reached its connection limit")
     assert unsure.mode == "mute", "the connection is another: it may have taken another role meanwhile"
     assert closing.mode == ""
 
@@ -139,7 +139,7 @@ async def test_one_of_which_nobody_knows_where_it_is_is_asked_nothing() -> None:
     server_probes = ServerProbes(lambda: (Member("1", "127.0.0.1", 0, where="nowhere"),), clock)
     (result,) = await server_probes.round()
     await server_probes.close()
-    assert result.mode == "" and result.reason.startswith("its address is not known")
+    assert result.mode == "" and result.reason.startswith("its client address is unknown")
 
 
 async def test_nobody_there() -> None:
@@ -154,15 +154,15 @@ def http(body: bytes, status: str = "200 OK") -> Handler:
 @pytest.mark.parametrize(
     ("admin", "missing"),
     [
-        (silent, "does not answer in time"),
-        (endless, "Zooscope cannot ask"),
-        (saying(b"garbage"), "Zooscope cannot ask"),
-        (http(b"<html>", "404 Not Found"), "status 404"),
+        (silent, "timed out"),
+        (endless, "cannot query"),
+        (saying(b"garbage"), "cannot query"),
+        (http(b"<html>", "404 Not Found"), "HTTP 404"),
         (http(b"<html>"), "not AdminServer"),
         (http(b'{"connections": [{"session_id": "x"}]}'), "not AdminServer"),
         (http(b"[" * 100_000), "not AdminServer"),
-        (http(b" " * 10_000_000), "sends more than 4 MB"),
-        (saying(b"HTTP/1.1 302 Found\r\nLocation: http://127.0.0.1:1/\r\nContent-Length: 0\r\n\r\n"), "status 302"),
+        (http(b" " * 10_000_000), "exceeds 4 MiB"),
+        (saying(b"HTTP/1.1 302 Found\r\nLocation: http://127.0.0.1:1/\r\nContent-Length: 0\r\n\r\n"), "HTTP 302"),
     ],
 )
 async def test_an_adminserver_that_answers_nonsense_does_no_harm(admin: Handler, missing: str) -> None:
@@ -189,7 +189,7 @@ async def test_a_name_that_no_host_can_have_ends_no_rounds(host: str) -> None:
         await server_probes.close()
     assert [(probe.mode, probe.reason) for probe in found] == [
         ("leader", ""),
-        ("", "its name is not a valid host name"),
+        ("", "invalid host name"),
     ]
 
 
@@ -223,7 +223,7 @@ async def test_one_that_hangs_does_not_keep_the_news_of_others() -> None:
     ((took, early),) = told
     assert took < 0.8 and [probe.mode for probe in early] == ["leader", "leader"]
     assert early[1].at < early[0].at, "of the one that hangs, what was known before"
-    assert [(probe.mode, probe.reason) for probe in last] == [("leader", ""), ("", "no answer within 1 s")]
+    assert [(probe.mode, probe.reason) for probe in last] == [("leader", ""), ("", "no response within 1 s")]
 
 
 async def test_a_round_that_all_answer_is_told_once() -> None:

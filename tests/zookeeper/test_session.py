@@ -138,7 +138,7 @@ async def test_a_peer_that_sends_events_and_no_answer_is_given_up_well_within_th
     assert not wire.lost.done()
     wire.data_received(fired("/a", 3))
     wire.tick(0.25, 6.0)
-    assert wire.lost.done() and "did not answer a request within 4.0 s" in wire.lost.result()
+    assert wire.lost.done() and "a request timed out after 4.0 s" in wire.lost.result()
 
 
 async def test_the_delay_is_that_of_the_last_answer_or_of_the_one_that_is_owed(monkeypatch: pytest.MonkeyPatch) -> None:

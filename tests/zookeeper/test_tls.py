@@ -116,19 +116,21 @@ async def test_a_server_that_demands_a_certificate(authority: Authority, newest:
         async with connecting(f"127.0.0.1:{port}", own) as session:
             assert session.connected, session.problem
         problem = await problem_of(f"127.0.0.1:{port}", Tls(str(authority.ca)))
-        assert problem.code == "client-certificate" and "requires a certificate" in problem.message, problem
+        assert problem.code == "client-certificate" and "requires a client certificate" in problem.message, problem
         stranger = Authority(authority.folder, "stranger").issue("other")
         problem = await problem_of(f"127.0.0.1:{port}", Tls(str(authority.ca), *map(str, stranger)))
-        assert problem.code == "client-certificate" and "refuses Zooscope's certificate" in problem.message, problem
+        assert problem.code == "client-certificate" and "rejected Zooscope's client certificate" in problem.message, (
+            problem
+        )
 
 
 @pytest.mark.parametrize(
     ("hosts", "lasting", "code", "words"),
     [
-        (("127.0.0.1",), -DAY, "certificate-expired", "its certificate has expired"),
-        (("127.0.0.1",), 30 * DAY, "certificate-expired", "its certificate is not valid yet"),
-        (("zk1.example", "127.0.0.2"), DAY, "certificate-host", "its certificate is for another host name"),
-        ((), DAY, "certificate-host", "its certificate is for another host name"),
+        (("127.0.0.1",), -DAY, "certificate-expired", "the server's certificate has expired"),
+        (("127.0.0.1",), 30 * DAY, "certificate-expired", "the server's certificate is not valid yet"),
+        (("zk1.example", "127.0.0.2"), DAY, "certificate-host", "the server's certificate is for another host name"),
+        ((), DAY, "certificate-host", "the server's certificate is for another host name"),
     ],
 )
 async def test_a_certificate_that_is_not_right(
@@ -179,7 +181,7 @@ async def test_nobody_and_a_port_that_is_mute(authority: Authority) -> None:
 async def test_a_server_that_breaks_off_without_a_word(authority: Authority) -> None:
     async with serving(granting, tls=authority.server("127.0.0.1", demands=True, newest=False)) as port:
         problem = await problem_of(f"127.0.0.1:{port}", Tls(str(authority.ca)))
-        assert problem.code == "tls-failed" and "require a certificate" in problem.hint
+        assert problem.code == "tls-failed" and "require a client certificate" in problem.hint
 
 
 @pytest.mark.filterwarnings("ignore:ssl.TLSVersion.TLSv1_1")
@@ -207,7 +209,7 @@ async def test_probes_verify_too(authority: Authority) -> None:
 
     async with serving(granting, tls=authority.server("127.0.0.1")) as port:
         assert await asked(port) == ("standalone", "")
-        assert await asked(port, "localhost") == ("", "its certificate is for another host name")
+        assert await asked(port, "localhost") == ("", "the server's certificate is for another host name")
     async with serving(granting) as port:
         assert (await asked(port))[0] == ""
 
@@ -216,15 +218,15 @@ async def test_probes_verify_too(authority: Authority) -> None:
     ("change", "key", "words"),
     [
         ({"ca": "none"}, "ca", "cannot be read: No such file or directory."),
-        ({"ca": "bridge.key"}, "ca", "has no PEM certificate."),
+        ({"ca": "bridge.key"}, "ca", "contains no PEM certificate."),
         ({"certificate": "none"}, "certificate", "No such file or directory."),
-        ({"certificate": "bridge.key"}, "certificate", "has no PEM certificate."),
-        ({"key": "bridge.pem"}, "key", "has no PEM private key."),
-        ({"key": "other.key"}, "key", "does not belong to the certificate."),
-        ({"key_password_file": ""}, "key", "has a password. Set key_password_file to a file with this password."),
-        ({"key_password_file": "wrong"}, "key_password_file", "is not the password of the key."),
-        ({"key_password_file": "empty"}, "key_password_file", "must have exactly one line, the secret."),
-        ({"ca": "large"}, "ca", "has more than 65536 bytes."),
+        ({"certificate": "bridge.key"}, "certificate", "contains no PEM certificate."),
+        ({"key": "bridge.pem"}, "key", "contains no PEM private key."),
+        ({"key": "other.key"}, "key", "does not match the certificate."),
+        ({"key_password_file": ""}, "key", "is encrypted. Set key_password_file to a file that contains its password."),
+        ({"key_password_file": "wrong"}, "key_password_file", "does not decrypt the key."),
+        ({"key_password_file": "empty"}, "key_password_file", "must contain exactly one line, the secret."),
+        ({"ca": "large"}, "ca", "is larger than 65536 bytes."),
         ({"ca": "binary"}, "ca", "is not UTF-8 text."),
     ],
 )

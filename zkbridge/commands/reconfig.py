@@ -85,22 +85,23 @@ def change(now: Configuration, wanted: Reconfigure) -> MembershipChange:
     if now.grouped:
         raise ImpossibleChange(
             "unsupported",
-            "This ensemble has a quorum with weights or groups. ZooKeeper cannot change single members "
-            "of such an ensemble.",
-            "Give it a whole new configuration with reconfig -file, or change the files and restart the servers.",
+            "This ensemble uses a hierarchical quorum (groups or weights), for which ZooKeeper does not support "
+            "incremental reconfiguration.",
+            "Apply a complete configuration with reconfig -file, or edit the configuration files and restart the "
+            "servers.",
         )
     if not now.specs:
         raise ImpossibleChange(
             "unsupported",
-            "/zookeeper/config lists no servers. This server runs alone (standaloneEnabled), and its "
-            "members cannot be changed while it runs.",
-            "Start it with standaloneEnabled=false and with a line server.N=… that has a client port.",
+            "/zookeeper/config lists no servers. This server runs in standalone mode (standaloneEnabled), which does "
+            "not support reconfiguration.",
+            "Restart it with standaloneEnabled=false and a server.N=… line that includes the client port.",
         )
     if wanted.version and wanted.version != now.hex:
         raise ImpossibleChange(
             "wrong-version",
-            f"The configuration has changed since you looked at it: it was {wanted.version}, and is now "
-            f"{now.hex}. Nothing was changed.",
+            f"The configuration has changed since the preview, from version {wanted.version} to {now.hex}. Nothing "
+            "was changed.",
             "Check the current configuration, then try again.",
         )
     _check_wanted(now, wanted)
@@ -116,10 +117,10 @@ def change(now: Configuration, wanted: Reconfigure) -> MembershipChange:
     in_order = dict(sorted(after.items(), key=lambda item: int(item[0])))
     changed = MembershipChange(now, in_order, tuple(joining), tuple(wanted.remove))
     if not changed.voters:
-        what = "the last server" if not after else "the last server with a vote"
+        what = "the last server" if not after else "the last participant"
         raise ImpossibleChange(
             "would-lose-quorum",
-            f"This would remove {what}, and the ensemble could not decide anything any more.",
+            f"This would remove {what}, leaving the ensemble unable to form a quorum.",
             "Keep at least one participant.",
         )
     return changed
@@ -159,20 +160,18 @@ def _check_wanted(now: Configuration, wanted: Reconfigure) -> None:
     if max(len(wanted.add), len(wanted.remove), len(wanted.roles)) > MOST:
         raise ImpossibleChange(
             "too-many",
-            f"More than {MOST} servers cannot be changed at once.",
+            f"At most {MOST} servers can be changed at once.",
             "Change fewer servers at a time.",
         )
     named = [*wanted.remove, *wanted.roles, *(spec.id for spec in wanted.add)]
     twice = next((ident for ident in named if named.count(ident) > 1), None)
     if twice is not None:
-        raise ImpossibleChange(
-            "bad-request", f"Server {twice[:20]} is named twice.", "Change each server once at a time."
-        )
+        raise ImpossibleChange("bad-request", f"Server {twice[:20]} is listed twice.", "List each server only once.")
     for ident in (*wanted.remove, *wanted.roles):
         if ident not in now.specs:
             known = ", ".join(now.specs)
             raise ImpossibleChange(
-                "no-such-server", f"The configuration has no server {ident[:20]!r}.", f"It has: {known}."
+                "no-such-server", f"The configuration has no server {ident[:20]!r}.", f"Current members: {known}."
             )
     for ident, role in wanted.roles.items():
         if now.specs[ident].role == role:
@@ -180,19 +179,19 @@ def _check_wanted(now: Configuration, wanted: Reconfigure) -> None:
         if not now.specs[ident].client:
             raise ImpossibleChange(
                 "unsupported",
-                f"The configuration does not have the client port of server {ident}, and ZooKeeper cannot "
-                "change a member without it.",
-                "Add it after a semicolon to server.N=… in the file of every server.",
+                f"The configuration has no client port for server {ident}, which ZooKeeper requires to change a "
+                "member.",
+                "Append ;PORT to its server.N=… line in the configuration file of every server.",
             )
 
 
 def _check_spec(spec: ServerSpec, others: Mapping[str, ServerSpec]) -> None:
     if not _ID.fullmatch(spec.id) or int(spec.id) > HIGHEST:
         raise ImpossibleChange(
-            "bad-request", f"{spec.id[:20]!r} is not the id of a server.", f"Ids are numbers from 1 to {HIGHEST}."
+            "bad-request", f"{spec.id[:20]!r} is not a valid server ID.", f"Server IDs are numbers from 1 to {HIGHEST}."
         )
     if spec.id in others:
-        raise ImpossibleChange("exists", f"Server {spec.id} already exists.", "Choose another id.")
+        raise ImpossibleChange("exists", f"Server {spec.id} already exists.", "Choose another ID.")
     for host in filter(None, (spec.host, spec.client_host)) if spec.host else ("",):
         if not _is_host(host):
             raise ImpossibleChange(
@@ -226,9 +225,9 @@ def _check_quorum(
     missing = [f"server {ident} {answers[ident].words}" for ident in change.voters if ident not in counts]
     raise ImpossibleChange(
         "would-lose-quorum",
-        f"The new configuration has {size} with a vote and needs {needs}, but {_of_them(len(counts))} "
+        f"The new configuration needs {needs} of {size} participants for a quorum, but {_of_them(len(counts))} "
         f"connected and in sync: {'; '.join(missing[:5])}.",
-        "ZooKeeper would refuse it too. Start the other servers first, or change fewer at a time.",
+        "ZooKeeper would reject it too. Start the other servers first, or change fewer at a time.",
     )
 
 
@@ -239,16 +238,15 @@ def _check_joining(
         if found.mode in ("leader", "standalone"):
             raise ImpossibleChange(
                 "invalid-state",
-                f"Server {ident} leads an ensemble of its own, so it would not join this one.",
-                "Start it without data, and list the members of this ensemble in its file.",
+                f"Server {ident} is the leader of a separate ensemble, so it would not join this one.",
+                "Start it with an empty data directory, and list this ensemble's members in its configuration file.",
             )
         if found.mode not in ("follower", "observer") or not answers[ident].words.endswith("in sync"):
             raise ImpossibleChange(
                 "invalid-state",
                 f"Server {ident} {answers[ident].words}, so nothing was changed.",
-                "Start the server with a file that lists the current members and the server itself, and wait "
-                "until it follows the leader. If you insist, the ensemble will count it as a server that is "
-                "down.",
+                "Start the server with a configuration that lists the current members and the server itself, and "
+                "wait until it is in sync. If you force the change, the ensemble counts it as a server that is down.",
             )
 
 
@@ -258,29 +256,29 @@ def _answering(ident: str, spec: ServerSpec, ensemble: Ensemble, heard: Mapping[
         return _joiner(spec, ensemble, found)
     server = ensemble.servers.get(ident)
     if server is None:
-        return Answering("has not answered, as far as Zooscope knows")
+        return Answering("has not responded yet")
     if server.role == "observing" and spec.role == "participant":
-        return Answering("is an observer: it counts only after it gets a vote")
+        return Answering("is an observer and does not count until it becomes a participant")
     if server.role in ("following", "observing"):
         late = server.behind is not None and server.behind > LAG
-        words = {"following": "follows", "observing": "observes"}[server.role]
+        words = {"following": "is a follower", "observing": "is an observer"}[server.role]
         behind = f"{server.behind:,} transactions behind" if late else "in sync"
         return Answering(f"{words}, {behind}", server.role == "following" and not late)
     if server.role in ("leading", "standalone"):
-        return Answering("leads", True)
+        return Answering("is the leader", True)
     if server.role == "unknown":
-        return Answering(f"is unknown{f': {server.reason}' if server.reason else ''}")
+        return Answering(f"is in an unknown state{f': {server.reason}' if server.reason else ''}")
     return Answering(f"is {server.role}{f': {server.reason}' if server.reason else ''}")
 
 
 def _joiner(spec: ServerSpec, ensemble: Ensemble, found: JoiningServer) -> Answering:
     if found.mode in ("leader", "standalone"):
-        return Answering("leads an ensemble of its own")
+        return Answering("is the leader of a separate ensemble")
     if found.mode == "looking":
-        return Answering("answers, but knows no leader")
+        return Answering("responds but has no leader")
     if found.mode not in ("follower", "observer"):
-        return Answering(f"does not answer: {found.reason or 'the reason is not known'}")
-    words = "follows" if found.mode == "follower" else "observes"
+        return Answering(f"does not respond: {found.reason or 'reason unknown'}")
+    words = "is a follower" if found.mode == "follower" else "is an observer"
     leader = ensemble.servers.get(ensemble.leader)
     zxid = int(leader.zxid, 16) if leader is not None and leader.zxid else None
     if zxid is not None and found.zxid is not None:
@@ -295,23 +293,22 @@ def _notes(change: MembershipChange, ensemble: Ensemble) -> Iterator[str]:
     leader = ensemble.leader
     if leader in change.leaving:
         yield (
-            f"Server {leader} leads now. The ensemble elects another leader at once, and clients lose "
-            "their connections for a moment."
+            f"Server {leader} is the leader. Removing it triggers a leader election, and clients are briefly "
+            "disconnected."
         )
     elif leader in change.after and leader in change.before.voters and leader not in change.voters:
-        yield f"Server {leader} leads now and loses its vote. The ensemble elects another leader at once."
+        yield f"Server {leader} is the leader. Making it an observer triggers a leader election."
     if change.leaving:
         one = len(change.leaving) == 1
         yield (
-            "Removing "
-            f"{'a server does not stop its process' if one else 'servers does not stop their processes'}. "
-            "Clients stay connected to a server that is no longer a member. Stop it afterwards."
+            f"Removing {'a server does not stop its process' if one else 'servers does not stop their processes'}. "
+            "Clients stay connected to a removed server until you stop it."
         )
     voters = len(change.voters)
     if voters % 2 == 0 and voters > len(change.before.voters):
-        yield f"An even number does not help: {voters} servers can lose no more than {voters - 1} could."
+        yield f"An even number of voters adds no fault tolerance: {voters} tolerate no more failures than {voters - 1}."
     if voters == 1:
-        yield "With only one server, everything stops when it fails."
+        yield "A single voter is a single point of failure."
 
 
 def _quorum(size: int, up: int, led: bool) -> Quorum:
@@ -395,7 +392,7 @@ class ReconfigCommands:
             raise Refused(
                 "unsupported",
                 f"Zooscope cannot read {CONFIG}: {errors.name_of(found.code)}.",
-                "ZooKeeper before version 3.5 does not have it. In newer versions its ACL must let Zooscope read it.",
+                "The znode exists since ZooKeeper 3.5, and its ACL must allow Zooscope to read it.",
             )
         return read(unpack(found.value).data.decode(errors="replace"))
 
@@ -412,7 +409,7 @@ class ReconfigCommands:
             raise Refused(
                 "bad-request",
                 "The request changes nothing.",
-                "Name the servers to add or to remove, or their new roles.",
+                "Specify servers to add or remove, or new roles.",
             )
         changed, found = await self._look(wanted)
         if found.refused is not None:
@@ -433,15 +430,15 @@ class ReconfigCommands:
         asked = read_params(params, JudgeMembers)
         now = await self.configuration()
         if _is_as_wanted(now, asked.wanted):
-            return Verdict("applied", f"The configuration is the requested one, at version {now.hex}.")
+            return Verdict("applied", f"The requested configuration is active, at version {now.hex}.")
         if now.hex != asked.wanted.version:
             return Verdict(
                 "undetermined",
-                f"The configuration has changed since then: it is at version {now.hex}, and is not the requested one.",
+                f"The configuration is now at version {now.hex}, but differs from the requested one.",
             )
         left = asked.at + IN_FLIGHT + 2 * self._asker.session.timeout - self._asker.clock()
         if left > 0:
-            raise Refused("invalid-state", "The change may still happen.", f"Try again in {left / 1000:.0f} s.")
+            raise Refused("invalid-state", "The change may still take effect.", f"Try again in {left / 1000:.0f} s.")
         return Verdict("not-applied", f"The configuration is still at version {now.hex}.")
 
     async def _look(self, wanted: Reconfigure) -> tuple[MembershipChange, Preview]:
@@ -473,11 +470,9 @@ class ReconfigCommands:
         found = await self.hear(spec)
         if found.mode:
             return found
-        logger.info("Server %s, which would join, does not answer at %s: %s", spec.id, spec.host, found.reason)
+        logger.info("Joining server %s does not respond at %s: %s", spec.id, spec.host, found.reason)
         await asyncio.sleep(told_at - loop.time())
-        return JoiningServer(
-            reason=f"no ZooKeeper server answers at its client port {spec.client}; Zooscope's log has more"
-        )
+        return JoiningServer(reason=f"no ZooKeeper server on client port {spec.client}; see Zooscope's log for details")
 
     async def _is_off(self, now: Configuration) -> bool:
         """Whether reconfigEnabled is false. Where it is true, the first leader gives the configuration a version; where
@@ -587,51 +582,51 @@ def _explain(error: int, changed: MembershipChange, identities: Identities) -> R
     if error == errors.NEW_CONFIG_NO_QUORUM:
         return Refused(
             "would-lose-quorum",
-            "The ensemble refused this, because no quorum of the new configuration is connected to its "
-            "leader and in sync. Nothing was changed.",
+            "The ensemble rejected the change because no quorum of the new configuration is connected to the leader "
+            "and in sync. Nothing was changed.",
             "Start the new members first and wait until they are in sync, or change fewer at a time.",
         )
     if error == errors.RECONFIG_IN_PROGRESS:
         return Refused(
-            "invalid-state", "Another reconfiguration is under way. Nothing was changed.", "Try again in a moment."
+            "invalid-state",
+            "Another reconfiguration is in progress. Nothing was changed.",
+            "Try again in a few seconds.",
         )
     if error == errors.BAD_VERSION:
-        text = f"Somebody else has changed the configuration since version {changed.before.hex}. Nothing was changed."
+        text = f"Another client has changed the configuration since version {changed.before.hex}. Nothing was changed."
         return Refused("wrong-version", text, "Check the current configuration, then try again.")
     if error == UNIMPLEMENTED:
         return Refused(
             "unsupported",
-            "This server runs alone, or is older than ZooKeeper 3.5. Its members cannot be changed while it runs.",
+            "This server does not support reconfiguration: it runs in standalone mode or is older than ZooKeeper 3.5.",
             "Start it with standaloneEnabled=false.",
         )
     if error == errors.BAD_ARGUMENTS:
         few = len(changed.voters) < 2
         why = (
-            "With standaloneEnabled=true, which is the default, an ensemble keeps at least two servers with a vote."
-            if few
-            else ""
+            "With standaloneEnabled=true (the default), an ensemble must keep at least two participants." if few else ""
         )
         return Refused(
             "bad-request",
-            f"The ensemble does not accept this configuration. {why}".rstrip(),
-            "The log of the leader says why.",
+            f"The ensemble rejected this configuration. {why}".rstrip(),
+            "See the leader's log for details.",
         )
     if error in UNSURE:
         return Refused(
             "unknown",
-            "The connection was lost: the change may or may not have happened.",
+            "The connection was lost. The change may or may not have been applied.",
             "Check the current configuration before you try again.",
         )
     return Refused(
         "failed",
-        f"The ensemble refused this: {errors.name_of(error)}. Nothing was changed.",
-        "The servers' logs may say more.",
+        f"The ensemble rejected the change: {errors.name_of(error)}. Nothing was changed.",
+        "See the server logs for details.",
     )
 
 
 def _disabled(outcome: str) -> Refused:
-    text = f"The ensemble allows no reconfiguration, because reconfigEnabled is false (the default). {outcome}"
-    hint = "Set reconfigEnabled=true in zoo.cfg of every server, then restart the servers one after another."
+    text = f"Reconfiguration is disabled because reconfigEnabled is false (the default). {outcome}"
+    hint = "Set reconfigEnabled=true in zoo.cfg on every server, then perform a rolling restart."
     return Refused("unsupported", text, hint)
 
 
@@ -643,6 +638,6 @@ def _no_right(identities: Identities) -> Refused:
     return Refused(
         "acl-denied",
         text,
-        "The ensemble's super user can allow this once: setAcl /zookeeper/config "
-        "world:anyone:r,digest:USER:HASH:rw. The steps are in docs/guide/reconfiguration.md.",
+        "As the ZooKeeper superuser, run: setAcl /zookeeper/config world:anyone:r,digest:USER:HASH:rw. See "
+        "docs/guide/reconfiguration.md.",
     )

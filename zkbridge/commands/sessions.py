@@ -72,11 +72,11 @@ class Expiring:
         if self._hidden.hidden:
             raise Refused(
                 "not-permitted",
-                "Some znodes are hidden on this cluster, and the session may own some of them. Nothing was done.",
-                "End the session where nothing is hidden: see docs/operations/clusters.md.",
+                "The session was not expired because it may own znodes that are hidden on this cluster.",
+                "Expire it from a cluster entry that hides no znodes. See docs/operations/clusters.md.",
             )
         self._asker.need_live()
-        await self._caught_up("nothing was done")  # what it has just made counts too
+        await self._caught_up("so the session was not expired")  # what it has just made counts too
         parting = self._shown.parting(hexadecimal(session))
         self._check(wanted, session, parting)
         owned = len(self._tree.owners.get(session, ()))
@@ -98,19 +98,23 @@ class Expiring:
         await self._caught_up("so the result is not known yet")
         there, tells, settled = self._is_there(session), self._shown.tells, self._asker.clock() - asked.at >= SETTLED
         if not there and (asked.owned or tells == "all"):
-            return Verdict("applied", "The session is gone. This request ended it, or it ended by itself.")
+            return Verdict(
+                "applied", "The session no longer exists. Either this request expired it, or it ended independently."
+            )
         if not settled:
             raise Refused(
-                "invalid-state", "The session may still exist, and may still end.", "Try again in a few seconds."
+                "invalid-state",
+                "The session may still exist, and the request may still take effect.",
+                "Try again in a few seconds.",
             )
         if there:
             return Verdict("not-applied", "The session still exists.")
         if tells == "connected":
-            return Verdict("applied", "No server has a connection of this session any more.")
+            return Verdict("applied", "The session is no longer connected to any server.")
         return Verdict(
             "undetermined",
-            "The servers do not list sessions, and this session owned no ephemeral znode, so Zooscope "
-            "cannot see whether it exists.",
+            "Zooscope cannot determine whether the session exists: the servers do not list sessions, and it owned no "
+            "ephemeral znodes.",
         )
 
     def _is_there(self, session: int) -> bool:
@@ -131,7 +135,7 @@ class Expiring:
             async with asyncio.timeout(PREPARE):
                 await self._catch_up()
         except (ZooKeeperError, TimeoutError):
-            text = f"The ensemble does not answer now, {so}."
+            text = f"The ensemble is not responding, {so}."
             raise Refused("invalid-state", text, "Try again in a few seconds.") from None
 
     def _check(self, wanted: Expire, session: int, parting: Parting) -> None:
@@ -140,7 +144,7 @@ class Expiring:
             raise Refused(refusal.code, refusal.message, refusal.hint)
         if session in self._under_way:
             raise Refused(
-                "invalid-state", "Somebody else is ending this session right now.", "Check whether it is gone."
+                "invalid-state", "Another request is already expiring this session.", "Check whether it still exists."
             )
         owned = self._tree.owners.get(session, ())
         spared = next((path for path in owned if prefixes.at(wanted.spared, path)), "")
@@ -152,13 +156,15 @@ class Expiring:
             )
         changed = since(wanted.mark, parting.mark) if wanted.mark and parting.exists else ""
         if changed:
-            raise Refused("wrong-version", f"{changed}. Nothing was done.", "Check the session again, then decide.")
+            raise Refused(
+                "wrong-version", f"{changed}. The session was not expired.", "Review the session and try again."
+            )
         if wanted.owned is not None and len(owned) > wanted.owned:
             raise Refused(
                 "invalid-state",
-                f"The session now owns {len(owned):,} ephemeral znodes, and not {wanted.owned:,} as when you "
-                "looked. Nothing was done.",
-                "Check the session again, then decide.",
+                f"The session now owns {len(owned):,} ephemeral znodes, up from {wanted.owned:,} in the preview. It "
+                "was not expired.",
+                "Review the session and try again.",
             )
 
     async def _check_close_size(self, size_bytes: int, *, is_lower_bound: bool = False) -> None:
@@ -181,7 +187,7 @@ class Expiring:
             try:
                 self._note(record)
             except OSError as error:
-                why = f"This action cannot be recorded, so nothing was done: {error.strerror}."
+                why = f"The session was not expired because the action cannot be recorded: {error.strerror}."
                 raise Refused("failed", why) from error
 
         problems: list[str] = []
@@ -205,24 +211,26 @@ class Expiring:
                     return Closed(spell_address(host, port), round(self._asker.clock() - began, 1))
                 raise Refused(
                     "unknown",
-                    f"{spell_address(host, port)}: {unsure}. The session may or may not have ended.",
+                    f"{spell_address(host, port)}: {unsure}. The session may or may not have been expired.",
                     "Check whether it still exists.",
                 ) from None
         if is_unknown_somewhere and unchecked_home_servers and self._is_there(session):
             raise Refused(
                 "not-live",
-                f"The session is still listed, but the servers that answered do not know it. It may be a local session "
-                f"on a server that Zooscope cannot use, so nothing was done. {'; '.join(problems)}.",
+                "The session is still listed, but the servers that responded do not know it, so it was not expired. "
+                f"It may be a local session on an unreachable server. {'; '.join(problems)}.",
                 "Check that Zooscope can reach the client port of the session's server.",
             )
         if is_unknown_somewhere:
             raise Refused(
                 "no-such-session",
                 "This session has already ended.",
-                "Its client may have a new session. Check the list.",
+                "Its client may have opened a new session. Check the session list.",
             )
         raise Refused(
-            "not-live", f"No server accepted this, so nothing was done. {'; '.join(problems)}.", "Try again soon."
+            "not-live",
+            f"No server accepted the request, so the session was not expired. {'; '.join(problems)}.",
+            "Try again in a few seconds.",
         )
 
     def _home_servers(self, session: int, server_id: str) -> list[tuple[str, int]]:
@@ -252,6 +260,6 @@ def session_of(ident: str) -> int:
     session = signed(ident)
     if not session:
         raise Refused(
-            "bad-request", f"{ident[:40]!r} is not the id of a session.", "An id looks like 0x100a2b3c4d50001."
+            "bad-request", f"{ident[:40]!r} is not a valid session ID.", "A session ID looks like 0x100a2b3c4d50001."
         )
     return session

@@ -27,13 +27,10 @@ SLICE = 100
 BUDGET = 300_000
 """Characters of all listed paths, so that the answer fits into a frame."""
 
-CHILDREN = (
-    "These lists have the watches that clients set with exists and getData. ZooKeeper does not "
-    "list a watch that was set with getChildren alone."
-)
+CHILDREN = "Only data watches (exists and getData) are listed. ZooKeeper does not list child watches (getChildren)."
 RECURSIVE = (
-    "A persistent recursive watch is listed at the znode where it was set, and it also sees all "
-    "changes below. Zooscope has one such watch, on {}."
+    "A persistent recursive watch is listed at the znode where it was set, but also covers all descendants. Zooscope "
+    "has one such watch, on {}."
 )
 
 

@@ -71,16 +71,16 @@ def tolerance(voters: int) -> int:
 
 
 def told(before: int, after: int) -> str:
-    """A sentence such as '4 servers, a quorum needs 3: can lose 1, as 3 could'."""
-    servers = "1 server" if after == 1 else f"{after} servers"
+    """A sentence such as '4 voters, quorum of 3, fault tolerance stays at 1'."""
+    servers = "1 voter" if after == 1 else f"{after} voters"
     had, has = tolerance(before), tolerance(after)
     if before == after or not before:
-        compared = ""
+        change = str(has)
     elif had == has:
-        compared = f", as {before} could" if has else f", as {before} {'did' if before == 1 else 'could'} not either"
+        change = f"stays at {has}"
     else:
-        compared = f"; {before} could lose {had or 'none'}"
-    return f"{servers}, a quorum needs {after // 2 + 1}: can lose {has or 'none'}{compared}"
+        change = f"{'rises' if has > had else 'drops'} from {had} to {has}"
+    return f"{servers}, quorum of {after // 2 + 1}, fault tolerance {change}"
 
 
 def _number(item: tuple[str, str]) -> int:

@@ -247,13 +247,13 @@ def verdict(rule: Rule, evidence: QuorumEvidence) -> Quorum:
         return known
     needs = f"needs {_of(rule)}"
     if evidence.vouched and not known.held:
-        text = f"{needs}, and serves Zooscope"
+        text = f"{needs}, confirmed by Zooscope's session"
         return msgspec.structs.replace(known, held=True, can_lose=0, words=text, lower_bound=True)
     if not known.held and rule.holds([*evidence.serving, *evidence.silent]):
-        text = f"{needs}, has {known.up or 'none'} for sure: of {count(len(evidence.silent), 'server')} it is not known"
+        text = f"{needs}, has {known.up or 'none'} confirmed and {count(len(evidence.silent), 'server')} unreachable"
         return msgspec.structs.replace(known, words=text, unsure=True, lower_bound=True)
     if known.held and evidence.doubted and not evidence.vouched:
-        text = f"{needs}, has {known.up}, but its leader does not answer"
+        text = f"{needs}, has {known.up}, but the leader is not responding"
         return msgspec.structs.replace(known, can_lose=0, words=text, lower_bound=True)
     if known.held and evidence.unknown:
         return msgspec.structs.replace(known, words=f"{needs}, has at least {known.up}", lower_bound=True)
@@ -272,7 +272,7 @@ def quorum(rule: Rule, up: Collection[str], led: bool, serving: Collection[str] 
     if has < needs:
         words += f"has {has or 'none'}"
     elif not led:
-        words += "but nobody leads"
+        words += "but has no leader"
     else:
         words += f"can lose {_spare(spare, rule) if spare else 'none'}"
     return Quorum(size, needs, has, spare if held else 0, held, words, rule.unit)
@@ -333,7 +333,7 @@ def _headline(rule: Rule, quorum: Quorum, up: Collection[str]) -> str:
         return "No servers are known"
     told = f"{len(up)} of {len(rule.voters)} up"
     if quorum.unsure:
-        return f"{len(up)} of {len(rule.voters)} answer: quorum not known"
+        return f"{len(up)} of {len(rule.voters)} responding: quorum unknown"
     if not quorum.held:
         return f"{told}: no quorum"
     if quorum.lower_bound:
@@ -345,7 +345,9 @@ def _headline(rule: Rule, quorum: Quorum, up: Collection[str]) -> str:
 
 def _what_it_takes(rule: Rule, quorum: Quorum) -> list[str]:
     if not rule.voters or not quorum.words.startswith("needs"):
-        return [f"It {quorum.words}."] if rule.voters else []
+        return (
+            [f"The ensemble {quorum.words}." if quorum.held else f"The quorum {quorum.words}."] if rule.voters else []
+        )
     if rule.unit == "groups":
         return [
             f"A quorum is {rule.needs} of {rule.size} groups. A group counts if it has more than half of its weight."
@@ -353,7 +355,7 @@ def _what_it_takes(rule: Rule, quorum: Quorum) -> list[str]:
     if rule.unit == "votes":
         return [f"A quorum is {rule.needs} of {rule.size} votes: more than half of the weight."]
     if rule.size == 1:
-        return ["This is a single server. When it stops, ZooKeeper stops."]
+        return ["This is a single server, with no fault tolerance."]
     return [f"A quorum is {rule.needs} of {rule.size}: more than half of the voters."]
 
 
@@ -361,28 +363,28 @@ def _what_it_can_lose(rule: Rule, quorum: Quorum, serving: Collection[str], wors
     if not quorum.words.startswith("needs"):
         return []
     if quorum.lower_bound:
-        proof = ["There is a quorum, because the ensemble serves Zooscope."] if quorum.up < quorum.needs else []
+        proof = ["There is a quorum, because Zooscope's own session is working."] if quorum.up < quorum.needs else []
         if quorum.can_lose:
-            return [f"It can lose at least {count(quorum.can_lose, 'server')}."]
-        return [*proof, "How many servers it can lose is unknown, because Zooscope cannot confirm every voter."]
+            return [f"The ensemble can lose at least {count(quorum.can_lose, 'server')}."]
+        return [*proof, "The fault tolerance is unknown, because Zooscope cannot confirm every voter."]
     if len(rule.voters) == 1:
         return []
     spare, decisive = quorum.can_lose, rule.decisive(serving)
     lucky = len(serving) - rule.fewest(serving)
     told = []
     if spare:
-        told.append(f"Any {spare if spare > 1 else 'one'} may fail, and the others still have a quorum.")
+        told.append(f"The quorum survives the failure of any {f'{spare} servers' if spare > 1 else 'one server'}.")
         if rule.groups:
             told.append(f"If {_servers(worst)} fail together, the quorum is lost.")
     elif decisive and set(decisive) != set(serving):
-        loss = "this loss" if len(decisive) == 1 else "each loss"
-        told.append(f"The quorum depends on {_servers(decisive)}: {loss} alone ends it.")
+        which = "it" if len(decisive) == 1 else "any one of them"
+        told.append(f"The quorum depends on {_servers(decisive)} and is lost if {which} fails.")
     else:
-        told.append("If one more server fails, nothing can be written and no session expires until it is back.")
+        told.append("If one more server fails, the quorum is lost: writes fail and sessions stop expiring.")
     if lucky > spare:
-        told.append(f"With luck, the quorum survives the loss of {lucky}.")
+        told.append(f"In the best case, the quorum survives {count(lucky, 'failure')}.")
     if not rule.groups and rule.size % 2 == 0:
-        told.append(f"{rule.size} voters can lose no more than {rule.size - 1} voters can.")
+        told.append(f"{rule.size} voters tolerate no more failures than {rule.size - 1}.")
     return told
 
 
@@ -390,20 +392,20 @@ def _what_is_missing(rule: Rule, quorum: Quorum, up: Collection[str]) -> list[st
     if not rule.voters:
         return []
     if quorum.up >= quorum.needs and not quorum.unsure:
-        return ["Enough servers are up, but none leads. Nothing can be written until they have elected a leader."]
+        return ["Enough servers are up, but there is no leader. Writes fail until one is elected."]
     if quorum.words.startswith("is not known"):
         return []
     if quorum.unsure:
-        return ["Too few servers answer Zooscope to tell whether there is a quorum."]
+        return ["Too few servers respond to determine whether there is a quorum."]
     if rule.unit != "groups":
         lacks = quorum.needs - quorum.up
-        return [f"{count(lacks, 'more ' + rule.unit[:-1])} must come up before anything can be written."]
+        return [f"{count(lacks, 'more ' + rule.unit[:-1])} must come up to restore the quorum."]
     short = [
-        f"group {one.name} has {one.has(up)} of the {one.needs} that it needs"
+        f"group {one.name} has weight {one.has(up)} but needs {one.needs}"
         for one in rule.groups
         if one.weight and not one.held(up)
     ]
-    return [f"Nothing can be written: {listing(short[:_NAMED])}."]
+    return [f"Writes fail: {listing(short[:_NAMED])}."]
 
 
 def _who_does_not_count(
@@ -413,13 +415,13 @@ def _who_does_not_count(
     waiting = [ident for ident in rule.voters if ident in up and ident not in serving]
     if waiting and serving:
         told.append(
-            f"{_start(waiting)} is up but does not serve."
+            f"{_start(waiting)} is up but not serving."
             if len(waiting) == 1
-            else f"{_start(waiting)} are up but do not serve."
+            else f"{_start(waiting)} are up but not serving."
         )
     idle = rule.idle() if rule.groups else ()
     if idle:
-        told.append(f"{_start(idle)} {'has' if len(idle) == 1 else 'have'} weight 0 in the vote.")
+        told.append(f"{_start(idle)} {'has' if len(idle) == 1 else 'have'} weight 0.")
     if observers:
         told.append(
             f"{_start(observers)} "

@@ -317,7 +317,7 @@ class Preview(Message, frozen=True):
     quorum_before: Quorum
     quorum_after: Quorum
     words: str
-    """'4 servers, a quorum needs 3: can lose 1, as 3 could'"""
+    """'4 voters, quorum of 3, fault tolerance stays at 1'"""
     answers: dict[str, Answering]
     notes: list[str] = []
     """What is to be known before it is done: a new election, processes that go on."""

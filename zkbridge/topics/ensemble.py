@@ -88,15 +88,15 @@ lost if others miss it too."""
 _ENDED = {
     "killed": "its process was killed",
     "stopped": "its process was stopped",
-    "exited": "its process ended by itself",
+    "exited": "its process exited",
 }
 
 _WHY_NOT: dict[Role, str] = {
     "looking": "it lost its quorum",
-    "following": "it follows another",
+    "following": "it became a follower",
     "observing": "it became an observer",
     "read-only": "it lost its quorum",
-    "unknown": "it was not asked",
+    "unknown": "it was not polled",
 }
 
 _SILENT = frozenset({"down", "unknown"})
@@ -306,7 +306,7 @@ class EnsembleState:
         if ident == self.leader:
             return ""
         if probe is None:
-            return "it left the ensemble" if self.known else ""
+            return "it was removed from the ensemble" if self.known else ""
         return self._reason(ident, probe, now) or _WHY_NOT.get(role, "")
 
     def epoch(self) -> int | None:
@@ -342,7 +342,7 @@ class EnsembleState:
         named = any(probe.member.named for probe in self._probes.values())
         roles = [self.role(ident) for ident in voters]
         unknown = roles.count("unknown")
-        reason = "" if self.answered else "no server has answered yet"
+        reason = "" if self.answered else "no server has responded yet"
         if not named and (("standalone" in roles and len(roles) > 1) or roles == ["looking"]):
             # The addresses may be aliases, separate installations, or the only way into a larger ensemble.
             reason = "the configuration has not been read yet"
@@ -356,7 +356,7 @@ class EnsembleState:
         if follows and not self.leader and (len(up) == len(voters) or not (named or self.doubted())):
             text = "follows a leader that Zooscope does not know"
         elif not named and roles == ["leading"]:
-            text = "has a leader, but its configuration has not been read"
+            text = "has a leader, but the configuration has not been read"
         else:
             return quorum
         return msgspec.structs.replace(quorum, held=True, unsure=False, can_lose=0, words=text, lower_bound=True)
@@ -408,21 +408,21 @@ class EnsembleState:
         role, process = self.role(ident), self._processes.get(f"server-{ident}")
         if probe.mode == "looking" and ident in self._possible_leaders:
             if role == "leading":
-                return "the others follow it, and it serves no clients itself (leaderServes=no)"
+                return "it is the leader but serves no clients (leaderServes=no)"
             return "it serves no clients: it is either outside the quorum, or the leader with leaderServes=no"
         if role == "following" and not probe.mode:
             return f"the leader reports it in sync, but Zooscope cannot reach it: {probe.reason}"
         if role == "leading" and not probe.mode:
-            return f"the others follow it, but it does not answer Zooscope: {probe.reason}"
+            return f"the other servers follow it, but it does not respond to Zooscope: {probe.reason}"
         if process is not None and process.state == "paused" and role in _SILENT:
             return "its process is paused"
         if process is not None and process.ended is not None and role in _SILENT:
             stranger = f"; {probe.reason}" if "not ZooKeeper" in probe.reason else ""
             return _ENDED[process.state] + stranger
         if role == "down" and probe.mode:
-            return "it answers, but does not serve yet"
+            return "it responds but is not serving yet"
         if role == "unknown" and now - probe.at > STALE:
-            return f"not asked for {duration(now // 1000 * 1000 - probe.at)}"
+            return f"not polled for {duration(now // 1000 * 1000 - probe.at)}"
         if (
             role == "down"
             and self._evidence.contact(ident) == "never"

@@ -40,17 +40,17 @@ class RestartPlan:
     def begin(self, ensemble: Ensemble, by: str, now: Ms, *, force: bool) -> None:
         """Raise `Refused` if a server does not serve, or if the quorum needs all of them and ``force`` is not given."""
         if self.under_way:
-            raise Refused("invalid-state", "The servers are already being restarted one after the other.")
+            raise Refused("invalid-state", "A rolling restart is already in progress.")
         away = [ident for ident, server in ensemble.servers.items() if server.role not in SERVING]
         if away or not ensemble.quorum.held:
-            words = f"{_servers(away, 'does not serve', 'do not serve')}." if away else "There is no quorum."
-            raise Refused("invalid-state", words, "Restart the servers when all of them serve.")
+            words = f"{_servers(away, 'is not serving', 'are not serving')}." if away else "There is no quorum."
+            raise Refused("invalid-state", words, "Start the rolling restart when all servers are serving.")
         voters = [ident for ident, server in ensemble.servers.items() if server.voter]
         if not force and not Rule.of(ensemble.servers.values()).spare(voters):
-            words = f"The quorum needs all of the {count(len(voters), 'server')} that can vote."
+            words = f"The quorum needs all {count(len(voters), 'voter')}."
             if len(voters) == 1:
-                words = "There is only one server that can vote."
-            raise Refused("would-lose-quorum", f"{words} Clients cannot work while one of them restarts.")
+                words = "There is only one voter."
+            raise Refused("would-lose-quorum", f"{words} The ensemble is unavailable while a voter restarts.")
         servers = {ident: RestartedServer() for ident in ensemble.servers}
         self.value = self._judged(RollingRestart(by, now, servers, "", forced=force), ensemble, now)
 
@@ -58,10 +58,10 @@ class RestartPlan:
         """Go on without this server. Raise `Refused` if it does not wait for a restart."""
         known = self._running()
         if ident not in known.servers or known.servers[ident].state != "waits":
-            raise Refused("invalid-state", f"Server {ident[:20]} does not wait for a restart.")
+            raise Refused("invalid-state", f"Server {ident[:20]} is not pending a restart.")
         self.value = self._judged(_with(known, ident, RestartedServer("left-out")), ensemble, now)
 
-    def end(self, now: Ms, words: str = "It was ended before all servers were restarted.") -> None:
+    def end(self, now: Ms, words: str = "Canceled before all servers were restarted.") -> None:
         """``words`` say why. Raise `Refused` if none is under way."""
         self.value = msgspec.structs.replace(self._running(), ended=now, next="", safe=False, words=words)
 
@@ -86,7 +86,7 @@ class RestartPlan:
 
     def _running(self) -> RollingRestart:
         if self.value is None or self.value.ended is not None:
-            raise Refused("invalid-state", "The servers are not being restarted.")
+            raise Refused("invalid-state", "No rolling restart is in progress.")
         return self.value
 
     def _judged(self, known: RollingRestart, ensemble: Ensemble, now: Ms) -> RollingRestart:
@@ -97,9 +97,9 @@ class RestartPlan:
         waiting.sort(key=lambda ident: (ident == ensemble.leader, ensemble.servers[ident].voter))
         following = waiting[0] if waiting else ""
         if away:
-            words = f"{_servers(away, 'is', 'are')} away. Wait until {'it serves' if len(away) == 1 else 'they serve'}."
+            words = f"Waiting for {'server' if len(away) == 1 else 'servers'} {listing(away)} to rejoin."
             if self._lab:
-                words = f"{_servers(away, 'restarts', 'restart')}."
+                words = f"{_servers(away, 'is', 'are')} restarting."
         elif not following:
             back = [ident for ident, one in known.servers.items() if one.state == "back"]
             words = f"{_servers(back, 'was', 'were')} restarted." if back else "No server was restarted."
@@ -116,8 +116,8 @@ class RestartPlan:
         if ident != ensemble.leader or len(ensemble.servers) == 1:
             return f"Restart server {ident} now."
         return (
-            f"Restart server {ident} now. It leads, so the others elect a new leader: connections break for a moment, "
-            "and sessions stay."
+            f"Restart server {ident} now. It is the leader, so this triggers an election. Clients are briefly "
+            "disconnected but keep their sessions."
         )
 
 
@@ -126,13 +126,13 @@ def _hindrance(following: str, ensemble: Ensemble, *, forced: bool) -> str:
     servers = ensemble.servers
     serving = [ident for ident, server in servers.items() if server.voter and server.role in VOTING]
     if not ensemble.quorum.held or not ensemble.leader:
-        return "Nobody leads. Wait until a leader is elected."
+        return "Waiting for a leader to be elected."
     if not forced and not Rule.of(servers.values()).holds([ident for ident in serving if ident != following]):
         missing = [ident for ident, server in servers.items() if server.voter and ident not in serving]
-        absent = _servers(missing, "does not serve", "do not serve")
-        return f"{absent}. Without server {following} too, there is no quorum."
+        absent = _servers(missing, "is not serving", "are not serving")
+        return f"{absent}. Restarting server {following} now would lose the quorum."
     behind = [ident for ident, server in servers.items() if (server.behind or 0) > LAG]
-    return f"{_servers(behind, 'has', 'have')} not caught up with the leader. Wait." if behind else ""
+    return f"{_servers(behind, 'is', 'are')} still catching up with the leader." if behind else ""
 
 
 def _with(known: RollingRestart, ident: str, one: RestartedServer) -> RollingRestart:

@@ -100,7 +100,7 @@ class LeaderHistory:
         if last is not None:
             if last.until is None:
                 last.until = leader.at
-            self._explain(last, why or ("it was elected again" if last.leader == leader.member.id else ""), ended)
+            self._explain(last, why or ("it was reelected" if last.leader == leader.member.id else ""), ended)
             lost = (last.ended, last.ended) if last.ended is not None else (last.seen, last.until)
         self._count += 1
         begun = (min(self._round, leader.at), leader.at) if last is not None else (0.0, leader.at)

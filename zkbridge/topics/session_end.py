@@ -83,8 +83,8 @@ def _role(group: Group, led: bool, staying: int, who: str, leader: str, heir: st
     if group.no_failover:
         return f"{says} {group.no_failover}"
     if staying:
-        return f"{says} {group.layout} will elect another. Nobody knows which."
-    return f"{says} {group.layout} will elect another if one stands by."
+        return f"{says} {group.layout} will elect a successor, which cannot be predicted."
+    return f"{says} {group.layout} will elect a successor if a standby is running."
 
 
 def _by_order(group: Group) -> bool:
@@ -99,15 +99,17 @@ def _words(
     if following is not None:
         znode = clean(name_of(following.path))
         if not following.session:
-            return f"It {holds} in {where}: then nobody {holds}, for no session holds {znode}, the next in line."
+            return (
+                f"It {holds} in {where}. There will be no successor: {znode} is next in line, but no session owns it."
+            )
         return f"It {holds} in {where}: {f'{name} ({znode})' if name else znode} is next in line."
     if led and staying:
-        return f"It {holds} in {where}: who follows is not told by the tree."
+        return f"It {holds} in {where}. The successor cannot be determined from the znodes."
     if led and not group.line:
-        return f"It {holds} in {where}: who follows is not told by the tree."
+        return f"It {holds} in {where}. The successor cannot be determined from the znodes."
     if led:
-        return f"It {holds} in {where}, and nobody else is there: then nobody {holds}."
+        return f"It {holds} in {where}. There will be no successor: it is the only member."
     members = {"election": "candidate", "lock": "contender"}.get(group.kind, "member") if group.line else "member"
     what = f"{going:,} of {count(going + staying, members)}"
-    stays = " Who leads stays." if group.leader and ordered else ""
-    return f"{what} in {where} {'goes' if going == 1 else 'go'}.{stays}"
+    stays = " The leader does not change." if group.leader and ordered else ""
+    return f"{what} in {where} will be removed.{stays}"

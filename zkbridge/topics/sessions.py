@@ -39,12 +39,12 @@ def since(seen: str, now: str) -> str:
     newest, _, led = seen.partition("-")
     newest_now, _, led_now = now.partition("-")
     if led != led_now:
-        return "It no longer leads the same groups as when you looked"
+        return "Its leader roles have changed since the preview"
     try:
         newer = int(newest_now, 16) > int(newest, 16)
     except ValueError:
         newer = True
-    return "It owns ephemeral znodes that were not there when you looked" if newer else ""
+    return "It has created ephemeral znodes since the preview" if newer else ""
 
 
 FRESH = 5_000.0
@@ -348,8 +348,8 @@ OWN = "Zooscope"
 
 OWN_SESSION = Problem(
     "invalid-state",
-    "This is Zooscope's own session. If it ends, all pages show nothing new until Zooscope has another session.",
-    "To end it, stop Zooscope.",
+    "This is Zooscope's own session. Expiring it would interrupt live updates for all users.",
+    "To close it, stop Zooscope.",
 )
 
 
@@ -357,9 +357,9 @@ def too_large_to_close(size_bytes: int, *, is_lower_bound: bool = False) -> Prob
     """Explain why a session is not expired, and how to end it safely."""
     return Problem(
         "too-large",
-        f"Expiring this session could take the ensemble down. Its closeSession transaction lists every ephemeral "
+        "Expiring this session could take the ensemble down. Its closeSession transaction lists every ephemeral "
         f"znode and would have {'at least ' if is_lower_bound else ''}{size_bytes:,} bytes. Servers may be unable to "
-        "replicate a transaction larger than jute.maxbuffer (1 MB by default), or to restart after it.",
+        "replicate a transaction larger than jute.maxbuffer (1 MiB by default), or to restart after it.",
         "Delete its ephemeral znodes in batches first, then expire it. Do not stop its client before that: "
         "a normal close or a timeout writes the same transaction.",
     )
@@ -609,7 +609,7 @@ def check_id(topic: Topic) -> str:
         raise BadTopic(
             Problem(
                 "bad-topic",
-                f"The parameter 'id' of topic 'session' is {ident[:80]!r}, but it must be the id of a session.",
+                f"The parameter 'id' of topic 'session' must be a session ID, not {ident[:80]!r}.",
                 "For example session?id=0x100a2b3c4d50001",
             )
         )
@@ -654,16 +654,14 @@ def _natural(text: str) -> list[tuple[int, int, str]]:
 def _warnings(owned: int, groups: int, row: Row, is_partial_view: bool) -> list[str]:
     found = []
     if owned:
-        found.append(
-            f"{count(owned, 'ephemeral znode')} {'is' if owned == 1 else 'are'} deleted at once, in one transaction."
-        )
+        found.append(f"{count(owned, 'ephemeral znode')} will be deleted in one transaction.")
     elif is_partial_view:
         found.append("It owns no visible ephemeral znode. Part of the tree is not visible.")
     else:
         found.append("It owns no visible ephemeral znodes.")
     if groups >= MANY:
-        found.append(f"It takes part in {groups} groups.")
+        found.append(f"It is a member of {groups} groups.")
     if row.known.connected is not False:
-        found.append("Its client learns that the session has expired, and usually opens a new one.")
-    found.append("Its watches end too. Zooscope does not know which ones until the servers are asked.")
+        found.append("Its client receives a session-expired event and usually opens a new session.")
+    found.append("Its watches are removed too.")
     return found

@@ -91,14 +91,14 @@ class AdminServers:
         try:
             return {session: float(at) for at, ids in answer.expiry_time_to_session_ids.items() for session in ids}
         except ValueError:
-            raise NotTold("AdminServer's dump has times that are not numbers") from None
+            raise NotTold("AdminServer's dump contains non-numeric expiry times") from None
 
     async def srvr(self, host: str, port: int) -> Srvr:
         """The same as the four-letter word. Raise `NotTold`, also if the server does not serve."""
         answer: Stats = await self._get(host, port, "server_stats", Stats, MAX_MONITOR)
         stats, mode = answer.server_stats, MODES.get(answer.server_stats.server_state)
         if mode is None:
-            raise NotTold(f"AdminServer on port {port} gives an unknown state of the server")
+            raise NotTold(f"AdminServer on port {port} returned an unknown server state")
         return Srvr(
             mode,
             answer.version.split("-")[0].split(",")[0].strip()[:40],
@@ -117,22 +117,22 @@ class AdminServers:
         try:
             return of_json(answer)
         except BadAnswer as odd:
-            raise NotTold(f"the program on port {port} is not AdminServer: {odd}") from None
+            raise NotTold(f"the service on port {port} is not AdminServer: {odd}") from None
 
     async def last_snapshot(self, host: str, port: int) -> tuple[int, float] | None:
         """The zxid of the last snapshot and its time, in ms by the server's clock; None if there is none. Raise
         `NotTold`."""
         answer: LastSnapshot = await self._get(host, port, "last_snapshot", LastSnapshot, MAX_SNAPSHOT)
         if answer.error:
-            raise NotTold(f"AdminServer on port {port} does not have last_snapshot")
+            raise NotTold(f"AdminServer on port {port} does not support last_snapshot")
         if answer.timestamp <= 0:
             return None
         try:
             zxid = int(answer.zxid[:20], 16)
         except ValueError:
-            raise NotTold(f"AdminServer on port {port} gives a zxid that is not a number") from None
+            raise NotTold(f"AdminServer on port {port} returned a non-numeric zxid") from None
         if not (0 <= zxid < 1 << 64 and answer.timestamp < 1 << 40):
-            raise NotTold(f"AdminServer on port {port} gives a snapshot that is not valid")
+            raise NotTold(f"AdminServer on port {port} returned invalid snapshot information")
         return zxid, answer.timestamp * 1000.0
 
     async def tell(self, host: str, port: int, command: str, kind: type[T]) -> T:
@@ -155,32 +155,32 @@ class AdminServers:
         try:
             async with self._client.get(url, allow_redirects=False, headers=plain) as response:
                 if response.status != 200:
-                    raise NotTold(f"AdminServer on port {port} answers with status {response.status}")
+                    raise NotTold(f"AdminServer on port {port} returned HTTP {response.status}")
                 if response.headers.get("Content-Encoding", "identity").lower() != "identity":
-                    raise NotTold(f"the program on port {port} is not AdminServer: it sends compressed data")
+                    raise NotTold(f"the service on port {port} is not AdminServer: it returned compressed data")
                 body = await _read(response, port, most)
         except TimeoutError:
-            raise NotTold(f"AdminServer on port {port} does not answer in time") from None
+            raise NotTold(f"AdminServer on port {port} timed out") from None
         except (aiohttp.ClientError, OSError, ValueError) as error:
-            raise NotTold(f"Zooscope cannot ask AdminServer on port {port}: {_admin_words(error)}") from None
+            raise NotTold(f"cannot query AdminServer on port {port}: {_admin_words(error)}") from None
         try:
             return msgspec.json.decode(body, type=kind)
         except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
-            said = "it sends a web page" if body.lstrip()[:1] == b"<" else "it sends something else"
-            raise NotTold(f"the program on port {port} is not AdminServer: {said}") from None
+            said = "it returned a web page" if body.lstrip()[:1] == b"<" else "it returned an unrecognized response"
+            raise NotTold(f"the service on port {port} is not AdminServer: {said}") from None
 
 
 def _admin_words(error: Exception) -> str:
     if isinstance(error, aiohttp.ClientConnectorError):
         refused = isinstance(error.os_error, ConnectionRefusedError)
-        return "connection refused" if refused else (error.os_error.strerror or "no connection").lower()
+        return "connection refused" if refused else (error.os_error.strerror or "connection failed").lower()
     if isinstance(error, aiohttp.ServerDisconnectedError | ConnectionResetError):
-        return "it closes the connection without an answer"
+        return "connection closed without a response"
     if isinstance(error, aiohttp.ClientPayloadError):
-        return "its answer is cut off"
+        return "truncated response"
     if isinstance(error, UnicodeError | aiohttp.InvalidURL):
-        return "its name is not a valid host name"
-    return "its answer is not HTTP"
+        return "invalid host name"
+    return "the response is not HTTP"
 
 
 async def _read(response: aiohttp.ClientResponse, port: int, most: int) -> bytes:
@@ -188,9 +188,9 @@ async def _read(response: aiohttp.ClientResponse, port: int, most: int) -> bytes
     async for chunk in response.content.iter_chunked(65_536):
         body += chunk
         if len(body) > most:
-            raise NotTold(f"AdminServer on port {port} sends more than {_size(most)}")
+            raise NotTold(f"the response of AdminServer on port {port} exceeds {_size(most)}")
     return bytes(body)
 
 
 def _size(most: int) -> str:
-    return f"{most // 1024 // 1024} MB" if most >= 1024 * 1024 else f"{most // 1024} KB"
+    return f"{most // 1024 // 1024} MiB" if most >= 1024 * 1024 else f"{most // 1024} KiB"

@@ -72,9 +72,9 @@ class Identity:
                 if digest:
                     await _send(wire, Authenticate("digest", digest), "Zooscope's digest credentials")
         except BadSetting as bad:
-            raise Denied(f"Zooscope could not log in there, because of {bad}".rstrip(".")) from None
+            raise Denied(f"authentication failed because of {bad}".rstrip(".")) from None
         except TimeoutError:
-            raise Denied(f"the login of Zooscope took longer than {PATIENCE:g} s", LOGIN_TIMEOUT_HINT) from None
+            raise Denied(f"authentication timed out after {PATIENCE:g} s", LOGIN_TIMEOUT_HINT) from None
 
     async def _exchange(self, wire: WireConnection, exchange: Exchange) -> None:
         credentials = f"Zooscope's credentials (SASL {exchange.mechanism})"
@@ -89,9 +89,11 @@ class Identity:
                 return
             challenge = await _send(wire, SaslToken(token), credentials, hint)
             if not challenge and exchange.owed:
-                message = f"it does not support SASL {exchange.mechanism}, or it refused Zooscope's credentials"
+                message = (
+                    f"the server does not support SASL {exchange.mechanism}, or it rejected Zooscope's credentials"
+                )
                 raise Denied(message, hint)
-        raise Denied(f"the login with SASL {exchange.mechanism} did not end")
+        raise Denied(f"the SASL {exchange.mechanism} exchange did not complete")
 
     def _digest(self) -> str:
         found = ""
@@ -125,7 +127,7 @@ class Digest:
             async with asyncio.timeout(PATIENCE):
                 await _send(wire, Authenticate("digest", self._digest), "this user and password")
         except TimeoutError:
-            raise Denied(f"the login took longer than {PATIENCE:g} s") from None
+            raise Denied(f"authentication timed out after {PATIENCE:g} s") from None
 
 
 async def admitted(wire: WireConnection) -> None:
@@ -136,18 +138,18 @@ async def admitted(wire: WireConnection) -> None:
     """
     _, error = await _ask(wire, ReadStat("/"))
     if error == LOST:
-        raise Lost("it opened a session, and then closed the connection")
+        raise Lost("the server opened a session and then closed the connection")
     if error in (NEEDS_SASL, AUTH_FAILED):
-        raise Denied("it requires credentials, and Zooscope has shown none")
+        raise Denied("the server requires authentication, but no credentials are configured")
 
 
 async def _send(wire: WireConnection, request: Sent, credentials: str, hint: str = "") -> bytes:
     """Send and await; raise `Denied` where the server refuses ``credentials``, or hangs up on them."""
     value, error = await _ask(wire, request)
     if error == LOST:
-        raise Denied(f"it closed the connection when it was shown {credentials}", hint)
+        raise Denied(f"the server closed the connection after receiving {credentials}", hint)
     if error:
-        raise Denied(f"it refused {credentials}", hint)
+        raise Denied(f"the server rejected {credentials}", hint)
     return value if isinstance(value, bytes) else b""
 
 

@@ -31,15 +31,15 @@ async def ask(host: str, port: int, word: str, deadline: float, tls: TlsContext 
     try:
         answer = await send(host, port, word.encode(), deadline, MAX_ANSWER, tls=tls)
     except NoAnswer as error:
-        raise NotSaid(f"it does not answer '{word}': {error}") from None
+        raise NotSaid(f"'{word}' failed: {error}") from None
     refused = refusal(answer)
     if refused == "not allowed":
         raise NotSaid(not_allowed(word), allowed=False)
     if refused:
-        raise NotSaid("it does not serve clients now, because it knows no leader")
+        raise NotSaid("the server is not serving requests because it has no leader")
     text = answer.decode(errors="replace")
     if not text.strip():
-        raise NotSaid(f"it sends an empty answer to '{word}'")
+        raise NotSaid(f"empty response to '{word}'")
     return text
 
 
@@ -59,7 +59,7 @@ def connections(text: str) -> list[Connection]:
             requests = None if received is None else _number(received)
             found.append(Connection(session, matched[1], _number(fields.get("to", "")), heard, requests))
     if not lines:
-        raise NotSaid("its answer to 'cons' is not valid", allowed=False)
+        raise NotSaid("invalid response to 'cons'", allowed=False)
     return found
 
 

@@ -80,7 +80,7 @@ async def end(
     session's ephemeral znodes just before the session is closed. If it raises, nothing is closed.
     """
     if session == 0:
-        raise Gone("no session has the id 0")  # with it a server would open a new one
+        raise Gone("0 is not a valid session ID")  # with it a server would open a new one
     wire = WireConnection(clock, _ignore)
     began = time.monotonic()
     try:
@@ -91,7 +91,7 @@ async def end(
         await before(await _list_ephemerals(wire))
         await _close(wire)
     finally:
-        wire.abort("it was all that was wanted of it")
+        wire.abort("the connection is no longer needed")
     return Closed(spell_address(host, port), round((time.monotonic() - began) * 1000, 1))
 
 
@@ -101,10 +101,10 @@ async def _reach(wire: WireConnection, host: str, port: int, tls: TlsContext | N
         async with asyncio.timeout(REACH):
             await asyncio.get_running_loop().create_connection(lambda: wire, host, port, **secure)
     except TimeoutError:
-        raise NotEnded(f"it does not answer within {REACH:g} s") from None
+        raise NotEnded(f"timed out after {REACH:g} s") from None
     except (OSError, UnicodeError) as error:
         told = tls.judge(error) if tls is not None else None
-        raise NotEnded(told[1] if told else f"it cannot be reached ({type(error).__name__})") from None
+        raise NotEnded(told[1] if told else f"unreachable ({type(error).__name__})") from None
 
 
 async def _attach(wire: WireConnection, session: int, lasts: int) -> None:
@@ -112,12 +112,12 @@ async def _attach(wire: WireConnection, session: int, lasts: int) -> None:
         async with asyncio.timeout(REACH):
             granted = await wire.greet(Connect(0, 0, lasts or 10_000, session, password(session), False))
     except (Lost, TimeoutError):
-        raise NotEnded("it accepted no session: it may have no quorum, or require TLS") from None
+        raise NotEnded("the server did not accept the session: it may have no quorum, or require TLS") from None
     if granted.timeout <= 0:
-        raise Gone("this session has already ended")
+        raise Gone("the session has already ended")
     if granted.session & _LONG != session & _LONG:
         # Not the one that was asked for: it is left as it is.
-        raise NotEnded("it answered with another session, which Zooscope left alone")
+        raise NotEnded("the server returned a different session, which Zooscope did not close")
 
 
 async def _show(wire: WireConnection, host: str, identity: Identity) -> None:
@@ -129,7 +129,7 @@ async def _show(wire: WireConnection, host: str, identity: Identity) -> None:
     except Denied as denied:
         raise NotEnded(str(denied)) from None
     except (Lost, TimeoutError):
-        raise NotEnded("it closed the connection before the session could be closed") from None
+        raise NotEnded("the server closed the connection before the session could be closed") from None
 
 
 async def _list_ephemerals(wire: WireConnection) -> list[str]:
@@ -145,9 +145,9 @@ async def _list_ephemerals(wire: WireConnection) -> list[str]:
         async with asyncio.timeout(REACH):
             paths, error = await reply
     except TimeoutError:
-        raise NotEnded(f"it did not list the session's ephemeral znodes within {REACH:g} s") from None
+        raise NotEnded(f"listing the session's ephemeral znodes timed out after {REACH:g} s") from None
     if error:
-        raise NotEnded(f"it did not list the session's ephemeral znodes ({name_of(error)})")
+        raise NotEnded(f"listing the session's ephemeral znodes failed ({name_of(error)})")
     return list(paths)
 
 
@@ -164,11 +164,11 @@ async def _close(wire: WireConnection) -> None:
         async with asyncio.timeout(CLOSE):
             error = await ended
     if error is None:
-        raise Unsure(f"it did not confirm the end within {CLOSE:g} s")
+        raise Unsure(f"the server did not acknowledge closeSession within {CLOSE:g} s")
     if error == LOST:
-        raise Unsure("the connection was lost before it confirmed the end")
+        raise Unsure("the connection was lost before the server acknowledged closeSession")
     if error:
-        raise NotEnded(f"it refused to close the session ({name_of(error)})")
+        raise NotEnded(f"the server rejected closeSession ({name_of(error)})")
 
 
 def _ignore(event: WatchEvent) -> None:

@@ -108,7 +108,7 @@ class WireConnection(asyncio.Protocol):
 
     def connection_lost(self, exc: Exception | None) -> None:
         self.broken = exc
-        self._end("it closed the connection" if exc is None else f"the connection broke ({exc})")
+        self._end("the server closed the connection" if exc is None else f"connection error ({exc})")
 
     def data_received(self, data: bytes) -> None:
         self.heard = self._clock()
@@ -181,9 +181,9 @@ class WireConnection(asyncio.Protocol):
         self._unsent += elapsed
         self._waited += elapsed
         if (self._pending or self._pings) and self._silence >= timeout / 3:
-            self.abort(f"it has sent nothing for {self._silence:.1f} s")
+            self.abort(f"no data received for {self._silence:.1f} s")
         elif self._pending and not self._buffer and self._waited >= timeout * 2 / 3:
-            self.abort(f"it did not answer a request within {self._waited:.1f} s")
+            self.abort(f"a request timed out after {self._waited:.1f} s")
         elif self._unsent >= timeout / 3 or (not self._pings and self._silence >= timeout / 6):
             self._expect()
             self._pings += 1
@@ -201,11 +201,11 @@ class WireConnection(asyncio.Protocol):
         """Understand one frame; returns what to call then. Raises for what ZooKeeper does not send."""
         if not self._greeted.done():
             if len(frame) == _REPLY.size:
-                return partial(self.abort, "it opened no session")
+                return partial(self.abort, "the server did not open a session")
             connect, _ = Connect.deserialize(frame, 0)
             granted = GrantedSession(connect.session_id, connect.passwd or b"", connect.time_out, connect.read_only)
             if len(granted.password) != 16 and granted.timeout > 0:
-                raise Malformed("a greeting without a password")
+                raise Malformed("a connect response without a session password")
             return partial(self._greeted.set_result, granted)
         xid, zxid, error = _REPLY.unpack_from(frame, 0)
         if xid == _EVENT_XID:
@@ -215,10 +215,10 @@ class WireConnection(asyncio.Protocol):
             self._pings = 0
             return _nothing
         if not self._pending:
-            raise Malformed("a reply to nothing")
+            raise Malformed("an unsolicited reply")
         expected, request, done, sent = self._pending[0]
         if xid != expected:
-            raise Malformed(f"a reply to request {xid} when {expected} was due")
+            raise Malformed(f"a reply to request {xid} instead of {expected}")
         value = None if error else request.deserialize(frame, _REPLY.size)
         self._pending.popleft()
         self._waited, self._took = 0.0, asyncio.get_running_loop().time() - sent
@@ -229,11 +229,11 @@ class WireConnection(asyncio.Protocol):
         path, _ = read_text(frame, _REPLY.size + _EVENT.size)
         kind = _KINDS.get(number)
         if kind is None:
-            return partial(self.abort, f"it ended a watch (event {number})")
+            return partial(self.abort, f"the server removed a watch (event {number})")
         return partial(self._on_event, WatchEvent(kind, path, self.heard, max(zxid, 0)))
 
     def _spoil(self, what: str) -> None:
-        self.abort(f"it sent something that is not valid: {what}")
+        self.abort(f"protocol error: {what}")
 
     def _write(self, body: bytes | bytearray) -> None:
         self._transmit(_LENGTH.pack(len(body)) + body)

@@ -39,34 +39,42 @@ Code = Literal[
 ]
 
 HINTS: dict[Code | tls.Code, str] = {
-    "auth-refused": "Add credentials to the cluster that the ensemble accepts: digest_file, sasl, or a certificate.",
+    "auth-refused": "Configure credentials that the ensemble accepts: digest_file, sasl, or a client certificate.",
     "certificate-expired": "Renew the server's certificate, or correct the clock of this machine.",
     "certificate-host": "Use the host name from the server's certificate in the connect string, or get a certificate "
     "for this name.",
-    "certificate-unknown": "Add the certificate of the authority as 'ca' to the TLS settings of the cluster.",
-    "client-certificate": "Add a certificate that the server accepts, and its key, to the TLS settings of the cluster.",
+    "certificate-unknown": "Set 'ca' in the cluster's TLS settings to the certificate of the issuing CA.",
+    "client-certificate": "Add a trusted client certificate and its key to the cluster's TLS settings.",
     "tls-version": "Allow TLS 1.2 or 1.3 on the server (ssl.enabledProtocols).",
-    "tls-failed": "The server's log may say why. It may require a certificate. If this is a proxy or a port mapping, "
-    "check that the server behind it is running. Zooscope keeps trying.",
+    "tls-failed": (
+        "Check the server's log. The server may require a client certificate. If this is a proxy or a port mapping, "
+        "check that the server behind it is running. Zooscope keeps retrying."
+    ),
     "clickhouse-keeper": "Zooscope supports only Apache ZooKeeper 3.6 or newer. It relies on persistent watches and "
     "on resuming sessions. Use clickhouse-keeper-client to inspect Keeper.",
     "too-old": "Zooscope needs ZooKeeper 3.6 or newer. Older servers have neither persistent watches nor MultiRead.",
     "separate-installations": SEPARATE_INSTALLATIONS_HINT,
-    "moved-backwards": "It was restored or set up again, or lost its disks. Zooscope shows the state from before. "
-    f"{ACCEPT}",
-    "stalled": "Check the disks that hold the transaction logs (dataLogDir, or else dataDir) and the network between "
-    "the servers, starting with the leader. Zooscope keeps trying.",
-    "no-quorum": "Start servers until more than half of the ensemble is up. Zooscope keeps trying.",
-    "tls-port": "Add TLS settings to the cluster, or use the server's plain port (clientPort).",
+    "moved-backwards": (
+        "The ensemble was restored from a backup, was reinstalled, or lost its disks. Zooscope still shows the last "
+        f"known state. {ACCEPT}"
+    ),
+    "stalled": (
+        "Check the disks that hold the transaction logs (dataLogDir, or else dataDir) and the network between the "
+        "servers, starting with the leader. Zooscope keeps retrying."
+    ),
+    "no-quorum": "Start servers until more than half of the ensemble is up. Zooscope keeps retrying.",
+    "tls-port": "Add TLS settings to the cluster, or use the server's plaintext port (clientPort).",
     "plain-port": "Use the TLS port (secureClientPort), or remove the TLS settings from the cluster.",
-    "not-zookeeper": "Check the port. ZooKeeper's clientPort is 2181, unless zoo.cfg has another one.",
-    "session-refused": "The server's log should give the reason. Zooscope keeps trying.",
+    "not-zookeeper": "Check the port. It must be the clientPort in zoo.cfg, usually 2181.",
+    "session-refused": "Check the server's log for the reason. Zooscope keeps retrying.",
     # A relay without a backend and a server at maxClientCnxns look the same to a client.
-    "connection-closed": "If this is a proxy or a port mapping, check that the server behind it is running. Otherwise "
-    "look for 'Too many connections' in the server's log. Zooscope keeps trying.",
-    "no-answer": "Check the network and the firewalls between Zooscope and the server. Zooscope keeps trying.",
-    "nothing-listening": "Check that the server runs, and check its port. Zooscope keeps trying.",
-    "does-not-resolve": "Check the spelling of the host, and the name service. Zooscope keeps trying.",
+    "connection-closed": (
+        "If this is a proxy or a port mapping, check that the server behind it is running. Otherwise look for 'Too "
+        "many connections' in the server's log. Zooscope keeps retrying."
+    ),
+    "no-answer": "Check the network and the firewalls between Zooscope and the server. Zooscope keeps retrying.",
+    "nothing-listening": "Check that the server is running and that the port is correct. Zooscope keeps retrying.",
+    "does-not-resolve": "Check the spelling of the host name, and DNS. Zooscope keeps retrying.",
 }
 """What to do for each code. The most important codes come first."""
 
@@ -77,7 +85,7 @@ STALL_SAMPLE_INTERVAL_SECONDS = 0.5
 
 STANDALONE_STALLED_HINT = (
     "The disk that holds the transaction log (dataLogDir, or else dataDir) may be stalled. Check it, and look for "
-    "fsync warnings in the server's log. Zooscope keeps trying."
+    "fsync warnings in the server's log. Zooscope keeps retrying."
 )
 
 # Symptoms with many possible causes.
@@ -153,9 +161,9 @@ def refused(host: str, port: int, error: BaseException) -> Attempt:
     if isinstance(error, ConnectionRefusedError):
         return Attempt(host, port, "nothing-listening", "nothing is listening there (connection refused)")
     if isinstance(error, TimeoutError):
-        return Attempt(host, port, "no-answer", "no answer when Zooscope tried to connect")
+        return Attempt(host, port, "no-answer", "connection timed out")
     words = getattr(error, "strerror", None) or str(error) or type(error).__name__
-    return Attempt(host, port, "no-answer", f"cannot be reached ({words.lower()})")
+    return Attempt(host, port, "no-answer", f"unreachable ({words.lower()})")
 
 
 def behind(server: str, zxid: int, floor: int) -> Problem:
@@ -185,23 +193,23 @@ async def examine(failure: NoSessionGranted, floor: int, tls_context: TlsContext
     if answer.mode == "looking":
         return attempt("no-quorum", "the server is up but has no quorum")
     if answer.mode == "read-only":
-        message = "the server has no quorum, and opens no new read-only sessions (localSessionsEnabled is off)"
+        message = "the server has no quorum and cannot open read-only sessions (localSessionsEnabled is off)"
         return attempt("no-quorum", message)
     if answer.too_old:
         return attempt("too-old", f"this is ZooKeeper {answer.version}, which is older than 3.6")
     # A server that is merely behind closes the connection at once; only a stalled one lets the request time out.
     if failure.timed_out and (queued := await _count_stalled_requests(failure, answer, tls_context)):
-        message = f"it has {count(queued, 'outstanding request')} and its zxid is not advancing"
+        message = f"the server has {count(queued, 'outstanding request')} and its zxid is not advancing"
         return attempt("stalled", message, STANDALONE_STALLED_HINT if answer.mode == "standalone" else "")
     if answer.zxid is not None and answer.zxid < floor:
-        zxids = f"it is at zxid {hexadecimal(answer.zxid)}"
+        zxids = f"the server is at zxid {hexadecimal(answer.zxid)}"
         if answer.mode in ("leader", "standalone"):
             return attempt(
-                "moved-backwards", f"the ensemble has lost changes: {zxids}, and was at {hexadecimal(floor)}"
+                "moved-backwards", f"the ensemble has lost transactions: {zxids}, but was at {hexadecimal(floor)}"
             )
         return attempt("session-refused", f"{zxids}, behind the {hexadecimal(floor)} that Zooscope has already seen")
     name = f"ZooKeeper {answer.version}".strip()
-    return attempt("session-refused", f"{name} answers, but opens no session")
+    return attempt("session-refused", f"{name} responds but does not open a session")
 
 
 async def detect_keeper(host: str, address: str, port: int, tls_context: TlsContext | None) -> Problem | None:
@@ -225,18 +233,18 @@ async def _diagnose_missing_reply(
     if error.answer.startswith(KEEPER_BANNER):
         return attempt("clickhouse-keeper", str(error))
     if error.answer.startswith(ZOOKEEPER_BANNER):
-        return attempt("no-answer", "its reply to srvr is incomplete")
+        return attempt("no-answer", "incomplete response to srvr")
     if error.answer:
-        return attempt("not-zookeeper", "the program that answers there is not ZooKeeper")
+        return attempt("not-zookeeper", "the service on this port is not ZooKeeper")
     if not error.closed and not error.late:
         return refused(failure.host, failure.port, ConnectionRefusedError())
     if tls_context is None and await _speaks_tls(failure.address, failure.port):
         return attempt("tls-port", "this port uses TLS, but Zooscope connected without it")
     if await _speaks_http(failure.address, failure.port):
-        return attempt("not-zookeeper", "a web server answers there, not ZooKeeper")
+        return attempt("not-zookeeper", "the service on this port is a web server, not ZooKeeper")
     if error.closed:
-        return attempt("connection-closed", "it accepts connections and closes them without a reply")
-    return attempt("no-answer", f"it accepts connections but does not answer ({error})")
+        return attempt("connection-closed", "the server accepts connections and closes them without a reply")
+    return attempt("no-answer", f"the server accepts connections but does not respond ({error})")
 
 
 async def _count_stalled_requests(failure: NoSessionGranted, first: Srvr, tls_context: TlsContext | None) -> int:
@@ -263,11 +271,13 @@ async def _without_tls(mute: NoSessionGranted, tls_context: TlsContext) -> Attem
         words = "this port does not use TLS, but Zooscope connected with TLS"
         return Attempt(mute.host, mute.port, "plain-port", words)
     if await _speaks_http(mute.address, mute.port):
-        return Attempt(mute.host, mute.port, "not-zookeeper", "a web server answers there, not ZooKeeper")
+        return Attempt(mute.host, mute.port, "not-zookeeper", "the service on this port is a web server, not ZooKeeper")
     if isinstance(mute.cause, ssl.SSLError) and mute.cause.reason == "WRONG_VERSION_NUMBER":
-        return Attempt(mute.host, mute.port, "not-zookeeper", "the program that answers there is not ZooKeeper")
+        return Attempt(mute.host, mute.port, "not-zookeeper", "the service on this port is not ZooKeeper")
     if isinstance(mute.cause, (ssl.SSLError, ConnectionError)):
-        return Attempt(mute.host, mute.port, "tls-failed", "it closed the TLS connection without a reason")
+        return Attempt(
+            mute.host, mute.port, "tls-failed", "the server closed the TLS connection without giving a reason"
+        )
     return None
 
 

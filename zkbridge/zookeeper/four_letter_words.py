@@ -41,9 +41,9 @@ async def send(
             while chunk := await reader.read(65_536):
                 answer += chunk[: most - len(answer)]
                 if len(answer) >= most:
-                    raise NoAnswer(f"{stranger(answer)} and more than {most // 1024:,} KB of it", bytes(answer))
+                    raise NoAnswer(f"{stranger(answer)} larger than {most // 1024:,} KiB", bytes(answer))
     except TimeoutError:
-        raise NoAnswer(f"no answer within {deadline:g} s", bytes(answer), late=True) from None
+        raise NoAnswer(f"no response within {deadline:g} s", bytes(answer), late=True) from None
     except OSError as error:
         told = tls.judge(error) if tls is not None else None
         closed = isinstance(error, _CLOSED) and not answer
@@ -51,12 +51,12 @@ async def send(
         raise NoAnswer(told[1] if told else _words(error), bytes(answer), closed, late) from None
     except ValueError:
         # A label of it is empty or too long: no resolver is asked for such a name.
-        raise NoAnswer("its name is not a valid host name") from None
+        raise NoAnswer("invalid host name") from None
     finally:
         if writer is not None:
             writer.transport.abort()
     if not answer:
-        raise NoAnswer("it closed the connection without an answer", closed=True)
+        raise NoAnswer("connection closed without a response", closed=True)
     return bytes(answer)
 
 
@@ -64,8 +64,8 @@ def stranger(answer: bytes | bytearray) -> str:
     """Describes an answer that is not from ZooKeeper."""
     if answer.startswith(KEEPER_BANNER):
         return "this is ClickHouse Keeper, not ZooKeeper"
-    kind = "a web page" if _PAGE.match(answer[:64]) else "something else"
-    return f"the program that answers is not ZooKeeper: it sends {kind}"
+    kind = "a web page" if _PAGE.match(answer[:64]) else "an unrecognized response"
+    return f"the service on this port is not ZooKeeper: it returned {kind}"
 
 
 def _words(error: OSError) -> str:
@@ -84,4 +84,4 @@ def refusal(answer: bytes) -> Literal["", "not serving", "not allowed"]:
 
 
 def not_allowed(word: str) -> str:
-    return f"{word} is not in its 4lw.commands.whitelist"
+    return f"{word} is not in 4lw.commands.whitelist"

@@ -185,8 +185,14 @@ class Learner:
             except Refusal as refusal:
                 self._say(refusal.problem)
             except Exception:
-                logger.exception("the learner failed")
-                self._say(Problem("learner-failed", "Zooscope failed to listen to the leader.", "Its log says why."))
+                logger.exception("The learner failed")
+                self._say(
+                    Problem(
+                        "learner-failed",
+                        "The transaction stream from the leader failed.",
+                        "See Zooscope's log for details.",
+                    )
+                )
             if time.monotonic() - began > LATEST:
                 wait = SOONEST
             await asyncio.sleep(wait)
@@ -230,30 +236,32 @@ class Learner:
     def _unreachable(self, leader: Leader, error: Exception) -> Refusal:
         judged = self._tls.judge(error) if self._tls is not None else None
         if judged is not None:
-            return Refusal(judged[0], f"{leader}, where the leader listens to other servers: {judged[1]}.")
+            return Refusal(judged[0], f"Cannot connect to the leader's quorum port {leader}: {judged[1]}.")
         if isinstance(error, ssl.SSLError):
             return Refusal(
                 "plain-port",
-                f"{leader}, where the leader listens to other servers, does not speak TLS.",
+                f"The leader's quorum port {leader} does not use TLS.",
                 'Set learner = "plain" for this cluster.',
             )
-        why = "no answer" if isinstance(error, TimeoutError) else str(error) or type(error).__name__
-        hint = "Let Zooscope’s machine connect to this port."
+        why = "connection timed out" if isinstance(error, TimeoutError) else str(error) or type(error).__name__
+        hint = "Allow connections from the Zooscope host to this port."
         if self._tls is not None:
             hint += ' If the servers do not have sslQuorum=true, set learner = "plain" for this cluster.'
         return Refusal(
             "learner-unreachable",
-            f"Zooscope cannot reach {leader}, where the leader listens to other servers: {why}.",
+            f"Cannot reach the leader's quorum port {leader}: {why}.",
             hint,
         )
 
     def _refused(self, leader: Leader, connection: _Connection) -> Refusal:
         if connection.greeted:
-            return Refusal("learner-closed", f"The leader at {leader} closed the connection before it had sent all.")
-        hint = "If the servers have quorum.auth.serverRequireSasl=true, Zooscope cannot join them."
+            return Refusal(
+                "learner-closed", f"The leader at {leader} closed the connection before synchronization finished."
+            )
+        hint = "If the servers have quorum.auth.serverRequireSasl=true, Zooscope cannot connect as a learner."
         if self._tls is None:
             hint += ' If they have sslQuorum=true, set learner = "tls" for this cluster.'
-        return Refusal("learner-refused", f"The leader at {leader} does not let Zooscope in.", hint)
+        return Refusal("learner-refused", f"The leader at {leader} rejected the learner connection.", hint)
 
     def _say(self, problem: Problem | None) -> None:
         if problem is not None and time.monotonic() - self._heard < PATIENCE:
@@ -315,14 +323,14 @@ class Learner:
             zxid = zxid_of(record)
             if self._due and (zxid != self.last or record[:HEADER] != self._header):
                 self.rewound()
-                raise Refusal("learner-restored", "The ensemble does not have all transactions that it had.")
+                raise Refusal("learner-restored", "The ensemble has lost transactions.")
             self._due = False
             if zxid <= self.last:
                 continue
             try:
                 told.append(self.znodes.take(read(record)))
             except Malformed as error:
-                logger.warning("transaction %#x cannot be read: %s", zxid, error)
+                logger.warning("Cannot parse transaction %#x: %s", zxid, error)
                 told.append(Missed(self.last, zxid))
             self._before, self.last, self._header = self.last, zxid, record[:HEADER]
         if told:
@@ -394,7 +402,7 @@ class _Connection(asyncio.Protocol):
             pass
         except (Malformed, struct.error, ExchangeFailed) as error:
             self._learner.overrun()
-            self._drop(Refusal("learner-failed", f"The leader sent something that is not valid: {error}."))
+            self._drop(Refusal("learner-failed", f"The leader sent invalid data: {error}."))
         del buffer[:offset]
         if self.joined and self._reading is None and not self.lost.done():
             self._hand_on()
@@ -433,10 +441,10 @@ class _Connection(asyncio.Protocol):
     def _read_login(self, buffer: bytearray, offset: int) -> int:
         magic, status, length = _unpack(_LOGIN, buffer, offset)
         if magic != _MAGIC or length > LARGEST:
-            raise Malformed("a login that no server sends")
+            raise Malformed("a malformed quorum authentication reply")
         end = _end(buffer, offset + _LOGIN.size, length)
         if status not in (_GOING_ON, _ADMITTED):
-            self._drop(Refusal("learner-refused", "The leader refuses Zooscope’s password for the login of servers."))
+            self._drop(Refusal("learner-refused", "The leader rejected Zooscope's quorum authentication password."))
             return end
         self._answer(bytes(buffer[offset + _LOGIN.size : end]))
         if status == _ADMITTED:
@@ -457,7 +465,7 @@ class _Connection(asyncio.Protocol):
         self._take(kind, zxid, data)
         if self._held > HELD:
             self._learner.overrun()
-            self._drop(Refusal("learner-behind", "There are more transactions than Zooscope can catch up with."))
+            self._drop(Refusal("learner-behind", "Zooscope cannot keep up with the transaction rate."))
         return end
 
     def _take(self, kind: int, zxid: int, data: bytes) -> None:
@@ -492,7 +500,7 @@ class _Connection(asyncio.Protocol):
                 self._snapshot = _Snapshot(0, self._learner.znodes.may_read)
         elif kind == _TRUNC:
             self._learner.truncated()
-            self._drop(Refusal("learner-restored", "The leader does not have all transactions that it had sent."))
+            self._drop(Refusal("learner-restored", "The leader has lost transactions that it had already sent."))
         elif kind == _NEWLEADER:
             self._send(_ACK, zxid)
         elif kind == _UPTODATE:
@@ -509,9 +517,15 @@ class _Connection(asyncio.Protocol):
             self._drop(refusal)
             return
         except Exception:
-            logger.exception("transactions could not be passed on")
+            logger.exception("Failed to process transactions")
             self._learner.overrun()
-            self._drop(Refusal("learner-failed", "Zooscope failed to take in transactions.", "Its log says why."))
+            self._drop(
+                Refusal(
+                    "learner-failed",
+                    "Zooscope failed to process transactions from the leader.",
+                    "See Zooscope's log for details.",
+                )
+            )
             return
         if self._committed:
             self._reading = asyncio.get_running_loop().call_soon(self._hand_on)

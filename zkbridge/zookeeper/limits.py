@@ -46,7 +46,7 @@ async def _answers(host: str, port: int, length: int, tls: TlsContext | None) ->
     except Lost:
         return False
     finally:
-        wire.abort("it was all that was wanted of it")
+        wire.abort("the connection is no longer needed")
     return True
 
 

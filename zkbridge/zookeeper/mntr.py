@@ -49,7 +49,7 @@ def of_mntr(answer: bytes) -> dict[str, Any]:
     """Read the answer to ``mntr``. Raise `BadAnswer`."""
     found = dict(_LINE.findall(answer.decode(errors="replace")))
     if "server_state" not in found:
-        raise BadAnswer("it names no zk_server_state")
+        raise BadAnswer("zk_server_state is missing")
     return {canonical: found[name] for name, canonical in _CANONICAL_NAMES.items() if name in found}
 
 
@@ -61,9 +61,9 @@ def of_json(answer: Mapping[str, msgspec.Raw]) -> dict[str, Any]:
             try:
                 found[canonical] = msgspec.json.decode(answer[name], type=int | float | str | None)
             except (msgspec.MsgspecError, UnicodeDecodeError):
-                raise BadAnswer(f"its {name} is no number") from None
+                raise BadAnswer(f"{name} is not a number") from None
     if not isinstance(found.get("server_state"), str):
-        raise BadAnswer("it names no server_state")
+        raise BadAnswer("server_state is missing")
     return found
 
 

@@ -76,7 +76,7 @@ async def sample_session(
     async with asyncio.timeout(timeout_seconds):
         granted = await wire.greet(Connect(0, 0, SESSION_TIMEOUT_MS, 0, bytes(16), False))
         if granted.timeout <= 0 or granted.session == 0:
-            raise NoSession("it opens no session")
+            raise NoSession("the server did not open a session")
         if identity is not None:
             await identity.show(wire, host)
         await request(wire, Sync("/"))

@@ -35,22 +35,20 @@ RESET_WAIT_SECONDS = 0.05
 LATE = 1_500.0
 """ms after a third of its timeout from which a client counts as silent."""
 
-_MUTE = "it does not allow srvr: add srvr to its 4lw.commands.whitelist"
-_UNASKED = (
-    "AdminServer is not asked, because its port is not known (admin_port of the cluster in Zooscope’s configuration)"
-)
+_MUTE = "srvr is not allowed: add it to 4lw.commands.whitelist"
+_UNASKED = "the AdminServer port is not configured (admin_port in Zooscope's cluster settings)"
 _UNTOLD = (
-    "{}: sessions without ephemerals are missing, and it is not known when sessions expire. To "
-    "see this, set admin.enableServer=true and let Zooscope reach admin.serverPort. For the "
-    "missing sessions alone, add cons to 4lw.commands.whitelist."
+    "{}: sessions without ephemeral znodes are missing, and expiry times are unknown. Set admin.enableServer=true "
+    "and make admin.serverPort reachable from Zooscope. To list only the missing sessions, add cons to "
+    "4lw.commands.whitelist."
 )
-_COUNTDOWNS = "{}: exact countdowns need admin.enableServer=true, and Zooscope must reach admin.serverPort."
+_COUNTDOWNS = "{}: exact expiry times require admin.enableServer=true and an admin.serverPort that Zooscope can reach."
 
-_FULL = "it accepts no more connections: maxClientCnxns in its zoo.cfg is the limit"
+_FULL = "it has reached its connection limit (maxClientCnxns in zoo.cfg)"
 _RESETS = "it resets connections, as a server at its maxClientCnxns limit or a load balancer without backends does"
-_CLOSES = "it closes connections without an answer, as a proxy does when the server behind it is down"
-_NOWHERE = "its address is not known: add an address that leads only to this server to the connect string"
-_UNCONFIRMED = "the server that answers at {} could not be identified as this one"
+_CLOSES = "it closes connections without a response, as a proxy does when the server behind it is down"
+_NOWHERE = "its client address is unknown: add its direct address to the connect string"
+_UNCONFIRMED = "the server at {} could not be identified as this one"
 
 # See `zkbridge.zookeeper.discovery.Discovery.confirm`.
 Confirm = Callable[[Member, Srvr | None], Awaitable[Member | None]]
@@ -160,7 +158,7 @@ class ServerProbes:
     async def _elsewhere(self, member: Member, silence: NoAnswer) -> Probe:
         """What is known of a server that left ``srvr`` unanswered: from AdminServer, or because the own session is on
         it."""
-        reason = _FULL if silence.closed else f"it does not answer srvr: {silence}"
+        reason = _FULL if silence.closed else f"srvr failed: {silence}"
         stats, own = await asyncio.gather(self._stats(member), self._serves_us(member))
         if stats is not None:
             return await self._told(member, stats, reason)

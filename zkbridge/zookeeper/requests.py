@@ -62,7 +62,7 @@ def read_text(body: bytes, offset: int) -> tuple[str, int]:
     start = offset + 4
     end = start + max(length, 0)
     if end > len(body):
-        raise Malformed("a string ends beyond its reply")
+        raise Malformed("a truncated string in a reply")
     return body[start:end].decode(errors="replace"), end
 
 
@@ -220,7 +220,7 @@ class MultiRead(msgspec.Struct, frozen=True):
             except struct.error:
                 if body[offset:] == _END:
                     break
-                raise Malformed("a reply to a MultiRead breaks off") from None
+                raise Malformed("a truncated MultiRead reply") from None
             offset += 13
             if done:
                 break
@@ -228,7 +228,7 @@ class MultiRead(msgspec.Struct, frozen=True):
                 length = number if number > 0 else 0
                 after = offset + length + size
                 if after > end:
-                    raise Malformed("a znode ends beyond its reply")
+                    raise Malformed("a truncated znode in a reply")
                 if number < 0:
                     add(without_data(body[offset:after]))
                 elif length <= preview:
@@ -242,9 +242,9 @@ class MultiRead(msgspec.Struct, frozen=True):
             elif kind == -1:
                 add(number)
             else:
-                raise Malformed(f"a reply to a MultiRead has an operation of type {kind}")
+                raise Malformed(f"a MultiRead reply with an operation of type {kind}")
         if len(results) != len(self.data) + len(self.children):
-            raise Malformed("a reply to a MultiRead has another number of operations than were asked")
+            raise Malformed("a MultiRead reply with the wrong number of results")
         return results
 
 
@@ -256,14 +256,14 @@ def _read_names(body: bytes, offset: int, count: int) -> tuple[list[str], int]:
         start = offset + 4
         offset = start + unpack(body, offset)[0]
         if not start <= offset <= end:
-            raise Malformed("a name ends beyond its reply")
+            raise Malformed("a truncated name in a reply")
         add(body[start:offset].decode(errors="replace"))
     return names, offset
 
 
 def _slice(body: bytes, start: int, length: int) -> bytes:
     if start + length > len(body):
-        raise Malformed("a reply breaks off")
+        raise Malformed("a truncated reply")
     return body[start : start + length]
 
 
@@ -359,7 +359,7 @@ class ReadAcl(msgspec.Struct, frozen=True):
     def deserialize(self, body: bytes, offset: int) -> tuple[list[Ace], Packed]:
         at = len(body) - STAT.size
         if at < offset:
-            raise Malformed("a reply breaks off")
+            raise Malformed("a truncated reply")
         return list(_read_whole_acl(body[offset:at])), body[at:]
 
 
@@ -432,13 +432,13 @@ def _read_whole_acl(body: bytes) -> tuple[Ace, ...]:
     """Of thousands of znodes most have the same few."""
     acl, offset = read_acl(body, 0)
     if offset != len(body):
-        raise Malformed("a reply with an ACL is too long")
+        raise Malformed("an ACL reply that is too long")
     return tuple(acl)
 
 
 def read_stat(body: bytes, offset: int) -> Packed:
     if offset + STAT.size > len(body):
-        raise Malformed("a reply breaks off")
+        raise Malformed("a truncated reply")
     return body[offset : offset + STAT.size]
 
 
@@ -459,7 +459,7 @@ def _count(body: bytes, offset: int) -> tuple[int, int]:
     """How many records follow, -1 for none, and the offset after that. Each takes 8 bytes at least."""
     (count,) = _INT.unpack_from(body, offset)
     if count * 8 > len(body) - offset:
-        raise Malformed("a list ends beyond its reply")
+        raise Malformed("a truncated list in a reply")
     return max(count, 0), offset + 4
 
 
@@ -513,10 +513,10 @@ class Multi(msgspec.Struct, frozen=True):
             elif kind == _SET:
                 offset += STAT.size
             elif kind not in (_DELETE, _CHECK):
-                raise Malformed(f"a reply to a Multi has an operation of type {kind}")
+                raise Malformed(f"a Multi reply with an operation of type {kind}")
             codes.append(code)
         if len(codes) != len(self.ops) or offset > len(body):
-            raise Malformed("a reply to a Multi has another number of operations than were asked")
+            raise Malformed("a Multi reply with the wrong number of results")
         return codes
 
 
@@ -546,7 +546,7 @@ class Reconfig(msgspec.Struct, frozen=True):
         (length,) = _INT.unpack_from(body, offset)
         start = offset + 4
         if length < 0 or start + length > len(body):
-            raise Malformed("a reply with a configuration breaks off")
+            raise Malformed("a truncated configuration reply")
         return body[start : start + length].decode(errors="replace")
 
 

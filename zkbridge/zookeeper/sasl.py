@@ -99,12 +99,12 @@ class Kerberos:
                 return self._context.step(challenge) or b""
             return self._choose(self._context.unwrap(challenge or b"").message)
         except self._library.exceptions.GSSError as error:
-            raise ExchangeFailed(f"Kerberos says: {' '.join(str(error).split())[:300]}") from None
+            raise ExchangeFailed(f"Kerberos error: {' '.join(str(error).split())[:300]}") from None
 
     def _choose(self, offer: bytes) -> bytes:
         if len(offer) != 4 or not offer[0] & PLAIN_LAYER:
             raise ExchangeFailed(
-                "the server requires SASL integrity or encryption, which ZooKeeper clients do not have"
+                "the server requires SASL integrity or encryption, which ZooKeeper clients do not support"
             )
         self._agreed = True
         token: bytes = self._context.wrap(bytes([PLAIN_LAYER, 0, 0, 0]), False).message

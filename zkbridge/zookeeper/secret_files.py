@@ -23,7 +23,7 @@ def content(key: str, path: str) -> str:
         with Path(path).open("rb") as file:
             found = file.read(LARGEST + 1)
         if len(found) > LARGEST:
-            raise BadSetting(key, f"{path} has more than {LARGEST} bytes.")
+            raise BadSetting(key, f"{path} is larger than {LARGEST} bytes.")
         return found.decode()
     except OSError as error:
         raise BadSetting(key, f"{path} cannot be read: {error.strerror or error}.") from None
@@ -48,5 +48,5 @@ def variable(key: str, name: str, environ: Mapping[str, str]) -> str:
 def _one_line(key: str, text: str, where: str) -> str:
     found = text.rstrip("\r\n")
     if not found or "\n" in found or "\0" in found:
-        raise BadSetting(key, f"{where} must have exactly one line, the secret.")
+        raise BadSetting(key, f"{where} must contain exactly one line, the secret.")
     return found

@@ -36,9 +36,9 @@ MAX_ANSWER = 512 * 1024
 _LOOK = 0.25
 _SERVES = frozenset({"leader", "follower", "observer", "standalone", "read-only", "mute"})
 
-_WHITELIST = "mntr in 4lw.commands.whitelist of its zoo.cfg"
-_ADMIN = "admin.enableServer=true and admin.serverPort={} in its zoo.cfg, within reach"
-_PORT = "admin_port of this cluster in Zooscope’s configuration; it is 8080 unless zoo.cfg says otherwise"
+_WHITELIST = "mntr in 4lw.commands.whitelist in zoo.cfg"
+_ADMIN = "admin.enableServer=true and a reachable admin.serverPort={} in zoo.cfg"
+_PORT = "admin_port in Zooscope's cluster settings (ZooKeeper's default is 8080)"
 
 Serving = Callable[[], dict[Member, str]]
 
@@ -146,12 +146,12 @@ class MetricsReader:
         except NoAnswer as error:
             raise NotTold(f"mntr: {error}") from None
         except mntr.BadAnswer as odd:
-            kind = "a web page comes back" if answer.lstrip()[:1] == b"<" else f"its answer is not valid ({odd})"
+            kind = "the response is a web page" if answer.lstrip()[:1] == b"<" else f"invalid response ({odd})"
             raise NotTold(f"mntr: {kind}") from None
 
     async def _snapshot(self, member: Member) -> tuple[tuple[int, Ms] | None, Lack | None]:
         if member.admin_port is None:
-            return None, Lack("AdminServer", "Zooscope does not ask AdminServer, because its port is not known", _PORT)
+            return None, Lack("AdminServer", "the AdminServer port is not configured", _PORT)
         try:
             return await self._admin.last_snapshot(member.host, member.admin_port), None
         except NotTold as told:

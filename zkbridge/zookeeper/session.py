@@ -66,7 +66,7 @@ class ZooKeeperError(Exception):
     known."""
 
     def __init__(self, code: int) -> None:
-        super().__init__(f"ZooKeeper's error {code}")
+        super().__init__(f"ZooKeeper error {code}")
         self.code = code
 
 
@@ -236,7 +236,7 @@ class Session:
                 try:
                     await self.step()
                 except Exception:
-                    log.exception("the session's step failed")
+                    log.exception("Unexpected error in the ZooKeeper session loop")
                 if self._steady:
                     pause = FIRST_PAUSE
                 hold, self._hold = self._hold, 0.0
@@ -244,7 +244,7 @@ class Session:
                 pause = min(pause * 2, LAST_PAUSE)
         finally:
             if self._wire is not None:
-                self._wire.abort("the bridge is ending")
+                self._wire.abort("the bridge is shutting down")
 
     async def step(self) -> bool:
         """Try every server once, and stay with the first that opens a session until it is lost. Returns False if none
@@ -322,7 +322,9 @@ class Session:
                 if not await self._is_admitted(wire, (host, port), address, resumed=self.id == previous_id):
                     await close_session(wire)
                     self._hold = DENIED
-                    return Attempt(host, port, "separate-installations", "it has different data than the shown tree")
+                    return Attempt(
+                        host, port, "separate-installations", "the server's data differs from the displayed tree"
+                    )
             except Expired:
                 return await self._try(host, address, port)
             except Denied as denied:
@@ -339,7 +341,7 @@ class Session:
                     self.trouble(keeper)
             return None
         finally:
-            wire.abort("it is given up")
+            wire.abort("Zooscope abandoned the session")
 
     async def _greet(self, wire: WireConnection, host: str) -> GrantedSession:
         """Open the session, or a new one where the old one has expired, and say who comes; raise `Denied`."""
@@ -347,7 +349,9 @@ class Session:
         async with asyncio.timeout(REACH):
             granted = await wire.greet(connect)
         if granted.timeout <= 0:
-            error = Expired() if self.id else Lost("it opens no session")  # which was a new one: not again at once
+            error = (
+                Expired() if self.id else Lost("the server did not open a session")
+            )  # which was a new one: not again at once
             self._forget()
             raise error
         if self._identity is not None:
@@ -375,7 +379,7 @@ class Session:
         self._splitter = MultiReadSplitter(wire.send_all)
         self.epoch += 1
         self.traffic.watches = 0
-        log.info("session 0x%x on %s, epoch %d", granted.session, self.server, self.epoch)
+        log.info("Connected with session 0x%x to %s, epoch %d", granted.session, self.server, self.epoch)
         if self.listener is not None:
             self.listener.opened()
         began = looked = before = loop.time()
@@ -388,18 +392,18 @@ class Session:
             if self.read_only and now - looked > REACH:
                 looked = now
                 if await anyone_writes(self.hosts.servers, self._tls):
-                    wire.abort("another server takes writes again")
+                    wire.abort("another server accepts writes again")
         self._steady = loop.time() - began >= STEADY
         reason = wire.lost.result()
         self.traffic.watches = 0
         if self.read_only:
             self._forget()
-        log.info("lost %s: %s", self.server, reason)
+        log.info("Lost the connection to %s: %s", self.server, reason)
         if not self._closing and not self._given:
             if self._steady:
                 self._diagnoses.clear()
             text = f"The connection to {self.server} was lost: {reason}."
-            self.trouble(Problem("connection-lost", text, "Zooscope tries all servers."))
+            self.trouble(Problem("connection-lost", text, "Zooscope is trying all servers."))
         if self.listener is not None:
             self.listener.closed(reason)
 

@@ -50,9 +50,9 @@ class TlsContext:
             self._stamps = stamps
             try:
                 self._context = _make(self._files)
-                log.info("the certificates have changed and were read again")
+                log.info("Reloaded the TLS certificates")
             except BadSetting as bad:
-                log.warning("the new certificates cannot be used; the old ones stay in use. %s", bad)
+                log.warning("Cannot load the new TLS certificates; keeping the previous ones. %s", bad)
         return self._context
 
     def judge(self, error: BaseException | None) -> tuple[Code, str] | None:
@@ -63,12 +63,12 @@ class TlsContext:
         if reason in _OF_OTHERS:
             return None
         if "VERSION" in reason or "PROTOCOL" in reason:
-            return "tls-version", "it does not support TLS 1.2 or newer"
+            return "tls-version", "the server does not support TLS 1.2 or newer"
         if "ALERT" in reason and any(word in reason for word in _ABOUT_OURS):
             said = reason.rpartition("ALERT_")[2].replace("_", " ").lower()
             if self._files.certificate:
-                return "client-certificate", f"it refuses Zooscope's certificate ({said})"
-            return "client-certificate", f"it requires a certificate, and Zooscope has none ({said})"
+                return "client-certificate", f"the server rejected Zooscope's client certificate ({said})"
+            return "client-certificate", f"the server requires a client certificate, but none is configured ({said})"
         return "tls-failed", f"the TLS connection failed ({reason.replace('_', ' ').lower()})"
 
     def _look(self) -> list[tuple[int, int, int]]:
@@ -84,14 +84,14 @@ class TlsContext:
 
 def _of_certificate(error: ssl.SSLCertVerificationError) -> tuple[Code, str]:
     if error.verify_code == _EXPIRED:
-        return "certificate-expired", "its certificate has expired"
+        return "certificate-expired", "the server's certificate has expired"
     if error.verify_code == _NOT_YET:
-        return "certificate-expired", "its certificate is not valid yet"
+        return "certificate-expired", "the server's certificate is not valid yet"
     if error.verify_code in _OTHER_HOST:
-        return "certificate-host", "its certificate is for another host name"
+        return "certificate-host", "the server's certificate is for another host name"
     if error.verify_code in _UNKNOWN:
-        return "certificate-unknown", "its certificate is from an authority that Zooscope does not trust"
-    return "certificate-unknown", f"its certificate cannot be trusted ({error.verify_message})"
+        return "certificate-unknown", "the server's certificate was issued by an untrusted CA"
+    return "certificate-unknown", f"the server's certificate cannot be verified ({error.verify_message})"
 
 
 def _make(files: Tls) -> ssl.SSLContext:
@@ -101,7 +101,7 @@ def _make(files: Tls) -> ssl.SSLContext:
         try:
             context.load_verify_locations(cadata=content("tls.ca", files.ca))
         except ssl.SSLError:
-            raise BadSetting("tls.ca", f"{files.ca} has no PEM certificate.") from None
+            raise BadSetting("tls.ca", f"{files.ca} contains no PEM certificate.") from None
     else:
         context.load_default_certs(ssl.Purpose.SERVER_AUTH)
     if files.certificate:
@@ -112,9 +112,9 @@ def _make(files: Tls) -> ssl.SSLContext:
 def _load_own(context: ssl.SSLContext, files: Tls) -> None:
     certificates, key = content("tls.certificate", files.certificate), content("tls.key", files.key)
     if "-----BEGIN CERTIFICATE-----" not in certificates:
-        raise BadSetting("tls.certificate", f"{files.certificate} has no PEM certificate.")
+        raise BadSetting("tls.certificate", f"{files.certificate} contains no PEM certificate.")
     if "PRIVATE KEY-----" not in key:
-        raise BadSetting("tls.key", f"{files.key} has no PEM private key.")
+        raise BadSetting("tls.key", f"{files.key} contains no PEM private key.")
     password = secret("tls.key_password_file", files.key_password_file) if files.key_password_file else ""
     asked = False
 
@@ -127,13 +127,13 @@ def _load_own(context: ssl.SSLContext, files: Tls) -> None:
         context.load_cert_chain(files.certificate, files.key, opens)
     except (ssl.SSLError, ValueError) as error:
         if getattr(error, "reason", "") == "KEY_VALUES_MISMATCH":
-            raise BadSetting("tls.key", f"{files.key} does not belong to the certificate.") from None
+            raise BadSetting("tls.key", f"{files.key} does not match the certificate.") from None
         if asked and password:
             raise BadSetting(
-                "tls.key_password_file", f"The password in {files.key_password_file} is not the password of the key."
+                "tls.key_password_file", f"The password in {files.key_password_file} does not decrypt the key."
             ) from None
         if asked:
             raise BadSetting(
-                "tls.key", f"{files.key} has a password. Set key_password_file to a file with this password."
+                "tls.key", f"{files.key} is encrypted. Set key_password_file to a file that contains its password."
             ) from None
         raise BadSetting("tls.certificate", f"{files.certificate} and its key cannot be used.") from None

@@ -39,7 +39,7 @@ _OPEN, _CLOSE, _ERROR = -10, -11, -1
 def zxid_of(record: bytes) -> int:
     """Raise `Malformed`."""
     if len(record) < HEADER:
-        raise Malformed("a transaction breaks off")
+        raise Malformed("a truncated transaction")
     zxid: int = _HEADER.unpack_from(record)[2]
     return zxid
 
@@ -61,7 +61,7 @@ def read(record: bytes) -> Transaction:
             return Transaction(zxid, at, session, gone, closed=True, expired=request == 0)
         return Transaction(zxid, at, session, tuple(_writes(kind, record, rest)))
     except (struct.error, IndexError) as error:
-        raise Malformed(f"a transaction breaks off ({error})") from None
+        raise Malformed(f"a truncated transaction ({error})") from None
 
 
 def _writes(kind: int, record: bytes, at: int) -> Iterable[Write]:
@@ -87,7 +87,7 @@ def _writes(kind: int, record: bytes, at: int) -> Iterable[Write]:
         return _multi(record, at)
     if kind in (_ERROR, _CHECK):
         return ()
-    raise Malformed(f"a transaction has the unknown type {kind}")
+    raise Malformed(f"a transaction of unknown type {kind}")
 
 
 def _multi(record: bytes, at: int) -> list[Write]:
@@ -99,7 +99,7 @@ def _multi(record: bytes, at: int) -> list[Write]:
         kind, length = _PART.unpack_from(record, at)
         at += _PART.size + max(length, 0)
         if at > len(record):
-            raise Malformed("a part ends beyond its transaction")
+            raise Malformed("a truncated operation in a transaction")
         failed = failed or kind == _ERROR
         writes += _writes(kind, record[at - max(length, 0) : at], 0)
     return [] if failed else writes
@@ -111,7 +111,7 @@ def _data(record: bytes, at: int) -> tuple[bytes | None, int]:
     if length < 0:
         return None, at
     if at + length > len(record):
-        raise Malformed("data end beyond their transaction")
+        raise Malformed("truncated data in a transaction")
     return record[at : at + length], at + length
 
 

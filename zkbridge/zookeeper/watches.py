@@ -28,8 +28,8 @@ REST = 3_000.0
 MOST_WATCHES = 100_000
 """If a server has more watches, it is not asked for the list, which would slow down its clients."""
 
-_ADMIN = "It needs admin.enableServer=true and an admin.serverPort that Zooscope knows and reaches"
-_WORDS = "4lw.commands.whitelist with wchs and wchp"
+_ADMIN = "Listing watches requires AdminServer (admin.enableServer=true and a reachable admin_port)"
+_WORDS = "wchs and wchp in 4lw.commands.whitelist"
 
 
 class ServerWatches(msgspec.Struct, frozen=True):
@@ -125,4 +125,4 @@ class WatchReader:
 
 
 def _too_many(count: int) -> str:
-    return f"it has {count:,} watches, and listing more than {MOST_WATCHES:,} would slow down its clients"
+    return f"the server has {count:,} watches, and listing more than {MOST_WATCHES:,} would slow down its clients"

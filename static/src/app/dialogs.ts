@@ -21,7 +21,7 @@ export function question(method: string, id: string, view: View, body?: object, 
     return { title: "End the class?", words: ["This closes the sessions of all phones. No phone can join until you open the class again."], button: "End the class", grave: false };
   const action = actionOf(method);
   if (!action) return null;
-  if (method === RESTART.method) return { title: "Restart all servers?", words: told ? [told] : restartWords(view), button: told ? "Restart them anyway" : "Begin", grave: told !== "" };
+  if (method === RESTART.method) return { title: "Start a rolling restart?", words: told ? [told] : restartWords(view), button: told ? "Start anyway" : "Start", grave: told !== "" };
   if (method === "link.cut") return cutQuestion(body as CutBody, told);
   if (method.startsWith("server.")) {
     const server = view.ensemble?.servers[id];
@@ -39,10 +39,10 @@ export function question(method: string, id: string, view: View, body?: object, 
 }
 
 function restartWords(view: View): string[] {
-  const order = "One server after the other, and the leader last. The next one waits until the one before it serves again.";
-  const election = "When the leader restarts, nothing can be written until the servers have elected a new one.";
-  if (!view.status?.lab) return [order, election, "Zooscope restarts nothing itself: it says which server you can restart now."];
-  return [order, election, "Clients of a server that restarts connect to another one, and keep their sessions."];
+  const order = "Servers restart one at a time, the leader last. Each restart waits until the previous server has rejoined.";
+  const election = "When the leader restarts, writes fail until a new leader is elected.";
+  if (!view.status?.lab) return [order, election, "Zooscope does not restart the servers. It shows which one you can restart next."];
+  return [order, election, "Clients reconnect to another server and keep their sessions."];
 }
 
 /** Asks before an action on a node, a server, a link or the class. `told`: what the bridge said that it costs. */

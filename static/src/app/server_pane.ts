@@ -28,21 +28,21 @@ export function serverPane(view: View, id: string): TemplateResult {
     <dl class="facts">
       <dt>Address</dt>
       <dd class="mono">${addressWords(server)}</dd>
-      ${fact("In this role", roleSince(server, detail, view.now))}
-      ${fact("zxid", server.zxid ? html`<span class="mono">${zxidWords(server.zxid)}</span>${lag(server)}` : undefined)}
+      ${fact("In role", roleSince(server, detail, view.now))}
+      ${fact("Last zxid", server.zxid ? html`<span class="mono">${zxidWords(server.zxid)}</span>${lag(server)}` : undefined)}
       ${fact("Latency", latency(server, detail))}
-      ${fact("Serves", together(counted(server.connections, "connection"), counted(detail?.watches, "watch", "watches")))}
-      ${fact("Queued", server.outstanding ? plural(server.outstanding, "request") : undefined)}
-      ${fact("Holds", together(counted(server.znodes, "znode"), detail?.ephemerals === undefined ? "" : `${count(detail.ephemerals)} ephemeral`, detail?.data_size === undefined ? "" : size(detail.data_size)))}
-      ${fact("Files", detail?.open_files === undefined ? undefined : `${count(detail.open_files)}${detail.max_files === undefined ? "" : ` of ${count(detail.max_files)}`} open`)}
+      ${fact("Clients", together(counted(server.connections, "connection"), counted(detail?.watches, "watch", "watches")))}
+      ${fact("Outstanding", server.outstanding ? plural(server.outstanding, "request") : undefined)}
+      ${fact("Data", together(counted(server.znodes, "znode"), detail?.ephemerals === undefined ? "" : `${count(detail.ephemerals)} ephemeral`, detail?.data_size === undefined ? "" : size(detail.data_size)))}
+      ${fact("Open files", detail?.open_files === undefined ? undefined : `${count(detail.open_files)}${detail.max_files === undefined ? "" : ` of ${count(detail.max_files)}`}`)}
       ${fact("Snapshot", detail?.snapshot_at === undefined ? undefined : html`${ago(view.now - detail.snapshot_at)}${detail.snapshot_zxid ? html`, <span class="mono">${zxidWords(detail.snapshot_zxid)}</span>` : nothing}`)}
-      ${fact("Vote", server.voter === false || byMajority(ensemble) ? undefined : together(server.group ? `group ${visible(server.group)}` : "", `weighs ${server.weight ?? 1}`))}
+      ${fact("Vote", server.voter === false || byMajority(ensemble) ? undefined : together(server.group ? `group ${visible(server.group)}` : "", `weight ${server.weight ?? 1}`))}
       ${fact("Quorum", ensemble.quorum.words)} ${fact("Version", server.version ? visible(server.version) : undefined)}
       ${fact("Process", server.pid && server.process === "running" ? String(server.pid) : server.process ? server.process : undefined)}
       ${fact("Network", server.link ? html`<b class="broken-link">${server.link === "slow" ? "slow" : server.link} ${server.link === "slow" ? "links with" : "from"} the other servers</b>` : undefined)}
     </dl>
     ${server.decisive && voters(ensemble) > 1 ? html`<p class="aside">If it fails, the quorum is lost.</p>` : nothing}
-    ${lacksOf(detail).map((lack) => html`<p class="aside">Not told: ${visible(lack.why)}.${lack.setting ? ` It takes ${visible(lack.setting)}.` : ""}</p>`)}
+    ${lacksOf(detail).map((lack) => html`<p class="aside">Missing metrics: ${visible(lack.why)}.${lack.setting ? ` Requires ${visible(lack.setting)}.` : ""}</p>`)}
     ${actions(view, server, ensemble)}
   `;
 }
@@ -87,16 +87,16 @@ function roleSentence(server: Server, ensemble: Ensemble): string {
       return `It orders all writes and sends them to ${others === 1 ? "the other server" : `the ${others} other servers`}. A write is committed when ${byMajority(ensemble) ? `${ensemble.quorum.needs} of ${ensemble.quorum.size} servers have` : "a quorum has"} it on disk.`;
     case "following":
       return ensemble.leader
-        ? `It follows server ${ensemble.leader}. It answers reads and forwards writes to the leader.`
-        : "It follows the leader and answers reads.";
+        ? `It follows server ${ensemble.leader}. It serves reads and forwards writes to the leader.`
+        : "It follows the leader and serves reads.";
     case "observing":
-      return "It is an observer. It has no vote, but it answers reads.";
+      return "It is an observer. It serves clients but does not vote.";
     case "standalone":
       return "It is the only server. If it stops, ZooKeeper is down.";
     case "looking":
-      return because("It does not serve clients", server.reason || "it knows no leader");
+      return because("It is not serving clients", server.reason || "it has no leader");
     case "read-only":
-      return server.reason || "It has no connection to the quorum. It refuses writes, and what it answers to reads may be old.";
+      return server.reason || "It has no connection to the quorum. It rejects writes, and reads may be stale.";
     case "down":
       return because("It is down", server.reason);
     case "unknown":

@@ -11,12 +11,11 @@ export const votes = (ensemble: Ensemble): Server[] => Object.values(ensemble.se
 /** How many of so many voters a majority can lose. */
 export const tolerance = (voters: number): number => Math.max(0, Math.ceil(voters / 2) - 1);
 
-/** '4 servers, a quorum needs 3: can lose 1, as 3 could'. The bridge says it in the same words. */
+/** '4 voters, quorum of 3, fault tolerance stays at 1'. The bridge says it in the same words. */
 export function arithmetic(before: number, after: number): string {
   const [had, has] = [tolerance(before), tolerance(after)];
-  const same = has ? `, as ${before} could` : `, as ${before} ${before === 1 ? "did" : "could"} not either`;
-  const compared = before === after || !before ? "" : had === has ? same : `; ${before} could lose ${had || "none"}`;
-  return `${plural(after, "server")}, a quorum needs ${Math.floor(after / 2) + 1}: can lose ${has || "none"}${compared}`;
+  const change = before === after || !before ? has : had === has ? `stays at ${has}` : `${has > had ? "rises" : "drops"} from ${had} to ${has}`;
+  return `${plural(after, "voter")}, quorum of ${Math.floor(after / 2) + 1}, fault tolerance ${change}`;
 }
 
 /** Why a server cannot be taken out now; '' where it can. */

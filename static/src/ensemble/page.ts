@@ -79,12 +79,12 @@ function drawGroup(group: QuorumGroup, ensemble: Ensemble, asked: boolean): Temp
       ${bar === null || list.length < 2 || asked ? nothing : html`<span class="enough" style=${styles({ left: `${bar}px` })}>${group.name ? nothing : html`<span>${group.needs} needed</span>`}</span>`}
     </div>
     ${group.name && !asked
-      ? html`<p class="meter-name ${held || hasUnknown ? "" : "is-short"}"><b>group ${visible(group.name)}</b> ${hasUnknown ? "at least " : ""}${group.has} of ${group.weight}${group.weight ? (held ? ", enough" : `, needs ${group.needs}`) : ", not counted"}</p>`
+      ? html`<p class="meter-name ${held || hasUnknown ? "" : "is-short"}"><b>group ${visible(group.name)}</b> ${hasUnknown ? "at least " : ""}${group.has} of ${group.weight}${group.weight ? (held ? ", has a majority" : `, needs ${group.needs}`) : ", not counted"}</p>`
       : nothing}
   </div>`;
 }
 
-const SAYS: Record<ServerState, string> = { leads: "leads", serves: "serves", observes: "observes", waits: "does not serve", down: "down", unknown: "unknown" };
+const SAYS: Record<ServerState, string> = { leads: "leader", serves: "follower", observes: "observer", waits: "not serving", down: "down", unknown: "unknown" };
 
 function spoken(servers: Servers, ensemble: Ensemble): string {
   const voters = servers.quorum.groups.flatMap((group) => squares(group, ensemble.servers));
@@ -113,7 +113,7 @@ export function gapWords(reign: Reign): string {
 /** The best that is known of how long it took until this one led: what it measured itself, or what was seen. */
 export function took(reign: Reign): string {
   if (reign.outage !== undefined) return duration(reign.outage);
-  return gapWords(reign) || "not seen";
+  return gapWords(reign) || "not observed";
 }
 
 /** Nothing of a server that is alone: it is elected by nobody. */
@@ -122,10 +122,11 @@ function reignsSection(view: View): TemplateResult | typeof nothing {
   const reigns = servers ? inTime(servers) : [];
   if (Object.values(view.ensemble?.servers ?? {}).some((one) => one.role === "standalone") && reigns.length < 2) return nothing;
   return html`<section class="ens-part" aria-labelledby="ens-reigns">
-    <header class="ens-head"><h2 id="ens-reigns">Epochs and elections</h2>${servers ? html`<p>watched since ${timeOfDay(servers.began)}</p>` : nothing}</header>
+    <header class="ens-head"><h2 id="ens-reigns">Leader elections</h2>${servers ? html`<p>observed since ${timeOfDay(servers.began)}</p>` : nothing}</header>
     ${reigns.length
-      ? html`<ol class="reigns">
-          ${servers!.vacant === undefined ? nothing : html`<li class="reign is-vacant"><span class="reign-epoch">–</span><span class="reign-who">nobody leads</span><span class="reign-when">since ${timeOfDay(servers!.vacant)}</span><span class="reign-how">for ${age(view.now - servers!.vacant)}</span></li>`}
+      ? html`<div class="reigns-header" aria-hidden="true"><span>Epoch</span><span>Leader</span><span>Term</span><span>Election</span></div>
+        <ol class="reigns">
+          ${servers!.vacant === undefined ? nothing : html`<li class="reign is-vacant"><span class="reign-epoch">–</span><span class="reign-who">no leader</span><span class="reign-when">since ${timeOfDay(servers!.vacant)}</span><span class="reign-how">for ${age(view.now - servers!.vacant)}</span></li>`}
           ${reigns.slice(0, SHOWN).map(([, reign]) => row(view, reign))}
         </ol>
         ${reigns.length > SHOWN
@@ -152,20 +153,20 @@ function lasted(reign: Reign, now: number): string {
 }
 
 function how(reign: Reign): TemplateResult {
-  if (reign.found) return html`<span>It is the first leader that Zooscope saw.</span>`;
+  if (reign.found) return html`<span>Election not observed.</span>`;
   const gap = gapWords(reign);
   const own = [
     reign.outage === undefined ? "" : duration(reign.outage),
-    reign.election === undefined ? "" : `${reign.outage === undefined ? "" : "including "}${duration(reign.election)} for the vote`,
+    reign.election === undefined ? "" : `${reign.outage === undefined ? "" : "including "}${duration(reign.election)} for the election`,
   ].filter(Boolean);
-  return html`<span><b>${gap || "unknown time"}</b> without a leader${own.length ? html`; <small>it measured ${own.join(", ")}</small>` : nothing}.</span>`;
+  return html`<span><b>${gap || "unknown time"}</b> without a leader${own.length ? html`; <small>the leader reported ${own.join(", ")}</small>` : nothing}.</span>`;
 }
 
 /** What the bounds rest on, in a sentence. */
 function resolution(reigns: readonly Reign[]): TemplateResult {
   const own = reigns.some((one) => one.election !== undefined || one.exact);
-  return html`<p class="ens-aside">Zooscope asks the servers once a second, and twice a second while something is wrong. So it knows the length of an election only roughly.
-    ${own ? "What leaders report themselves (mntr, AdminServer) is exact, by their own clock." : "Allow mntr or AdminServer to get exact times from the leaders."}</p>`;
+  return html`<p class="ens-aside">Zooscope polls the servers once a second (twice during a failure), so observed election times are approximate.
+    ${own ? "Times reported by the leader (mntr, AdminServer) are exact." : "Enable mntr or AdminServer for exact times."}</p>`;
 }
 
 // The top of the page: whether there is a quorum, how many servers it can lose, and who leads.
@@ -180,9 +181,9 @@ function quorumSection(view: View): TemplateResult {
 }
 
 function waiting(view: View): string {
-  if (view.ensemble?.answered === false) return "No server has answered yet";
+  if (view.ensemble?.answered === false) return "No server has responded yet";
   const problem = view.store.problem("servers");
-  return problem ? problem.message : "Asking the servers…";
+  return problem ? problem.message : "Polling the servers…";
 }
 
 function content(view: View, ensemble: Ensemble, servers: Servers): TemplateResult {
@@ -190,7 +191,7 @@ function content(view: View, ensemble: Ensemble, servers: Servers): TemplateResu
   const known = ensemble.answered !== false;
   const lost = isLost(ensemble.quorum) || Boolean(ensemble.foreign?.length);
   const asked = isAsked(view);
-  const [first, rest] = split(known ? quorum.headline : "No server has answered yet");
+  const [first, rest] = split(known ? quorum.headline : "No server has responded yet");
   return html`
     <div class="quorum-words">
       <h1 class="ens-headline ${lost ? "is-lost" : ""}" id="ens-quorum">${lost ? icon("i-warn") : nothing}<span>${first}${rest && !asked ? html`: <b>${rest}</b>` : nothing}</span></h1>
@@ -214,8 +215,8 @@ function standings(view: View, ensemble: Ensemble, servers: Servers): TemplateRe
   const leader = reign?.until === undefined ? (ensemble.leader ?? "") : "";
   return html`<dl class="quorum-facts">
     ${leader && reign
-      ? html`<div><dt>${ensemble.servers[leader]?.role === "standalone" ? "Serves" : "Leader"}</dt><dd><b>server ${visible(leader)}</b> <small>${since(view, reign)}</small></dd></div>`
-      : html`<div><dt>Leader</dt><dd><b>${isLost(ensemble.quorum) ? "nobody" : "unknown"}</b>${servers.vacant === undefined ? nothing : html` <small>since ${timeOfDay(servers.vacant)}, ${ago(view.now - servers.vacant)}</small>`}</dd></div>`}
+      ? html`<div><dt>${ensemble.servers[leader]?.role === "standalone" ? "Standalone" : "Leader"}</dt><dd><b>server ${visible(leader)}</b> <small>${since(view, reign)}</small></dd></div>`
+      : html`<div><dt>Leader</dt><dd><b>${isLost(ensemble.quorum) ? "none" : "unknown"}</b>${servers.vacant === undefined ? nothing : html` <small>since ${timeOfDay(servers.vacant)}, ${ago(view.now - servers.vacant)}</small>`}</dd></div>`}
     ${ensemble.epoch === undefined ? nothing : html`<div><dt>Epoch</dt> <dd><b>${ensemble.epoch}</b></dd></div>`}
     ${leader && reign && !reign.found ? html`<div><dt>Last election</dt><dd><b>${took(reign)}</b>${reign.outage === undefined ? nothing : html` <small>excluding detection</small>`}</dd></div>` : nothing}
   </dl>`;

@@ -54,9 +54,9 @@ export class NewServer {
   /** Why it cannot be sent; '' where it can. The bridge knows more. */
   fault(name: FieldName): string {
     const value = this.values[name];
-    if (name === "host") return value ? "" : "Type a name or an address that all other servers can reach.";
-    if (name === "id") return /^[1-9]\d{0,2}$/.test(value) && Number(value) <= 255 ? "" : "A number from 1 to 255: its myid.";
-    return /^\d{1,5}$/.test(value) && Number(value) > 0 && Number(value) < 65_536 ? "" : "A port from 1 to 65535.";
+    if (name === "host") return value ? "" : "Enter a host name or address that all other servers can reach.";
+    if (name === "id") return /^[1-9]\d{0,2}$/.test(value) && Number(value) <= 255 ? "" : "Enter the server’s myid, from 1 to 255.";
+    return /^\d{1,5}$/.test(value) && Number(value) > 0 && Number(value) < 65_536 ? "" : "Enter a port from 1 to 65535.";
   }
 
   get ready(): boolean {
@@ -113,9 +113,9 @@ export class MembersDraft {
 
   /** What becomes of a member, in a word; '' where it stays as it is. */
   fate(spec: ServerSpec): string {
-    if (this.leaving.has(spec.id)) return "leaves";
+    if (this.leaving.has(spec.id)) return "will be removed";
     const role = this.roles.get(spec.id);
-    return role === undefined ? "" : role === "observer" ? "loses its vote" : "gets a vote";
+    return role === undefined ? "" : role === "observer" ? "becomes an observer" : "becomes a participant";
   }
 
   get wanted(): Wanted {
@@ -130,9 +130,9 @@ export class MembersDraft {
     const names = [
       ...(this.joining ? [`Add server ${this.joining.values.id}`] : []),
       ...[...this.leaving].map((id) => `Remove server ${id}`),
-      ...[...this.roles].map(([id, role]) => (role === "observer" ? `Make server ${id} an observer` : `Give server ${id} a vote`)),
+      ...[...this.roles].map(([id, role]) => (role === "observer" ? `Make server ${id} an observer` : `Make server ${id} a participant`)),
     ];
-    return names.length === 1 ? names[0]! : names.length ? `Change ${names.length} servers` : "Change it";
+    return names.length === 1 ? names[0]! : names.length ? `Change ${names.length} servers` : "Reconfigure";
   }
 }
 
@@ -161,13 +161,13 @@ interface Preview {
 /** Opens the dialog; nothing for those who may not. */
 export function reconfigButton(view: FullView): TemplateResult | typeof nothing {
   if (!view.may.has(RECONFIG) || view.readOnly) return nothing;
-  return html`<button class="btn-small" ?disabled=${view.liveness.held} @click=${() => view.znodes.open(new ReconfigDialog(view.znodes))}>${icon("i-servers")}Change the members…</button>`;
+  return html`<button class="btn-small" ?disabled=${view.liveness.held} @click=${() => view.znodes.open(new ReconfigDialog(view.znodes))}>${icon("i-servers")}Reconfigure…</button>`;
 }
 
 /** The same, with what it is for. */
 export function reconfigPart(view: FullView): TemplateResult | typeof nothing {
   const button = reconfigButton(view);
-  return button === nothing ? nothing : html`<div class="rc-part">${button}<p>Add or remove servers, or change who votes. You see the effect on the quorum before you apply it.</p></div>`;
+  return button === nothing ? nothing : html`<div class="rc-part">${button}<p>Add or remove servers, or change their roles. A preview shows the effect on the quorum.</p></div>`;
 }
 
 export class ReconfigDialog extends FormDialog {
@@ -197,11 +197,11 @@ export class ReconfigDialog extends FormDialog {
 
   override content(view: FullView): TemplateResult {
     if (this.draft && this.preview) return super.content(view);
-    return message("Change the members", this.unanswered ? problemNote(this.unanswered) : html`<p>Loading the configuration.</p>`, () => this.context.close());
+    return message("Reconfigure the ensemble", this.unanswered ? problemNote(this.unanswered) : html`<p>Loading the configuration…</p>`, () => this.context.close());
   }
 
   protected get name(): string {
-    return this.draft?.words ?? "Change the members";
+    return this.draft?.words ?? "Reconfigure the ensemble";
   }
 
   protected fields(): TemplateResult {
@@ -209,14 +209,14 @@ export class ReconfigDialog extends FormDialog {
     const preview = this.preview!;
     const refused = this.unanswered ?? preview.refused ?? null;
     const code = (this.problem ?? refused)?.code;
-    return html`<h2 id="dialog-title">Change the members</h2>
-      <p class="rc-version">This changes the configuration of transaction <span class="mono">${visible(draft.version)}</span>. If somebody changes it first, your change is refused.</p>
+    return html`<h2 id="dialog-title">Reconfigure the ensemble</h2>
+      <p class="rc-version">Configuration version <span class="mono">${visible(draft.version)}</span>. Your change is rejected if the configuration changes first.</p>
       <ul class="rc-members">${draft.members.map((spec) => this.member(spec, draft, preview))}</ul>
-      ${draft.joining ? this.joining(draft.joining, preview) : html`<button type="button" class="btn-small rc-add" @click=${this.startAdding}>${icon("i-plus")}Add a server</button>`}
+      ${draft.joining ? this.joining(draft.joining, preview) : html`<button type="button" class="btn-small rc-add" @click=${this.startAdding}>${icon("i-plus")}Add server</button>`}
       ${draft.touched ? this.outcome(draft, preview, refused) : nothing} ${this.problem ? nothing : problemNote(refused)}
-      ${code === "wrong-version" ? html`<button type="button" class="zn-quiet" @click=${() => void this.begin()}>Start again from the current version</button>` : nothing}
+      ${code === "wrong-version" ? html`<button type="button" class="zn-quiet" @click=${() => void this.begin()}>Reload the configuration</button>` : nothing}
       ${draft.joining && (draft.force || code === "invalid-state")
-        ? tick("Add it anyway", "Until it has joined, it counts as a server that is down.", draft.force, (force) => this.edit(() => (draft.force = force)))
+        ? tick("Add anyway", "Until it has joined, it counts as a server that is down.", draft.force, (force) => this.edit(() => (draft.force = force)))
         : nothing}`;
   }
 
@@ -244,8 +244,8 @@ export class ReconfigDialog extends FormDialog {
     const role = draft.roleOf(spec);
     const now = preview.answers[spec.id]?.words ?? "";
     return html`<li data-fate=${fate}>
-      <p><b>server ${visible(spec.id)}</b> ${fate ? html`<em>${fate}</em>` : html`<span>${role === "observer" ? "observer" : "votes"}${now ? `, ${visible(now)}` : ""}</span>`}<small class="mono"><span>${visible(address(spec.host, spec.quorum))}:${spec.election}</span>${spec.client ? html` · <span>${visible(address(spec.client_host || spec.host, spec.client))}</span>` : nothing}</small></p>
-      <button type="button" class="btn-line" ?disabled=${leaves} @click=${() => this.edit(() => draft.setRole(spec, role === "observer" ? "participant" : "observer"))}>${role === "observer" ? "Give a vote" : "Take its vote"}<span class="sr"> server ${visible(spec.id)}</span></button>
+      <p><b>server ${visible(spec.id)}</b> ${fate ? html`<em>${fate}</em>` : html`<span>${role === "observer" ? "(observer)" : "(participant)"}${now ? ` ${visible(now)}` : ""}</span>`}<small class="mono"><span>${visible(address(spec.host, spec.quorum))}:${spec.election}</span>${spec.client ? html` · <span>${visible(address(spec.client_host || spec.host, spec.client))}</span>` : nothing}</small></p>
+      <button type="button" class="btn-line" ?disabled=${leaves} @click=${() => this.edit(() => draft.setRole(spec, role === "observer" ? "participant" : "observer"))}>${role === "observer" ? "Make participant" : "Make observer"}<span class="sr"> server ${visible(spec.id)}</span></button>
       <button type="button" class="btn-line" aria-pressed=${leaves} @click=${() => this.edit(() => draft.toggleLeaving(spec.id))}>${leaves ? "Keep" : "Remove"}<span class="sr"> server ${visible(spec.id)}</span></button>
     </li>`;
   }
@@ -257,21 +257,21 @@ export class ReconfigDialog extends FormDialog {
     return html`<fieldset class="rc-new">
       <legend>New server</legend>
       <div class="rc-fields">
-        ${one("host", "Host", "As the other servers can reach it.", true)} ${one("id", "Id", "Its myid.")} ${one("client", "Client port", "For clients.")}
+        ${one("host", "Host", "Must be reachable from the other servers.", true)} ${one("id", "Server ID", "The value in myid.")} ${one("client", "Client port", "For clients.")}
         ${one("quorum", "Quorum port", "For followers.")} ${one("election", "Election port", "For elections.")}
       </div>
-      ${choices<Role>("role", "It", joining.role, ROLES, (role) => this.edit(() => (joining.role = role)))}
-      ${answer && joining.ready ? html`<p class="rc-answer" data-counts=${answer.counts === true}>${icon(answer.words.endsWith("in sync") ? "i-check" : "i-warn")}It ${visible(answer.words)}.</p>` : note("plain", "Start the new server first. Its configuration file must list the present members and itself. Then add it here.")}
-      <button type="button" class="zn-quiet" @click=${this.stopAdding}>Do not add a server</button>
+      ${choices<Role>("role", "Role", joining.role, ROLES, (role) => this.edit(() => (joining.role = role)))}
+      ${answer && joining.ready ? html`<p class="rc-answer" data-counts=${answer.counts === true}>${icon(answer.words.endsWith("in sync") ? "i-check" : "i-warn")}It ${visible(answer.words)}.</p>` : note("plain", "Start the new server first. Its configuration must list the current members and itself.")}
+      <button type="button" class="zn-quiet" @click=${this.stopAdding}>Discard new server</button>
     </fieldset>`;
   }
 
   private outcome(draft: MembersDraft, preview: Preview, refused: Problem | null): TemplateResult | typeof nothing {
     if (!draft.ready) return nothing;
-    if (this.stale) return html`<p class="rc-asking" aria-live="polite">Asking the ensemble…</p>`;
-    const side = (title: string, quorum: Quorum) => html`<div><dt>${title}</dt><dd><b>${quorum.size === 1 ? "1 vote" : `${quorum.size} votes`}</b> ${visible(quorum.words)}</dd></div>`;
+    if (this.stale) return html`<p class="rc-asking" aria-live="polite">Loading the preview…</p>`;
+    const side = (title: string, quorum: Quorum) => html`<div><dt>${title}</dt><dd><b>${quorum.size === 1 ? "1 voter" : `${quorum.size} voters`}</b> ${visible(quorum.words)}</dd></div>`;
     return html`<section class="rc-outcome" aria-live="polite" data-refused=${refused !== null}>
-      <dl>${side("Now", preview.quorum_before)}<i aria-hidden="true">${icon("i-right")}</i>${side("Then", preview.quorum_after)}</dl>
+      <dl>${side("Before", preview.quorum_before)}<i aria-hidden="true">${icon("i-right")}</i>${side("After", preview.quorum_after)}</dl>
       <p>${visible(preview.words)}.</p>
       ${(preview.notes ?? []).map((words) => html`<p class="rc-note">${visible(words)}</p>`)}
     </section>`;
@@ -334,6 +334,6 @@ export class ReconfigDialog extends FormDialog {
 }
 
 const ROLES = [
-  { value: "participant" as const, label: "votes", words: "It is a participant and counts for the quorum." },
-  { value: "observer" as const, label: "observes", words: "It answers reads but has no vote." },
+  { value: "participant" as const, label: "Participant", words: "Votes and counts toward the quorum." },
+  { value: "observer" as const, label: "Observer", words: "Serves clients but does not vote." },
 ];

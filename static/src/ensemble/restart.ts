@@ -24,8 +24,8 @@ export function restartButton(view: View): TemplateResult | typeof nothing {
   const busy = view.busy.has(`${RESTART.method} `);
   return html`<div class="rc-part">
     <button class="btn-small" ?disabled=${view.liveness.held} aria-busy=${busy} @click=${() => busy || view.send({ want: "act", method: RESTART.method, id: "" })}>${icon(RESTART.icon)}${RESTART.label}…</button>
-    <p>${view.status?.lab ? "Zooscope restarts one server after the other, the leader last." : "You restart one server after the other. Zooscope says which one, and when it is safe."}
-      ${last?.ended === undefined ? nothing : html`<br />Last time, ${timeOfDay(last.ended)}: ${visible(last.words)}`}</p>
+    <p>${view.status?.lab ? "Zooscope restarts the servers one at a time, the leader last." : "You restart the servers one at a time. Zooscope shows which is next and when it is safe."}
+      ${last?.ended === undefined ? nothing : html`<br />Last rolling restart, ${timeOfDay(last.ended)}: ${visible(last.words)}`}</p>
   </div>`;
 }
 
@@ -37,8 +37,8 @@ export function restartSection(view: View): TemplateResult | typeof nothing {
   const busy = view.busy.has(`${RESTART.method} `);
   return html`<section class="ens-part restart" aria-labelledby="ens-restart">
     <header class="ens-head">
-      <h2 id="ens-restart">Restart of all servers</h2>
-      <p>${restart.by ? `begun by ${visible(restart.by)} at` : "since"} ${timeOfDay(restart.began)}</p>
+      <h2 id="ens-restart">Rolling restart</h2>
+      <p>${restart.by ? `started by ${visible(restart.by)} at` : "since"} ${timeOfDay(restart.began)}</p>
     </header>
     <p class="restart-words" data-safe=${restart.safe} role="status">${icon(restart.safe ? "i-right" : "i-clock")}<span>${visible(restart.words)}</span></p>
     <ol class="restart-servers">
@@ -46,15 +46,15 @@ export function restartSection(view: View): TemplateResult | typeof nothing {
     </ol>
     ${may
       ? html`<div class="restart-buttons">
-          ${restart.next ? html`<button class="btn-small" aria-busy=${busy} @click=${() => busy || step(view, { do: "leave-out", id: restart.next! })}>Leave out server ${visible(restart.next)}</button>` : nothing}
-          <button class="btn-small" aria-busy=${busy} @click=${() => busy || step(view, { do: "end" })}>${icon("i-stop")}Restart no more</button>
+          ${restart.next ? html`<button class="btn-small" aria-busy=${busy} @click=${() => busy || step(view, { do: "leave-out", id: restart.next! })}>Skip server ${visible(restart.next)}</button>` : nothing}
+          <button class="btn-small" aria-busy=${busy} @click=${() => busy || step(view, { do: "end" })}>${icon("i-stop")}Cancel rolling restart</button>
         </div>`
       : nothing}
   </section>`;
 }
 
 function stateWords({ state, away, back }: RestartedServer, now: number): string {
-  if (state === "away") return `away for ${duration(now - (away ?? now))}`;
-  if (state === "back") return away === undefined || back === undefined ? "back" : `back after ${duration(back - away)}`;
-  return state === "left-out" ? "left out" : "waits";
+  if (state === "away") return `restarting for ${duration(now - (away ?? now))}`;
+  if (state === "back") return away === undefined || back === undefined ? "restarted" : `restarted in ${duration(back - away)}`;
+  return state === "left-out" ? "skipped" : "pending";
 }

@@ -26,8 +26,8 @@ export const stateOf = (server: Server): ServerState => STATES[server.role];
 // What servers do not report. Equal notes are shown once for all servers, with the setting that would help.
 
 const WOULD_TELL: Record<Lack["of"], string> = {
-  mntr: "Watches, ephemerals, data size, files and times",
-  AdminServer: "The last snapshot, and when sessions expire",
+  mntr: "Watches, ephemerals, data size, open files and uptime",
+  AdminServer: "Last snapshot and session expiry times",
   hidden: "Watches, ephemerals and data size",
 };
 
@@ -55,15 +55,14 @@ export function lacksNote(list: readonly Server[], details: Readonly<Record<stri
   const all = gathered(list, details);
   if (!all.length) return nothing;
   const telling = list.filter(({ id }) => details[id]).length;
-  return html`<div class="lacks"><h3>Not told</h3><ul>${all.map((one) => html`<li>${sentence(one, telling)}</li>`)}</ul></div>`;
+  return html`<div class="lacks"><h3>Missing metrics</h3><ul>${all.map((one) => html`<li>${sentence(one, telling)}</li>`)}</ul></div>`;
 }
 
 function sentence({ lack, servers }: Missing, telling: number): TemplateResult {
-  const by = servers.length === telling && telling > 1 ? "no server" : servers.length > 5 ? plural(servers.length, "server") : `server${servers.length > 1 ? "s" : ""} ${servers.map(visible).join(", ")}`;
+  const by = servers.length === telling && telling > 1 ? "all servers" : servers.length > 5 ? plural(servers.length, "server") : `server${servers.length > 1 ? "s" : ""} ${servers.map(visible).join(", ")}`;
   const what = WOULD_TELL[lack.of];
   if (lack.of === "hidden") return html`<b>${what}</b>: ${visible(lack.why)}.`;
-  const them = servers.length === telling && telling > 1 ? `${by} tells it` : `not by ${by}`;
-  return html`<b>${what}</b> (${them}): ${visible(lack.why)}.${lack.setting ? html` <span class="lack-setting">It takes ${visible(lack.setting)}.</span>` : nothing}`;
+  return html`<b>${what}</b> (${by}): ${visible(lack.why)}.${lack.setting ? html` <span class="lack-setting">Requires ${visible(lack.setting)}.</span>` : nothing}`;
 }
 
 // A server as a square with its number. The shape shows its role, and the word beside it says it.

@@ -34,7 +34,7 @@ const whole = (value: number | undefined): Cell => (value === undefined ? NOTHIN
 
 export const COLUMNS: readonly Column[] = [
   {
-    key: "behind", name: "Behind", title: "Transactions behind the leader. Below: its last zxid",
+    key: "behind", name: "Lag", title: "Transactions behind the leader. Second line: last zxid",
     cell: (server) => {
       const zxid = server.zxid ? zxidWords(server.zxid) : "";
       if (server.behind === undefined) return { main: server.role === "leading" || server.role === "standalone" ? "–" : "", small: zxid };
@@ -42,7 +42,7 @@ export const COLUMNS: readonly Column[] = [
     },
   },
   {
-    key: "latency", name: "Latency", title: "Average latency of recent requests, in ms (needs mntr or AdminServer). Below: average, shortest and longest since it got its role",
+    key: "latency", name: "Latency", title: "Average latency of recent requests (requires mntr or AdminServer). Second line: average, minimum and maximum in the current role",
     cell: (server, detail) => {
       if (server.latency === undefined) return NOTHING;
       const { latency_min: least, latency_max: most } = detail ?? {};
@@ -51,16 +51,16 @@ export const COLUMNS: readonly Column[] = [
       return { main: server.recent === undefined ? "idle" : `${rounded(server.recent)} ms`, small: [`avg ${rounded(server.latency)}`, range].filter(Boolean).join(", ") };
     },
   },
-  { key: "queued", name: "Queued", title: "Requests that are waiting", cell: (server) => whole(server.outstanding) },
-  { key: "clients", name: "Clients", title: "Client connections. Without cons and AdminServer, other monitoring tools may be counted too", cell: (server) => whole(server.connections) },
-  { key: "watches", name: "Watches", title: "Watches that its clients have set", needs: "mntr", cell: (_, detail) => whole(detail?.watches) },
+  { key: "queued", name: "Outstanding", title: "Outstanding requests", cell: (server) => whole(server.outstanding) },
+  { key: "clients", name: "Connections", title: "Client connections. Without cons or AdminServer, this may include monitoring tools", cell: (server) => whole(server.connections) },
+  { key: "watches", name: "Watches", title: "Watches set by clients of this server", needs: "mntr", cell: (_, detail) => whole(detail?.watches) },
   {
-    key: "znodes", name: "Znodes", title: "Znodes in its tree. Below: how many are ephemeral",
+    key: "znodes", name: "Znodes", title: "Znode count. Second line: ephemeral znodes",
     cell: (server, detail) => ({ ...whole(server.znodes), small: detail?.ephemerals === undefined ? "" : `${count(detail.ephemerals)} eph.` }),
   },
-  { key: "data", name: "Data", title: "All paths and data, approximately", needs: "mntr", cell: (_, detail) => (detail?.data_size === undefined ? NOTHING : { main: size(detail.data_size) }) },
+  { key: "data", name: "Data size", title: "Approximate size of all paths and data", needs: "mntr", cell: (_, detail) => (detail?.data_size === undefined ? NOTHING : { main: size(detail.data_size) }) },
   {
-    key: "files", name: "Files", title: "Open file descriptors, and the limit", needs: "mntr",
+    key: "files", name: "Open files", title: "Open file descriptors. Second line: the limit", needs: "mntr",
     cell: (_, detail) => {
       const { open_files: open, max_files: most } = detail ?? {};
       if (open === undefined) return NOTHING;
@@ -68,11 +68,11 @@ export const COLUMNS: readonly Column[] = [
     },
   },
   {
-    key: "serves", name: "Serves", title: "Time since it got its role. Each election starts it again", needs: "mntr",
+    key: "serves", name: "Uptime", title: "Time in the current role. Resets at each leader election", needs: "mntr",
     cell: (_, detail, now) => (detail?.serving === undefined ? NOTHING : { main: age(now - detail.serving), small: timeOfDay(detail.serving) }),
   },
   {
-    key: "snapshot", name: "Snapshot", title: "Time since its last snapshot, by its own clock. Below: the snapshot’s zxid", needs: "AdminServer",
+    key: "snapshot", name: "Snapshot", title: "Age of the last snapshot, by the server’s clock. Second line: the snapshot’s zxid", needs: "AdminServer",
     cell: (_, detail, now) => (detail?.snapshot_at === undefined ? NOTHING : { main: age(now - detail.snapshot_at), small: detail.snapshot_zxid ? zxidWords(detail.snapshot_zxid) : "" }),
   },
 ];
@@ -157,12 +157,12 @@ function row(view: View, ensemble: Ensemble, server: Server, detail: Detail | un
 function weighing(server: Server, ensemble: Ensemble): TemplateResult | typeof nothing {
   if (server.voter === false) return html`<span class="server-vote">no vote</span>`;
   if (ensemble.quorum.of === undefined || ensemble.quorum.of === "servers") return nothing;
-  return html`<span class="server-vote">${ensemble.quorum.of === "groups" ? `group ${visible(server.group ?? "")}, ` : ""}weighs ${server.weight ?? 1}</span>`;
+  return html`<span class="server-vote">${ensemble.quorum.of === "groups" ? `group ${visible(server.group ?? "")}, ` : ""}weight ${server.weight ?? 1}</span>`;
 }
 
 function cell(column: Column, { main, small, bad }: Cell, lacks: readonly string[]): TemplateResult {
   const missing = main === "" && column.needs !== undefined && lacks.includes(column.needs);
-  return html`<td role="cell" data-name=${column.name} class=${`of-${column.key} ${bad ? "is-bad" : ""} ${main === "" ? "is-none" : ""}`} title=${missing ? "Not told: see below" : nothing}>
-    <span class="figure-main">${main === "" ? html`<span aria-hidden="true">·</span><span class="sr">not known</span>` : main}</span>${small ? html`<span class="figure-small">${small}</span>` : nothing}
+  return html`<td role="cell" data-name=${column.name} class=${`of-${column.key} ${bad ? "is-bad" : ""} ${main === "" ? "is-none" : ""}`} title=${missing ? "Not reported: see “Missing metrics”" : nothing}>
+    <span class="figure-main">${main === "" ? html`<span aria-hidden="true">·</span><span class="sr">unknown</span>` : main}</span>${small ? html`<span class="figure-small">${small}</span>` : nothing}
   </td>`;
 }

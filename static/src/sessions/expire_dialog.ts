@@ -6,7 +6,6 @@ import { glyph, icon, severityMeter } from "../lib/icons";
 import { sessionTopic } from "../lib/session_topics";
 import type { View } from "../lib/view";
 import type { Node, Parting } from "../protocol";
-import { calls } from "./words";
 import { type Outcome } from "../lib/api";
 
 // The dialog that ends a session. While it is open, it shows the current znodes of the session, and who leads next.
@@ -46,11 +45,16 @@ export class ExpireDialog extends FormDialog {
 
   override content(view: FullView): TemplateResult {
     if (this.parting?.exists !== false) return super.content(view);
-    return message("Not found", html`<p>Session <span class="mono">${visible(this.id)}</span> no longer exists. Its client may have a new one.</p>`, () => this.context.close());
+    return message("Session not found", html`<p>Session <span class="mono">${visible(this.id)}</span> no longer exists. Its client may have opened a new one.</p>`, () => this.context.close());
   }
 
   protected get name(): string {
-    return `Expire ${calls(this.parting?.session, this.id)}`;
+    return `Expire ${this.label}`;
+  }
+
+  private get label(): string {
+    const name = this.parting?.session?.name;
+    return name ? `the session of ${visible(name)}` : `session ${this.id}`;
   }
 
   protected fields(view: View): TemplateResult {
@@ -58,23 +62,23 @@ export class ExpireDialog extends FormDialog {
     this.held = view.liveness.held;
     const refused = parting?.refusal;
     return html`<h2 id="dialog-title">${this.name}?</h2>
-      ${parting ? this.words(parting) : html`<p>Reading.</p>`}
+      ${parting ? this.words(parting) : html`<p>Loading…</p>`}
       ${refused ? note("problem", html`<b>${refused.message}</b> ${refused.hint ?? ""}`) : nothing}
       ${parting && !refused && this.grave
         ? field({
-            label: "To confirm, type the end of its id", value: this.confirm, first: true, hint: html`<b class="mono">${this.tail}</b>`,
-            fault: this.confirm !== "" && !this.tail.startsWith(this.confirm) ? "This is not the end of its id." : "",
+            label: "To confirm, type the last 5 characters of the session ID", value: this.confirm, first: true, hint: html`<b class="mono">${this.tail}</b>`,
+            fault: this.confirm !== "" && !this.tail.startsWith(this.confirm) ? "This does not match the session ID." : "",
             input: (typed) => this.change(() => (this.confirm = typed.trim())),
           })
         : nothing}
       ${problem?.code === "wrong-version" || this.whatever
-        ? tick("Expire it anyway", "Its znodes are changing, so znodes that are not shown here may be deleted too.", this.whatever, (whatever) => this.change(() => (this.whatever = whatever)))
+        ? tick("Expire anyway", "Its znodes are changing, so znodes that are not shown here may be deleted too.", this.whatever, (whatever) => this.change(() => (this.whatever = whatever)))
         : nothing}`;
   }
 
   protected submit(): Submit {
     const owned = this.parting?.session?.owned ?? 0;
-    return { label: owned ? `Expire it, with ${plural(owned, "znode")}` : "Expire it", grave: true, ...(this.grave ? {} : { focus: "cancel" }) };
+    return { label: owned ? `Expire session and delete ${plural(owned, "znode")}` : "Expire session", grave: true, ...(this.grave ? {} : { focus: "cancel" }) };
   }
 
   protected ready(): boolean {
@@ -94,7 +98,7 @@ export class ExpireDialog extends FormDialog {
     const { took, owned } = value as { took?: number; owned?: number };
     const went = owned ? `${plural(owned, "znode")} ${owned === 1 ? "was" : "were"} deleted` : "No znodes were deleted";
     this.context.close();
-    this.context.toasts.add("done", `The session of ${calls(this.parting?.session, this.id)} has ended.`, `${went}${took === undefined ? "" : `, after ${duration(took)}`}.`);
+    this.context.toasts.add("done", `Expired ${this.label}.`, `${went}${took === undefined ? "" : ` (${duration(took)})`}.`);
   }
 
   private words(parting: Parting): TemplateResult {
@@ -104,13 +108,13 @@ export class ExpireDialog extends FormDialog {
     return html`<p class="dialog-about">${visible(this.id)}${where ? `, ${where}` : ""}</p>
       <p>Zooscope takes over the session and closes it. You cannot undo this.</p>
       ${owned
-        ? html`<h3 class="ss-sub">${plural(owned, "ephemeral znode")} ${owned === 1 ? "is" : "are"} deleted at once</h3>
+        ? html`<h3 class="ss-sub">${plural(owned, "ephemeral znode")} will be deleted</h3>
             <ul class="ss-going">${owns.slice(0, NAMED).map((path) => html`<li>${glyph("ephemeral", sequence(path) !== null)}${znodePath(path)}</li>`)}${owned > NAMED ? html`<li class="more">and ${count(owned - Math.min(NAMED, owns.length))} more</li>` : nothing}</ul>`
         : html`<p>${isLowerBound ? "It owns no visible ephemeral znodes." : "It owns no ephemeral znodes, so the tree does not change."}</p>`}
       ${owned ? html`<p>Transaction size: ${isLowerBound ? "at least " : ""}${count(closeBytes)} bytes.</p>` : nothing}
       ${isLowerBound ? html`<p>Part of the tree is not visible, so it may own more. Zooscope checks the full size with the server before closing the session.</p>` : nothing}
       ${losses.length
-        ? html`<h3 class="ss-sub">${groups === 1 ? "One group changes" : `${count(groups)} groups change`}</h3>
+        ? html`<h3 class="ss-sub">${plural(groups, "group")} affected</h3>
             <ul class="ss-losses">${losses.slice(0, NAMED).map((loss) => html`<li data-led=${loss.led ?? false}>${visible(loss.words ?? "")}</li>`)}${groups > NAMED ? html`<li class="more">and ${count(groups - NAMED)} more</li>` : nothing}</ul>`
         : nothing}
       ${warnings.length ? html`<p class="ss-after">${warnings.slice(1).join(" ")}</p>` : nothing}`;
@@ -134,11 +138,11 @@ export function expireAction(view: FullView, node: Node): TemplateResult | typeo
   const cut = view.liveness.held;
   const over = state === "dead";
   const stands = view.stage?.leaderless === true;
-  const words = over ? "Its session has ended." : stands ? "Sessions cannot end while there is no quorum." : cut ? "Not possible while the page is offline." : `Ends its session and deletes its znodes at once.${node.ended === undefined && state !== "silent" ? " Its process keeps running." : ""}`;
+  const words = over ? "Its session has ended." : stands ? "Sessions cannot expire while there is no quorum." : cut ? "Unavailable while disconnected." : `Closes its session and deletes its ephemeral znodes immediately.${node.ended === undefined && state !== "silent" ? " Its process keeps running." : ""}`;
   return html`<div class="act" data-cost="ends">
-    <h3>${severityMeter(3)}Overrules ZooKeeper</h3>
+    <h3>${severityMeter(3)}Bypasses the session timeout</h3>
     <div class="do" aria-disabled=${over || cut || stands}>
-      <button class="btn-line" aria-label="Expire the session of ${node.id}" ?disabled=${over || cut || stands} @click=${() => open(view, session)}>${icon("i-bolt")}Expire…</button>
+      <button class="btn-line" aria-label="Expire the session of ${node.id}" ?disabled=${over || cut || stands} @click=${() => open(view, session)}>${icon("i-bolt")}Expire session…</button>
       <span>${words}</span>
     </div>
   </div>`;

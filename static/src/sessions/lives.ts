@@ -136,35 +136,35 @@ export function livesView(view: FullView, list: LifeList): TemplateResult {
   list.follow(view);
   const { value, problem } = list;
   return html`<div class="ss-tools">
-      <label class="ss-find">${icon("i-search")}<span class="sr">Find a session, also one that has ended</span>
-        <input type="search" placeholder="A name, an address, an id" spellcheck="false" autocapitalize="off" .value=${live(list.text)} @input=${(event: Event) => list.type((event.target as HTMLInputElement).value)} />
+      <label class="ss-find">${icon("i-search")}<span class="sr">Search current and past sessions</span>
+        <input type="search" placeholder="Name, address or session ID" spellcheck="false" autocapitalize="off" .value=${live(list.text)} @input=${(event: Event) => list.type((event.target as HTMLInputElement).value)} />
       </label>
-      <div class="segments ss-seg" role="group" aria-label="Writes of which time">
+      <div class="segments ss-seg" role="group" aria-label="Time range">
         ${spanButtons(list.hours, (hours) => list.choose({ hours }))}
       </div>
-      <button type="button" class="btn-quiet" @click=${() => list.refresh()}>Read again</button>
+      <button type="button" class="btn-quiet" @click=${() => list.refresh()}>Refresh</button>
     </div>
-    ${problemNote(problem)} ${value ? html`${unknown(value)} ${table(view, list, value)}` : problem ? nothing : html`<p class="ss-note">Adding up.</p>`}`;
+    ${problemNote(problem)} ${value ? html`${unknown(value)} ${table(view, list, value)}` : problem ? nothing : html`<p class="ss-note">Loading…</p>`}`;
 }
 
 /** Without the leader's transactions, nobody knows who wrote. */
 function unknown({ writes, unknown, lives }: Lives): TemplateResult | typeof nothing {
   if (!unknown) return nothing;
-  const which = unknown === writes ? `of the ${plural(writes, "write")}` : `${count(unknown)} of ${plural(writes, "write")}`;
+  const which = unknown === writes ? plural(writes, "write") : `${count(unknown)} of ${plural(writes, "write")}`;
   // Only the leader tells when sessions begin.
   const told = lives.some(({ opened }) => opened);
   return html`<div class="ss-missing">${icon("i-info")}
-    <p>It is not known who made ${which} in this time. <small>${told
-      ? "Zooscope did not hear these changes, and found them afterwards."
-      : "ZooKeeper tells clients only who owns ephemeral znodes. Zooscope knows who writes if it is started with --learner."}</small></p>
+    <p>The session is unknown for ${which} in this time range. <small>${told
+      ? "Zooscope missed these transactions and detected the changes later."
+      : "In watch mode, only the owners of ephemeral znodes are known. Start Zooscope with --learner to attribute all writes."}</small></p>
   </div>`;
 }
 
 function table(view: FullView, list: LifeList, { lives, since }: Lives): TemplateResult {
-  if (!lives.length) return html`<p class="ss-none">${list.text ? "No session matches." : "No session is known to have written in this time."}</p>`;
+  if (!lives.length) return html`<p class="ss-none">${list.text ? "No session matches." : "No writes are attributed to a session in this time range."}</p>`;
   return html`<table class="ss-table lf-table">
-    <caption class="sr">Sessions, those that wrote most first</caption>
-    <thead><tr>${["Who", "Writes", "Created", "Deleted", "Last write", "State"].map((words) => html`<th scope="col">${words}</th>`)}</tr></thead>
+    <caption class="sr">Sessions by number of writes</caption>
+    <thead><tr>${["Session", "Writes", "Created", "Deleted", "Last write", "State"].map((words) => html`<th scope="col">${words}</th>`)}</tr></thead>
     <tbody>${repeat(lives, ({ id }) => id, (life) => row(view, list, life, since))}</tbody>
   </table>`;
 }
@@ -190,48 +190,48 @@ function row(view: FullView, list: LifeList, life: Life, since: number): Templat
     ${open ? html`<tr class="ss-detail"><td colspan="6">${detail(view, list)}</td></tr>` : nothing}`;
 }
 
-/** 'still there', 'expired, 10:42:11' */
+/** 'active', 'expired, 10:42:11' */
 export function stateWords({ exists, closed, cause, by }: Life, now: number): string {
-  if (exists) return "still there";
-  if (!closed) return exists === false ? "gone" : "not known";
-  const how = cause === "ended" ? `ended by ${visible(by ?? "")}` : cause === "expired" ? "expired" : "closed by its client";
+  if (exists) return "active";
+  if (!closed) return exists === false ? "ended" : "unknown";
+  const how = cause === "ended" ? `expired by ${visible(by ?? "")}` : cause === "expired" ? "expired" : "closed by its client";
   return `${how}, ${moment(closed, now)}`;
 }
 
 function detail(view: FullView, list: LifeList): TemplateResult {
   const { whole, changes } = list;
-  if (!whole) return html`<p class="ss-note">Reading.</p>`;
+  if (!whole) return html`<p class="ss-note">Loading…</p>`;
   const { opened, closed, timeout } = whole.life;
   return html`<div class="ss-full">
     <section>
-      <h3>Its life</h3>
-      <p>${opened ? `Began ${moment(opened, view.clock)}.` : "It began before Zooscope heard of it."} ${opened && closed ? `It lasted ${duration(closed - opened)}.` : nothing} ${timeout ? `Its timeout was ${duration(timeout)}.` : nothing}</p>
+      <h3>Lifetime</h3>
+      <p>${opened ? `Started ${moment(opened, view.clock)}.` : "Start time unknown."} ${opened && closed ? `Duration: ${duration(closed - opened)}.` : nothing} ${timeout ? `Timeout: ${duration(timeout)}.` : nothing}</p>
       <p>${ending(whole.life, view.clock)}</p>
       <p>${clientWords(whole.life.client)}</p>
     </section>
     <section>
-      <h3>Wrote most below</h3>
-      ${whole.places.length ? html`<ul class="lf-places">${whole.places.map(({ path, writes = 0 }) => html`<li>${link(view, path)} <small>${plural(writes, "write")}</small></li>`)}</ul>` : html`<p class="ss-note">No write of it is known.</p>`}
+      <h3>Top paths</h3>
+      ${whole.places.length ? html`<ul class="lf-places">${whole.places.map(({ path, writes = 0 }) => html`<li>${link(view, path)} <small>${plural(writes, "write")}</small></li>`)}</ul>` : html`<p class="ss-note">No writes recorded.</p>`}
     </section>
     ${closed
       ? html`<section>
-          <h3>Went with it</h3>
-          ${whole.went.length ? html`<ul class="lf-places">${whole.went.map((path) => html`<li>${link(view, path)}</li>`)}</ul>` : html`<p class="ss-note">It owned no ephemeral znode.</p>`}
+          <h3>Ephemeral znodes deleted</h3>
+          ${whole.went.length ? html`<ul class="lf-places">${whole.went.map((path) => html`<li>${link(view, path)}</li>`)}</ul>` : html`<p class="ss-note">It owned no ephemeral znodes.</p>`}
           ${whole.more ? html`<small class="ss-more">and more</small>` : nothing}
         </section>`
       : nothing}
     <section>
-      <h3>Its last changes</h3>
-      ${changes.length ? html`<ul class="lf-places">${changes.map((change) => html`<li>${WORDS[change.kind]} ${link(view, change.path)} <small>${changeTime(change, view.clock)}</small></li>`)}</ul>` : html`<p class="ss-note">None is known.</p>`}
+      <h3>Recent changes</h3>
+      ${changes.length ? html`<ul class="lf-places">${changes.map((change) => html`<li>${WORDS[change.kind]} ${link(view, change.path)} <small>${changeTime(change, view.clock)}</small></li>`)}</ul>` : html`<p class="ss-note">No changes recorded.</p>`}
     </section>
   </div>`;
 }
 
-const WORDS: Record<Change["kind"], string> = { created: "created", data: "wrote", deleted: "deleted", acl: "changed the ACL of", gap: "" };
+const WORDS: Record<Change["kind"], string> = { created: "created", data: "updated", deleted: "deleted", acl: "changed the ACL of", gap: "" };
 
 function ending(life: Life, now: number): string {
-  if (life.exists) return "It is still there.";
-  if (!life.closed) return life.exists === false ? "It has ended. When and why was not heard." : "Whether it still exists is not known.";
+  if (life.exists) return "The session is active.";
+  if (!life.closed) return life.exists === false ? "The session has ended. The time and cause are unknown." : "The session’s state is unknown.";
   return `${capital(stateWords(life, now))}.`;
 }
 

@@ -153,10 +153,10 @@ export function linesOf(value: Sessions, before: readonly Line[]): Line[] {
 
 function expiryCell(session: Session, now: number, value: Sessions | null): TemplateResult {
   const rest = timeLeft(session, now);
-  if (!rest) return html`<span class="ss-left" data-known="false">${ring(null)}<span><b>—</b><small>${value?.held === false ? "nothing expires" : "not known"}</small></span></span>`;
+  if (!rest) return html`<span class="ss-left" data-known="false">${ring(null)}<span><b>—</b><small>${value?.held === false ? "suspended" : "unknown"}</small></span></span>`;
   const over = rest.ms <= 0;
   return html`<span class="ss-left" data-out=${runsOut(session, now)} data-sure=${session.expiry === "server"} title=${expiryWords(session, now)}>
-    ${ring(rest.part)}<span><b>${over ? "due" : countdown(rest.ms)}</b><small>${session.expiry === "server" ? "server’s own" : "estimated"}</small></span>
+    ${ring(rest.part)}<span><b>${over ? "due" : countdown(rest.ms)}</b><small>${session.expiry === "server" ? "from leader" : "estimated"}</small></span>
   </span>`;
 }
 
@@ -177,24 +177,24 @@ const asking = new WeakMap<SessionList, { id: string; watching: Watching }>();
 
 function detail(view: FullView, list: SessionList, session: Session): TemplateResult {
   const { parting } = list;
-  if (!parting) return html`<p class="ss-note">${view.store.problem(sessionTopic(session.id))?.message ?? "Reading."}</p>`;
-  if (!parting.exists) return html`<p class="ss-note">It is gone.</p>`;
+  if (!parting) return html`<p class="ss-note">${view.store.problem(sessionTopic(session.id))?.message ?? "Loading…"}</p>`;
+  if (!parting.exists) return html`<p class="ss-note">This session has ended.</p>`;
   return html`<div class="ss-full">
     <section>
       <h3>Identity</h3>
       <p class="mono">${visible(session.id)}</p>
-      <p>${clientWords(session.client)} ${session.heard === undefined ? nothing : `Last heard ${ago(Math.max(0, view.now - session.heard))}.`}</p>
+      <p>${clientWords(session.client)} ${session.heard === undefined ? nothing : `Last seen ${ago(Math.max(0, view.now - session.heard))}.`}</p>
       ${session.node ? html`<p><button type="button" class="link" @click=${() => view.send({ want: "select", what: { kind: "node", id: session.node ?? "" } })}>Show ${visible(session.node)}</button></p>` : nothing}
-      <p><button type="button" class="link" @click=${() => (list.show("writes"), list.lives.only(view, session.id))}>What did it write?</button></p>
+      <p><button type="button" class="link" @click=${() => (list.show("writes"), list.lives.only(view, session.id))}>Show writes</button></p>
       ${ending(view, session, parting)}
     </section>
     <section>
-      <h3>Owns</h3>
+      <h3>Ephemeral znodes</h3>
       ${owns(view, parting)}
     </section>
     <section>
-      <h3>If it ended now</h3>
-      ${parting.losses?.length ? html`<ul class="ss-losses">${parting.losses.map((loss) => html`<li data-led=${loss.led ?? false}>${visible(loss.words ?? "")}</li>`)}</ul>` : html`<p class="ss-note">No detected group would change.</p>`}
+      <h3>Impact of expiry</h3>
+      ${parting.losses?.length ? html`<ul class="ss-losses">${parting.losses.map((loss) => html`<li data-led=${loss.led ?? false}>${visible(loss.words ?? "")}</li>`)}</ul>` : html`<p class="ss-note">No detected group would be affected.</p>`}
       ${more((parting.groups ?? 0) - (parting.losses?.length ?? 0))}
     </section>
     ${view.may.has("watches.read") ? html`<section><h3>Watches</h3>${watches(view, list, session)}</section>` : nothing}
@@ -212,8 +212,8 @@ function ending(view: FullView, session: Session, { refusal }: Parting): Templat
   if (refusal?.code === "too-large") return note("problem", `${refusal.message} ${refusal.hint ?? ""}`);
   if (refusal) return html`<p class="ss-note">${refusal.message}</p>`;
   const cut = view.liveness.held;
-  return html`<button type="button" class="ss-expire" ?disabled=${cut} @click=${() => view.znodes.open(new ExpireDialog(view.znodes, session.id))}>${icon("i-x")}Expire…</button>
-    <p class="ss-note">${cut ? "Not possible while the page is offline." : "Ends the session at once, even if its client is connected."}</p>`;
+  return html`<button type="button" class="ss-expire" ?disabled=${cut} @click=${() => view.znodes.open(new ExpireDialog(view.znodes, session.id))}>${icon("i-x")}Expire session…</button>
+    <p class="ss-note">${cut ? "Unavailable while disconnected." : "Closes the session immediately, even if its client is connected."}</p>`;
 }
 
 function watches(view: FullView, list: SessionList, session: Session): TemplateResult {
@@ -221,7 +221,7 @@ function watches(view: FullView, list: SessionList, session: Session): TemplateR
   if (known?.id !== session.id) asking.set(list, (known = { id: session.id, watching: new Watching(list.watching.redraw) }));
   const { watching } = known;
   return html`<button type="button" class="btn-quiet" ?disabled=${view.liveness.held} aria-busy=${watching.busy} @click=${() => void watching.ask(view.znodes.actions, { session: session.id })}>
-      ${icon("i-bolt")}${watching.busy ? "Asking…" : watching.value ? "Ask again" : "What does it watch?"}
+      ${icon("i-bolt")}${watching.busy ? "Loading…" : watching.value ? "Refresh" : "List watches"}
     </button>
     ${watchedBy(view, watching, session.id)}`;
 }
@@ -229,16 +229,16 @@ function watches(view: FullView, list: SessionList, session: Session): TemplateR
 // The rows of the list. On a phone, each session is a card.
 
 const COLUMNS: readonly { order: SessionOrder | null; words: string }[] = [
-  { order: "name", words: "Who" },
+  { order: "name", words: "Session" },
   { order: "expires", words: "Expires in" },
   { order: "server", words: "Server" },
   { order: "client", words: "Client" },
   { order: "timeout", words: "Timeout" },
-  { order: null, words: "Heard" },
+  { order: null, words: "Last seen" },
   { order: "requests", words: "Requests/s" },
   { order: "watches", words: "Watches" },
   { order: "owned", words: "Ephemerals" },
-  { order: null, words: "Stands for" },
+  { order: null, words: "Roles" },
 ];
 
 /** The most come first by themselves. */
@@ -281,8 +281,8 @@ function row(view: FullView, list: SessionList, { session, gone }: Line, shown: 
       <td class="ss-expires">${gone ? html`<span class="ss-end">${goneWords(gone)}</span>` : expiryCell(session, view.now, list.value)}</td>
       <td data-name="Server">${server(view, session)}</td>
       <td data-name="Client"><span class="mono">${session.client ? visible(session.client) : "—"}</span></td>
-      <td data-name="Timeout">${timeout ? duration(timeout) : "—"}${asked && asked !== timeout ? html`<small>asked ${duration(asked)}</small>` : nothing}</td>
-      <td data-name="Heard">${session.heard === undefined ? "—" : ago(Math.max(0, view.now - session.heard))}</td>
+      <td data-name="Timeout">${timeout ? duration(timeout) : "—"}${asked && asked !== timeout ? html`<small>requested ${duration(asked)}</small>` : nothing}</td>
+      <td data-name="Last seen">${session.heard === undefined ? "—" : ago(Math.max(0, view.now - session.heard))}</td>
       ${number("requests", "Requests/s", requests && rounded(requests))}
       ${number("watches", "Watches", watches && count(watches))}
       <td data-name="Ephemerals" class="ss-number">${gone ? "—" : owned ? count(owned) : html`<span class="none">none</span>`}</td>
@@ -304,15 +304,15 @@ function server(view: View, session: Session): TemplateResult {
   const id = session.server ?? "";
   const known = id && view.ensemble?.servers[id];
   const name = known ? html`<button type="button" class="link" @click=${() => view.send({ want: "select", what: { kind: "server", id } })}>${/^\d+$/.test(id) ? `server ${id}` : visible(id)}</button>` : id ? visible(id) : "—";
-  if (session.connected === false) return html`<span class="ss-lost">${icon("i-warn")}no connection</span>${id ? html`<small>was on ${name}</small>` : nothing}`;
+  if (session.connected === false) return html`<span class="ss-lost">${icon("i-warn")}disconnected</span>${id ? html`<small>was on ${name}</small>` : nothing}`;
   return html`${name}`;
 }
 
 function member(view: View, place: Place): TemplateResult {
   const { znodes = 1 } = place;
-  const words = place.leads ? (place.kind === "lock" ? "holds the lock in" : "leads") : { "": znodes > 1 ? `${count(znodes)} ephemerals in` : "ephemeral in", election: "takes part in", lock: "waits in", membership: "member of", registry: "listed in" }[place.kind];
+  const words = place.leads ? (place.kind === "lock" ? "holds lock" : "leader of") : { "": znodes > 1 ? `${count(znodes)} ephemerals in` : "ephemeral in", election: "candidate in", lock: "waiting for lock", membership: "member of", registry: "registered in" }[place.kind];
   return html`<button type="button" class="ss-place" title=${visible(place.path)} @click=${() => view.send({ want: "select", what: { kind: "znode", path: place.path } })}>
-    ${place.leads ? html`<svg class="crown" aria-hidden="true"><use href="#i-crown"></use></svg>` : glyph("ephemeral", sequence(place.path) !== null)}<span>${words} <b>${visible(place.group)}</b>${place.kind && znodes > 1 ? `, ${count(znodes)} times` : nothing}</span>
+    ${place.leads ? html`<svg class="crown" aria-hidden="true"><use href="#i-crown"></use></svg>` : glyph("ephemeral", sequence(place.path) !== null)}<span>${words} <b>${visible(place.group)}</b>${place.kind && znodes > 1 ? ` (${count(znodes)} znodes)` : nothing}</span>
   </button>`;
 }
 
@@ -328,9 +328,9 @@ const lists = new WeakMap<object, SessionList>();
 
 const SHOWN: readonly { show: Show; words: string }[] = [
   { show: "all", words: "All" },
-  { show: "owning", words: "Ephemerals" },
+  { show: "owning", words: "With ephemerals" },
   { show: "members", words: "In groups" },
-  { show: "unconnected", words: "No connection" },
+  { show: "unconnected", words: "Disconnected" },
 ];
 
 export function sessionsPage(view: FullView): TemplateResult {
@@ -351,7 +351,7 @@ export function sessionsPage(view: FullView): TemplateResult {
     <header class="ss-head">
       <div>
         <h1 class="title">Sessions</h1>
-        <p class="why">${value ? summary(value, value.held !== false) : list.problem || "Reading."}</p>
+        <p class="why">${value ? summary(value, value.held !== false) : list.problem || "Loading…"}</p>
         ${value ? html`<p class="why">${formatChurn(value.churn)}</p>` : nothing}
       </div>
       ${tabs(view, list)}
@@ -368,20 +368,20 @@ export function sessionsPage(view: FullView): TemplateResult {
 
 function tabs(view: View, list: SessionList): TemplateResult {
   const tab = (name: SessionList["tab"], words: string) => html`<button type="button" aria-pressed=${list.tab === name} @click=${() => list.show(name)}>${words}</button>`;
-  return html`<div class="segments ss-seg" role="group" aria-label="What is shown">${tab("sessions", "Sessions")}${tab("writes", "Who writes")}${view.may.has("watches.read") ? tab("watches", "Who watches what") : nothing}${lensOf(view)?.address ? tab("clients", "Client tracing") : nothing}</div>`;
+  return html`<div class="segments ss-seg" role="group" aria-label="View">${tab("sessions", "Sessions")}${tab("writes", "Top writers")}${view.may.has("watches.read") ? tab("watches", "Watches") : nothing}${lensOf(view)?.address ? tab("clients", "Client tracing") : nothing}</div>`;
 }
 
 function tools(view: FullView, list: SessionList): TemplateResult {
   return html`<div class="ss-tools">
-    <label class="ss-find">${icon("i-search")}<span class="sr">Find a session</span>
-      <input type="search" placeholder="A name, an address, an id, a path" spellcheck="false" autocapitalize="off" .value=${live(list.typed)} @input=${(event: Event) => list.type((event.target as HTMLInputElement).value)} />
+    <label class="ss-find">${icon("i-search")}<span class="sr">Search sessions</span>
+      <input type="search" placeholder="Name, address, session ID or path" spellcheck="false" autocapitalize="off" .value=${live(list.typed)} @input=${(event: Event) => list.type((event.target as HTMLInputElement).value)} />
     </label>
-    <div class="segments ss-seg" role="group" aria-label="Which sessions">
+    <div class="segments ss-seg" role="group" aria-label="Session filter">
       ${SHOWN.map(({ show, words }) => html`<button type="button" aria-pressed=${list.asked.show === show} @click=${() => list.ask({ show })}>${words}${show === "unconnected" && list.value?.unconnected ? html` <b class="count">${list.value.unconnected}</b>` : nothing}</button>`)}
     </div>
     <label class="ss-order"><span>Sort by</span>
       <select .value=${live(list.asked.order)} @change=${(event: Event) => list.ask({ order: (event.target as HTMLSelectElement).value as never, reverse: false })}>
-        ${[["name", "who"], ["expires", "what expires first"], ["requests", "requests"], ["watches", "watches"], ["owned", "ephemerals"], ["server", "server"], ["client", "client"], ["timeout", "timeout"], ["newest", "newest"]].map(([order, words]) => html`<option value=${order} ?selected=${list.asked.order === order}>${words}</option>`)}
+        ${[["name", "name"], ["expires", "expiry time"], ["requests", "requests"], ["watches", "watches"], ["owned", "ephemerals"], ["server", "server"], ["client", "client"], ["timeout", "timeout"], ["newest", "newest"]].map(([order, words]) => html`<option value=${order} ?selected=${list.asked.order === order}>${words}</option>`)}
       </select>
     </label>
     ${view.may.has("watches.read") ? countWatches(view, list) : nothing}
@@ -392,7 +392,7 @@ function tools(view: FullView, list: SessionList): TemplateResult {
 function countWatches(view: FullView, { value, watching }: SessionList): TemplateResult {
   const at = value?.watched;
   const counting = (): void => void watching.ask(view.znodes.actions);
-  return html`<button type="button" class="btn-quiet" title="Asks each server once. Each has to search all of its watches." ?disabled=${view.liveness.held} aria-busy=${watching.busy} @click=${counting}>
+  return html`<button type="button" class="btn-quiet" title="Queries each server once. This is expensive on servers with many watches." ?disabled=${view.liveness.held} aria-busy=${watching.busy} @click=${counting}>
       ${icon("i-bolt")}${watching.busy ? "Counting…" : "Count watches"}
     </button>
     ${at === undefined ? nothing : html`<small class="ss-note">counted ${ago(Math.max(0, view.now - at))}</small>`}`;
@@ -422,7 +422,7 @@ function empty(list: SessionList, value: Sessions): TemplateResult {
 
 function pages(list: SessionList, { offset, matching, order }: Sessions): TemplateResult | typeof nothing {
   if (matching <= SESSION_ROWS && !offset) return nothing;
-  return html`<nav class="ss-pages" aria-label="Pages of sessions">
+  return html`<nav class="ss-pages" aria-label="Pagination">
     <button type="button" class="btn-quiet" ?disabled=${!offset} @click=${() => list.turn(-1)}>${icon("i-left")}Previous</button>
     <span>${count(offset + 1)}–${count(offset + order.length)} of ${count(matching)}</span>
     <button type="button" class="btn-quiet" ?disabled=${offset + order.length >= matching} @click=${() => list.turn(1)}>Next${icon("i-right")}</button>

@@ -16,29 +16,24 @@ export function runsOut(session: Session, now: number): boolean {
   return session.heard !== undefined && !!session.timeout && now - session.heard > (session.timeout * 2) / 3;
 }
 
-/** What to call it in a sentence. */
-export function calls(session: Session | null | undefined, id: string): string {
-  return session?.name ? visible(session.name) : `session ${id}`;
-}
-
 /** The address of its client, also after its end. Zooscope asks the servers for it now and then, so it misses that of a short session. */
-export const clientWords = (client?: string): string => `Address of its client: ${client ? visible(client) : "not known"}.`;
+export const clientWords = (client?: string): string => `Client address: ${client ? visible(client) : "unknown"}.`;
 
 const CAUSES: Record<string, string> = {
   closed: "closed by its client",
   expired: "expired",
-  disconnected: "its connection is gone",
+  disconnected: "disconnected",
 };
 
 export function goneWords(gone: Departed): string {
-  if (gone.cause === "ended") return gone.by ? `ended by ${visible(gone.by)}` : "ended here";
-  return CAUSES[gone.cause ?? ""] ?? "gone";
+  if (gone.cause === "ended") return gone.by ? `expired by ${visible(gone.by)}` : "expired from Zooscope";
+  return CAUSES[gone.cause ?? ""] ?? "ended";
 }
 
 /** One sentence over the list. */
 export function summary(value: Sessions, quorum = true): string {
   const { total, unconnected = 0, ephemerals = 0 } = value;
-  if (!total) return "Who is connected to the ensemble.";
+  if (!total) return "No sessions found.";
   const parts = [`${value.connections === false ? "At least " : ""}${plural(total, "session")} and ${plural(ephemerals, "ephemeral znode")}`];
   if (unconnected) parts.push(`${plural(unconnected, "session has", "sessions have")} no connection${quorum ? " and will expire" : ""}`);
   return `${parts.join("; ")}.`;
@@ -54,7 +49,7 @@ export function formatChurn(churn: SessionChurn | undefined): string {
 /** When it ends, as a screen reader and a title have it. */
 export function expiryWords(session: Session, now: number): string {
   const rest = timeLeft(session, now);
-  if (!rest) return "It is not known when it expires.";
-  const whose = session.expiry === "server" ? "as the leader reports. It rounds up to its next tick, so this can be longer than the timeout" : "estimated from its last heartbeat";
+  if (!rest) return "The expiry time is unknown.";
+  const whose = session.expiry === "server" ? "as reported by the leader. The leader rounds up to the next tick, so this can exceed the timeout" : "estimated from its last heartbeat";
   return `Expires in ${countdown(rest.ms)} without a heartbeat, ${whose}.`;
 }

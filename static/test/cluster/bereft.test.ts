@@ -55,7 +55,7 @@ describe("without a quorum", () => {
     const root = document.createElement("div");
     const view = { ...sample("failover"), may: new Set(["session.expire"]), stage: lost };
     render(html`${expireAction(view, lost.nodes["node-1"]!)}`, root);
-    expect(root.textContent).toContain("Sessions cannot end while there is no quorum.");
+    expect(root.textContent).toContain("Sessions cannot expire while there is no quorum.");
     expect(root.querySelector("button")!.disabled).toBe(true);
   });
   it("promises no end of a session by Stop or Kill", () => {

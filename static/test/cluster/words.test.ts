@@ -41,7 +41,7 @@ describe("nodeLines", () => {
 
 it("breaks the words of a quorum where a phone ends", () => {
   const quorum = (words: string): Ensemble => ({ ...ensemble([]), quorum: { size: 4, needs: 3, up: 3, can_lose: 0, held: false, words } });
-  for (const words of ["needs 3 of 4, but nobody leads", "needs 3 of 4, has none for sure: of 4 servers it is not known"]) {
+  for (const words of ["needs 3 of 4, but has no leader", "needs 3 of 4, has none confirmed and 4 servers unreachable"]) {
     const lines = quorumLines(quorum(words), 358);
     expect(lines.map(({ text }) => text).join(" ")).toBe(words);
     expect(lines.every(({ end }) => end <= 358)).toBe(true);

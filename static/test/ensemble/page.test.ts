@@ -57,24 +57,24 @@ describe("states", () => {
   test("without a quorum it is said who does not lead, and since when", async () => {
     const { text } = await drawn(ENSEMBLES["ens-noquorum"]!());
     expect(text).toContain("1 of 3 up: no quorum");
-    expect(text).toContain("nobody leads");
+    expect(text).toContain("no leader");
     expect(host.querySelector(".is-lost")).not.toBeNull();
   });
 
   test("what little a foreign cluster tells is shown, and the rest is said once, with the settings", async () => {
     const { text } = await drawn(ENSEMBLES["ens-foreign"]!());
-    expect([...host.querySelectorAll("thead th")].map((th) => th.textContent)).toEqual(["Server", "Behind", "Latency", "Queued", "Clients", "Znodes"]);
+    expect([...host.querySelectorAll("thead th")].map((th) => th.textContent)).toEqual(["Server", "Lag", "Latency", "Outstanding", "Connections", "Znodes"]);
     expect(host.querySelector('[data-server="1"] .of-latency, tr .of-latency')?.textContent?.replace(/\s+/g, " ")).toMatch(/^\s*[\d.]+ ms\s*avg/);
-    expect(text.match(/mntr in 4lw\.commands\.whitelist of/g)).toHaveLength(1);
-    expect(text.match(/admin_port of this cluster/g)).toHaveLength(1);
+    expect(text.match(/mntr in 4lw\.commands\.whitelist in/g)).toHaveLength(1);
+    expect(text.match(/admin_port in Zooscope's cluster settings/g)).toHaveLength(1);
     expect(text).toContain("zk-1.internal.example:2181 · 3.8.4");
   });
 
   test("what answers in a server's place is said in words", async () => {
     const { text } = await drawn(ENSEMBLES["ens-odd"]!());
-    expect(text).toContain("it sends a web page and more than 512 KB of it");
-    expect(text).toContain("is not AdminServer: it sends compressed data");
-    expect([...host.querySelectorAll('tr[data-server="1"] .is-none')].map((cell) => (cell as HTMLElement).dataset["name"])).toEqual(["Watches", "Data", "Files", "Serves", "Snapshot"]);
+    expect(text).toContain("it returned a web page larger than 512 KiB");
+    expect(text).toContain("is not AdminServer: it returned compressed data");
+    expect([...host.querySelectorAll('tr[data-server="1"] .is-none')].map((cell) => (cell as HTMLElement).dataset["name"])).toEqual(["Watches", "Data size", "Open files", "Uptime", "Snapshot"]);
   });
 
   test("a click on a row, and the button in it, select the server for the inspector", async () => {
@@ -92,7 +92,7 @@ describe("states", () => {
     render(serverPane(view, "2"), host);
     await Promise.resolve();
     render(serverPane(view, "2"), host);
-    expect(host.textContent).toContain("Not told: mntr is not in its 4lw.commands.whitelist.");
+    expect(host.textContent).toContain("Missing metrics: mntr is not in 4lw.commands.whitelist.");
   });
 
   test("a restart of all servers says what to do now, and only those who may can end it", async () => {
@@ -101,8 +101,8 @@ describe("states", () => {
     (made.topics!["servers"] as Servers).restart = { by: "ann", began: NOW - 60_000, servers, words: "Restart server 2 now.", next: "2", safe: true };
     const { text, sent } = await drawn(made, { may: new Set(["ensemble.restart"]) });
     expect(text).toContain("Restart server 2 now.");
-    expect(text).toMatch(/1\s*back after 4(\.0)? s/);
-    expect(text).not.toContain("Rolling restart");
+    expect(text).toMatch(/1\s*restarted in 4(\.0)? s/);
+    expect(text).not.toContain("Rolling restart…");
     host.querySelector<HTMLElement>(".restart-buttons button:last-child")!.click();
     expect(sent.at(-1)).toEqual({ want: "act", method: "ensemble.restart", id: "", body: { do: "end" } });
     await drawn(made, { may: new Set() });
@@ -188,7 +188,7 @@ describe("what is missing", () => {
   const list = Object.values(view.ensemble!.servers);
 
   test("the same lack of several servers is one, whatever their ports are", () => {
-    const lack = (port: number) => ({ of: "AdminServer" as const, why: `AdminServer on port ${port} does not answer in time`, setting: `admin.serverPort=${port}` });
+    const lack = (port: number) => ({ of: "AdminServer" as const, why: `AdminServer on port ${port} timed out`, setting: `admin.serverPort=${port}` });
     const found = gathered(list, { 1: { lacks: [lack(8081)] }, 2: { lacks: [lack(8082)] }, 3: { lacks: [{ of: "mntr", why: "x" }] } });
     expect(found.map((one) => one.servers)).toEqual([["1", "2"], ["3"]]);
   });

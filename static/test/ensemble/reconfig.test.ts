@@ -40,18 +40,18 @@ describe("The dialog of members", () => {
   it("begins with the present configuration, and sends nothing by itself", async () => {
     const bench = await sheet();
     expect(bench.text(".rc-version")).toContain(VERSION);
-    expect(bench.text(".rc-members")).toContain("server 2 votes, leads");
-    expect(bench.button("Change it").disabled).toBe(true);
+    expect(bench.text(".rc-members")).toContain("server 2 (participant) is the leader");
+    expect(bench.button("Reconfigure").disabled).toBe(true);
     expect(change(bench)).toEqual([]);
   });
 
   it("shows the quorum before and after a removal, and that the process goes on", async () => {
     const bench = await sheet(({ address }) => (address === "/api/ensemble/reconfig" ? { result: "ok", version: "0x6", members: [], words: "2 servers" } : undefined));
     await click(bench, of(bench, 3, "Remove"));
-    expect(bench.text(".rc-outcome")).toContain("3 votes needs 2 of 3, can lose 1");
-    expect(bench.text(".rc-outcome")).toContain("2 votes needs 2 of 2, can lose none");
+    expect(bench.text(".rc-outcome")).toContain("3 voters needs 2 of 3, can lose 1");
+    expect(bench.text(".rc-outcome")).toContain("2 voters needs 2 of 2, can lose none");
     expect(bench.text(".rc-outcome")).toContain("does not stop its process");
-    expect(bench.text(".rc-members li:nth-child(3)")).toContain("leaves");
+    expect(bench.text(".rc-members li:nth-child(3)")).toContain("will be removed");
     await bench.press("Remove server 3");
     expect(change(bench).map(({ body }) => body)).toEqual([{ version: VERSION, add: [], remove: ["3"], roles: {}, force: false }]);
     expect([bench.znodes.dialog, bench.toasts.shown.map(({ title }) => title)]).toEqual([null, ["Remove server 3: done."]]);
@@ -59,26 +59,26 @@ describe("The dialog of members", () => {
 
   it("takes a vote and gives it back", async () => {
     const bench = await sheet();
-    await click(bench, of(bench, 1, "Take its vote"));
-    expect(bench.text(".rc-members li:nth-child(1)")).toContain("loses its vote");
+    await click(bench, of(bench, 1, "Make observer"));
+    expect(bench.text(".rc-members li:nth-child(1)")).toContain("becomes an observer");
     expect(bench.button("Make server 1 an observer").disabled).toBe(false);
-    await click(bench, of(bench, 1, "Give a vote"));
-    expect(bench.button("Change it").disabled).toBe(true);
+    await click(bench, of(bench, 1, "Make participant"));
+    expect(bench.button("Reconfigure").disabled).toBe(true);
   });
 
   it("adds a server that follows, and one that does not answer only where somebody insists", async () => {
     const bench = await sheet(({ address }) => (address === "/api/ensemble/reconfig" ? { result: "ok", version: "0x6", members: [], words: "4 servers" } : undefined));
-    await bench.press("Add a server");
+    await bench.press("Add server");
     await bench.type("Host", "10.0.0.9");
     await bench.pass(350);
-    expect(bench.text(".note")).toContain("does not answer: connection refused");
+    expect(bench.text(".note")).toContain("does not respond: connection refused");
     expect(bench.button("Add server 4").disabled).toBe(true);
-    await bench.tick("Add it anyway");
+    await bench.tick("Add anyway");
     await bench.pass(350);
     expect(bench.button("Add server 4").disabled).toBe(false);
     await bench.type("Host", "zk4.example.internal");
     await bench.pass(350);
-    expect(bench.text(".rc-answer")).toBe("It follows, in sync.");
+    expect(bench.text(".rc-answer")).toBe("It is a follower, in sync.");
     await bench.press("Add server 4");
     const [sent] = change(bench).map(({ body }) => body as { add: object[] });
     expect(sent?.add).toEqual([{ id: "4", host: "zk4.example.internal", client: 2181, quorum: 2888, election: 3888, role: "participant" }]);
@@ -86,12 +86,12 @@ describe("The dialog of members", () => {
 
   it("says what is wrong with a field, and asks nobody about it", async () => {
     const bench = await sheet();
-    await bench.press("Add a server");
+    await bench.press("Add server");
     const asked = bench.office.asked.length;
-    await bench.type("Id", "0");
+    await bench.type("Server ID", "0");
     await bench.type("Quorum port", "70000");
     await bench.pass(350);
-    expect(bench.faults).toEqual(["A number from 1 to 255: its myid.", "A port from 1 to 65535."]);
+    expect(bench.faults).toEqual(["Enter the server’s myid, from 1 to 255.", "Enter a port from 1 to 65535."]);
     expect(bench.office.asked.length).toBe(asked);
   });
 
@@ -105,8 +105,8 @@ describe("The dialog of members", () => {
     await bench.press("Remove server 3");
     expect(bench.text(".note")).toContain("Somebody else has changed");
     meanwhile = true;
-    await bench.press("Start again");
-    expect([bench.text(".rc-version").includes("0x9"), bench.button("Change it").disabled]).toEqual([true, true]);
+    await bench.press("Reload the configuration");
+    expect([bench.text(".rc-version").includes("0x9"), bench.button("Reconfigure").disabled]).toEqual([true, true]);
   });
 
   it("asks again while it is open, for servers come and go meanwhile", async () => {
@@ -156,23 +156,23 @@ describe("A draft of members", () => {
 
   it("names one change, and counts several", () => {
     const draft = new MembersDraft(VERSION, MEMBERS);
-    expect([draft.words, draft.ready]).toEqual(["Change it", false]);
+    expect([draft.words, draft.ready]).toEqual(["Reconfigure", false]);
     draft.toggleLeaving("1");
     draft.setRole(MEMBERS[1]!, "observer");
     expect([draft.words, draft.wanted.remove, draft.wanted.roles]).toEqual(["Change 2 servers", ["1"], { "2": "observer" }]);
     draft.toggleLeaving("2");
-    expect([draft.fate(MEMBERS[1]!), draft.wanted.roles]).toEqual(["leaves", {}]);
+    expect([draft.fate(MEMBERS[1]!), draft.wanted.roles]).toEqual(["will be removed", {}]);
   });
 });
 
 describe("Numbers of servers", () => {
   it.each([
-    [3, 4, "4 servers, a quorum needs 3: can lose 1, as 3 could"],
-    [4, 5, "5 servers, a quorum needs 3: can lose 2; 4 could lose 1"],
-    [3, 2, "2 servers, a quorum needs 2: can lose none; 3 could lose 1"],
-    [1, 2, "2 servers, a quorum needs 2: can lose none, as 1 did not either"],
-    [2, 1, "1 server, a quorum needs 1: can lose none, as 2 could not either"],
-    [0, 3, "3 servers, a quorum needs 2: can lose 1"],
+    [3, 4, "4 voters, quorum of 3, fault tolerance stays at 1"],
+    [4, 5, "5 voters, quorum of 3, fault tolerance rises from 1 to 2"],
+    [3, 2, "2 voters, quorum of 2, fault tolerance drops from 1 to 0"],
+    [1, 2, "2 voters, quorum of 2, fault tolerance stays at 0"],
+    [2, 1, "1 voter, quorum of 1, fault tolerance stays at 0"],
+    [0, 3, "3 voters, quorum of 2, fault tolerance 1"],
   ])("from %i to %i", (before, after, words) => {
     expect(arithmetic(before, after)).toBe(words);
     expect(tolerance(after)).toBe(Math.floor((after - 1) / 2));
@@ -182,14 +182,14 @@ describe("Numbers of servers", () => {
   const three = ensemble([server(1), server(2, { role: "leading" }), server(3)]);
 
   it("are said beside Remove and Wipe", () => {
-    expect(serverConsequence(action("server.remove"), three.servers["3"]!, three)).toBe("Leaves 2 servers, a quorum needs 2: can lose none; 3 could lose 1.");
-    expect(serverWords("server.remove", three.servers["2"]!, three).at(-1)).toContain("another leader is elected at once");
+    expect(serverConsequence(action("server.remove"), three.servers["3"]!, three)).toBe("Leaves 2 voters, quorum of 2, fault tolerance drops from 1 to 0.");
+    expect(serverWords("server.remove", three.servers["2"]!, three).at(-1)).toContain("a new leader is elected immediately");
     expect(serverWords("server.wipe", three.servers["3"]!, three)[0]).toContain("Wiping server 3 leaves 2 of 3 servers. There is still a quorum");
   });
 
   it("keep a server whose leaving would lose the quorum", () => {
     const two = ensemble([server(1), server(2, { role: "leading" }), server(3, { role: "down" })]);
-    expect(keptBecause(two.servers["1"]!, two)).toBe("Of the 2 that stay only 1 would serve, and 2 are needed.");
+    expect(keptBecause(two.servers["1"]!, two)).toBe("Only 1 of the 2 remaining voters would be serving, and 2 are needed.");
     expect(keptBecause(two.servers["3"]!, two)).toBe("");
     const one = ensemble([server(1, { role: "leading" })]);
     expect(keptBecause(one.servers["1"]!, one)).toContain("last voting server");

@@ -41,30 +41,30 @@ describe("who writes", () => {
     expect(text).toContain("7,2002 a second");
     expect(text).toMatch(/expired, \d/);
     expect(text).toContain("Session 0x8");
-    expect(text).not.toContain("not known who");
+    expect(text).not.toContain("session is unknown");
   });
 
   it("tells the life of one: where it wrote, and what went with it", async () => {
     const { text, office } = await drawn(LIVES, "worker-3");
-    expect(text).toContain("It lasted 59 min");
-    expect(text).toContain("Address of its client: 10.0.0.7:1.");
+    expect(text).toContain("Duration: 59 min");
+    expect(text).toContain("Client address: 10.0.0.7:1.");
     expect(text).toContain("/jobs 7,100 writes");
-    expect(text).toContain("Went with it /members/worker-3");
-    expect(text).toContain("wrote /jobs/9");
+    expect(text).toContain("Ephemeral znodes deleted /members/worker-3");
+    expect(text).toContain("updated /jobs/9");
     expect(office.asked.at(-1)!.query.get("session")).toBe("0x7");
   });
 
   it("says that nobody knows who wrote, where that is so", async () => {
     const { text } = await drawn({ ...LIVES, unknown: 8_000 });
-    expect(text).toContain("It is not known who made 8,000 of 9,000 writes");
-    expect(text).toContain("found them afterwards");
+    expect(text).toContain("The session is unknown for 8,000 of 9,000 writes");
+    expect(text).toContain("detected the changes later");
     // Nobody tells when sessions begin.
     expect((await drawn({ ...LIVES, unknown: 8_000, lives: LIVES.lives.slice(1) })).text).toContain("--learner");
   });
 
   it("never claims an end that nobody heard of", () => {
-    expect(stateWords({ id: "0x1" }, NOW)).toBe("not known");
-    expect(stateWords({ id: "0x1", exists: false }, NOW)).toBe("gone");
-    expect(stateWords({ id: "0x1", closed: NOW, cause: "ended", by: "ann" }, NOW)).toMatch(/^ended by ann, /);
+    expect(stateWords({ id: "0x1" }, NOW)).toBe("unknown");
+    expect(stateWords({ id: "0x1", exists: false }, NOW)).toBe("ended");
+    expect(stateWords({ id: "0x1", closed: NOW, cause: "ended", by: "ann" }, NOW)).toMatch(/^expired by ann, /);
   });
 });

@@ -71,8 +71,8 @@ describe("the list", () => {
     const rows = [...room.root.querySelectorAll(".ss-row")];
     expect(rows).toHaveLength(9);
     expect(rows[0]!.textContent).toContain("node-1");
-    expect(rows[0]!.querySelector(".ss-left")!.textContent).toContain("server’s own");
-    expect(rows[1]!.textContent).toContain("no connection");
+    expect(rows[0]!.querySelector(".ss-left")!.textContent).toContain("from leader");
+    expect(rows[1]!.textContent).toContain("disconnected");
     expect(room.text(".why")).toContain("9 sessions and 14 ephemeral znodes; 1 session has no connection");
     expect(room.text()).toContain("Zooscope’s own");
   });
@@ -91,7 +91,7 @@ describe("the list", () => {
     room.all = [session(0)];
     delete room.all[0]!.connected;
     await room.draw();
-    await room.press("No connection");
+    await room.press("Disconnected");
     expect(room.text(".ss-none")).toBe("Unknown: not every server lists its connections.");
     expect(room.text(".why")).toContain("At least 1 session");
   });
@@ -100,7 +100,7 @@ describe("the list", () => {
     const room = new Room(1);
     room.all = [session(0, { places: [{ group: "/team/locks", kind: "", path: "/team/locks/a", znodes: 3 }, { group: "/locks", kind: "lock", path: "/locks/b", znodes: 2 }], stands: 2 })];
     await room.draw();
-    expect([...room.root.querySelectorAll(".ss-place")].map((place) => place.textContent?.trim())).toEqual(["3 ephemerals in /team/locks", "waits in /locks, 2 times"]);
+    expect([...room.root.querySelectorAll(".ss-place")].map((place) => place.textContent?.trim())).toEqual(["3 ephemerals in /team/locks", "waiting for lock /locks (2 znodes)"]);
   });
 
   it("unfolds what a narrow table leaves out", async () => {
@@ -110,17 +110,17 @@ describe("the list", () => {
     const folds = room.root.querySelectorAll<HTMLElement>(".ss-fold");
     folds[0]!.click();
     await room.draw();
-    expect(room.text(".ss-full")).toContain("Address of its client: 10.0.0.7:50122. Last heard 2 s ago.");
+    expect(room.text(".ss-full")).toContain("Client address: 10.0.0.7:50122. Last seen 2 s ago.");
     folds[1]!.click();
     await room.draw();
-    expect(room.text(".ss-full")).toContain("Address of its client: not known.");
+    expect(room.text(".ss-full")).toContain("Client address: unknown.");
   });
 
   it("says what is not told, and what would have it told", async () => {
     const room = new Room(3, "bare");
     await room.draw();
     expect(room.text(".ss-missing")).toContain("admin.enableServer=true");
-    expect(room.text()).toContain("not known");
+    expect(room.text()).toContain("unknown");
   });
 
   it("asks for a window, sorted and filtered", async () => {
@@ -129,7 +129,7 @@ describe("the list", () => {
     expect(room.text(".ss-pages")).toContain("1–50 of 121");
     await room.press("Next");
     expect(room.text(".ss-pages")).toContain("51–100 of 121");
-    await room.press("Ephemerals");
+    await room.press("With ephemerals");
     expect(room.asked.at(-1)!.get("show")).toBe("owning");
     const column = [...room.root.querySelectorAll<HTMLButtonElement>("thead button")].find((one) => one.textContent?.includes("Expires"))!;
     column.click();
@@ -161,7 +161,7 @@ describe("the list", () => {
     const before = linesOf(value, []);
     const fewer = { ...sessionsOf(all.filter((_, n) => n !== 5), query), gone: { [all[5]!.id]: { id: all[5]!.id, at: NOW, cause: "ended" as const, by: "ann" } } };
     const after = linesOf(fewer, before);
-    expect(after[5]!.gone && goneWords(after[5]!.gone)).toBe("ended by ann");
+    expect(after[5]!.gone && goneWords(after[5]!.gone)).toBe("expired by ann");
     expect(after).toHaveLength(before.length);
     // Still there with the next frame, until the bridge speaks of it no more.
     expect(linesOf(fewer, after)[5]!.gone).not.toBeNull();
@@ -191,12 +191,12 @@ describe("the end of a session", () => {
       return { result: "ok", took: 17.4, owned: 2 };
     });
     await open(room);
-    expect(room.text(".dialog")).toContain("2 ephemeral znodes are deleted at once");
+    expect(room.text(".dialog")).toContain("2 ephemeral znodes will be deleted");
     expect(room.text(".dialog")).toContain("node-2 (c_0000000001) is next in line");
     await room.submit();
     expect(posted).toEqual([[`/api/sessions/${room.all[0]!.id}/expire`, { owned: 2, mark: "2a-0123456789ab" }]]);
     expect(room.view.znodes.dialog).toBeNull();
-    expect(room.toasts.shown[0]!.text).toBe("2 znodes were deleted, after 17 ms.");
+    expect(room.toasts.shown[0]!.text).toBe("2 znodes were deleted (17 ms).");
   });
 
   it("wants the end of the id for one with many znodes", async () => {
@@ -231,12 +231,12 @@ describe("the end of a session", () => {
 
   it("asks for the end of one that changes all the time only where somebody says so", async () => {
     const posted: unknown[] = [];
-    const changed = { problem: { code: "wrong-version", message: "It owns ephemeral znodes that were not there when you looked.", hint: "" } };
+    const changed = { problem: { code: "wrong-version", message: "It has created ephemeral znodes since the preview.", hint: "" } };
     const room = new Room(3, "", ({ verb, body }) => (verb !== "POST" ? undefined : (posted.push(body), posted.length < 2 ? [409, changed] : { result: "ok" })));
     await open(room);
     expect(room.root.querySelector(".dialog .tick")).toBeNull();
     await room.submit();
-    expect(room.text(".dialog .note")).toContain("were not there when you looked");
+    expect(room.text(".dialog .note")).toContain("created ephemeral znodes since the preview");
     room.root.querySelector<HTMLInputElement>(".dialog .tick input")!.click();
     await room.draw();
     await room.submit();
@@ -254,9 +254,9 @@ describe("the end of a session", () => {
   it("is offered in the inspector of a node to whoever may", () => {
     const room = new Room(3);
     render(nodePane(room.view, "node-1"), room.root);
-    expect(room.root.textContent).toContain("Overrules ZooKeeper");
+    expect(room.root.textContent).toContain("Bypasses the session timeout");
     render(nodePane({ ...room.view, may: new Set(["node.kill"]) }, "node-1"), room.root);
-    expect(room.root.textContent).not.toContain("Overrules ZooKeeper");
+    expect(room.root.textContent).not.toContain("Bypasses the session timeout");
   });
 });
 
@@ -264,7 +264,7 @@ describe("who watches what", () => {
   it("is asked only when somebody asks, and says what was not told", async () => {
     const room = new Room(8);
     await room.draw();
-    await room.press("Who watches what");
+    await room.press("Watches");
     expect(room.office.asked).toEqual([]);
     await room.press("List watches");
     expect(room.office.asked.map(({ address }) => address)).toEqual(["/api/watches"]);
@@ -279,7 +279,7 @@ describe("who watches what", () => {
     const room = new Room(3);
     room.view = { ...room.view, may: new Set() };
     await room.draw();
-    expect(room.text()).not.toContain("Who watches what");
+    expect(room.text('[aria-label="View"]')).not.toContain("Watches");
   });
 });
 

@@ -47,7 +47,7 @@ async def test_a_server_is_added_told_of_and_removed(demo: Command, operator: Pe
         await page.until("three serve", lambda: three_serve(page))
         status, answer = await post(operator, "/api/servers", {})
         assert status == 201, answer
-        assert answer["id"] == "4" and answer["message"] == "4 servers, a quorum needs 3: can lose 1, as 3 could"
+        assert answer["id"] == "4" and answer["message"] == "4 voters, quorum of 3, fault tolerance stays at 1"
         began = time.monotonic()
         assert members(demo) == {"1", "2", "3", "4"}
         await page.until("it is a member", lambda: shown(page).get("4", {}).get("role") == "following", 5)
