@@ -53,6 +53,7 @@ nav:
       - operations/high-availability.md
       - operations/capacity.md
       - operations/overhead.md
+      - operations/troubleshooting.md
   - Teaching:
       - teaching/lesson.md
       - teaching/scenarios.md

@@ -170,7 +170,7 @@ async def test_what_was_agreed_to_is_what_is_done(monkeypatch: pytest.MonkeyPatc
     for now, words in ((newer, "created ephemeral znodes since the preview"), (leads, "leader roles have changed")):
         bench.cluster_state.mark = now
         problem = await bench.refused(A, owned=2, mark=seen)
-        assert problem.code == "wrong-version" and words in problem.message and "Nothing was done" in problem.message
+        assert problem.code == "wrong-version" and words in problem.message and "was not expired" in problem.message
     assert bench.tried == [] and bench.notes == []
     bench.cluster_state.mark = mark([4], [])  # the newest has gone since: less goes than was agreed to
     assert (await bench.expire(A, owned=2, mark=seen)).owned == 2
@@ -188,7 +188,7 @@ async def test_what_it_has_just_made_counts(monkeypatch: pytest.MonkeyPatch) -> 
 
     bench.came = breaks
     problem = await bench.refused(A)
-    assert problem.code == "invalid-state" and "nothing was done" in problem.message and bench.tried == []
+    assert problem.code == "invalid-state" and "was not expired" in problem.message and bench.tried == []
 
 
 async def test_where_something_is_hidden_no_session_is_ended(monkeypatch: pytest.MonkeyPatch) -> None:

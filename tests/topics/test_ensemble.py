@@ -67,7 +67,7 @@ def test_of_servers_that_never_answered_nothing_is_claimed() -> None:
     world.wait(10_000)
     ensemble = world.ensemble
     assert not ensemble.answered
-    assert ensemble.quorum.words == "is not known, because no server has answered yet"
+    assert ensemble.quorum.words == "is not known, because no server has responded yet"
     assert world.value("status").state == "connecting"
     assert (world.timeline.moments, world.timeline.spans) == ({}, {})
     world.probe(s1="leader")

@@ -70,7 +70,7 @@ def test_a_server_of_a_lab_that_is_started_and_joins_is_one_chapter() -> None:
     world.say("server-4", "shaped", action="left")
     world.say("server-4", "exited", code=143)
     probe(world, **THREE)
-    assert world.last.startswith("Server 4 was stopped (1). Server 4 left the ensemble: 3 servers")
+    assert world.last.startswith("Server 4 was stopped (1). Server 4 left the ensemble: 3 voters")
     assert world.ensemble.processes == {} and world.value("lab").faults == {}
 
 

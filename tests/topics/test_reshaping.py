@@ -142,8 +142,8 @@ def test_who_counts_for_the_new_quorum() -> None:
     found = preview(change(THREE, Reconfigure(add=[spec(4)])), UP, {"4": IN_SYNC})
     assert found.refused is None and found.quorum_after.words == "needs 3 of 4, can lose 1"
     assert found.quorum_before.words == "needs 2 of 3, can lose 1"
-    assert found.answers["4"].words == "is a follower, in sync" and found.answers["2"].words == "leads"
-    assert "no more than 3 could" in found.notes[0]
+    assert found.answers["4"].words == "is a follower, in sync" and found.answers["2"].words == "is the leader"
+    assert "no more failures than 3" in found.notes[0]
 
 
 @pytest.mark.parametrize(

@@ -263,7 +263,7 @@ def test_servers_that_only_answer_late_have_lost_no_quorum(modes: dict[str, str]
     world.session("stale")
     world.seconds(4, **modes)
     assert not world.ensemble.quorum.held and world.ensemble.quorum.unsure
-    assert f"of {3 - len(modes)} servers it is not known" in world.ensemble.quorum.words
+    assert f"confirmed and {3 - len(modes)} servers unreachable" in world.ensemble.quorum.words
     assert world.value("status").state == "stale"
     world.session("live")
     world.seconds(1, **UP)

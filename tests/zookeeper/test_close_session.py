@@ -95,7 +95,7 @@ async def test_a_session_is_closed_once_it_is_granted() -> None:
 
 
 @pytest.mark.parametrize(
-    ("session", "lasts", "why"), [(77, 0, "already ended"), (0, 0, "already ended"), (78, 6_000, "another session")]
+    ("session", "lasts", "why"), [(77, 0, "already ended"), (0, 0, "already ended"), (78, 6_000, "a different session")]
 )
 async def test_what_was_not_asked_for_is_left_alone(session: int, lasts: int, why: str) -> None:
     server = Server(session, lasts)
@@ -119,7 +119,7 @@ async def test_without_a_note_nothing_is_closed() -> None:
 
 async def test_an_end_that_is_not_acknowledged_is_unsure(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(close_session, "CLOSE", 0.2)
-    with pytest.raises(Unsure, match="did not confirm"):
+    with pytest.raises(Unsure, match="did not acknowledge"):
         await ended(Server(77, 6_000, "hang"))
     with pytest.raises(Unsure, match="lost before"):
         await ended(Server(77, 6_000, "drop"))
@@ -135,7 +135,7 @@ async def test_a_server_that_hangs_or_lies_is_no_server(monkeypatch: pytest.Monk
     for handler in (silent, saying(b"<html>no</html>"), saying(b"")):
         with pytest.raises(NotEnded):
             await ended(handler)
-    with pytest.raises(NotEnded, match="cannot be reached"):
+    with pytest.raises(NotEnded, match="unreachable"):
         await end(77, "127.0.0.1", 1, 6_000, lambda: 0.0, allow)
 
 
