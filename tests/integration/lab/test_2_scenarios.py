@@ -360,14 +360,14 @@ async def test_only_one_runs_and_none_while_something_is_broken(demo: Command, p
         assert (await player.play("chain", tell)).state == "cancelled"
         await asyncio.gather(*running)
         assert [refusal.problem.code for refusal in refusals] == ["invalid-state"]
-        assert "The scenario 'Watch your predecessor' is running." in str(refusals[0])
+        assert "The scenario 'Joining the election' is running." in str(refusals[0])
     lab = LabClient(description.read(demo.path).endpoint)
     node = next(name for name in demo.running() if name.startswith("node-"))
     await lab.signal(node, "STOP")
     try:
         async with asyncio.timeout(10 * SCALE):
             await player.known(lambda value: bool(value.available["kinds"].blocked_reason))
-        with pytest.raises(CannotPlay, match=f"node.pause of {node}"):
+        with pytest.raises(CannotPlay, match=f"active faults on {node}"):
             await player.play("kinds", lambda play: None)
     finally:
         await lab.signal(node, "CONT")

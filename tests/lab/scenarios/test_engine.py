@@ -299,7 +299,7 @@ async def test_refusals_say_why() -> None:
         ({"down": {"1"}}, "Server 1 is not serving requests"),
         ({"nodes": 1}, "1 node is alive"),
         ({"state": "stale"}, "not connected to the ensemble"),
-        ({"faults": {"f": Fault("f", "link.cut", "node-1", 0.0, "link.heal")}}, "link.cut of node-1"),
+        ({"faults": {"f": Fault("f", "link.cut", "node-1", 0.0, "link.heal")}}, "active faults on node-1"),
         ({"workload": "finishing"}, "workload is running"),
         ({"servers": set()}, "The state of the servers is not known"),
     ):

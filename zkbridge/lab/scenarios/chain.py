@@ -97,7 +97,7 @@ async def _watches(world: World) -> dict[str, set[str]]:
 
 SCENARIO = Scenario(
     "chain",
-    "Watch your predecessor",
+    "Joining the election",
     "Three nodes join the election, one at a time. Which znode does each one watch? The servers' own watch lists "
     "confirm the answer.",
     play,

@@ -45,8 +45,8 @@ def broken(world: World) -> str:
     """What must be repaired before a run, in words; '' if there is nothing."""
     faults = world.lab().faults.values()
     if faults:
-        names = " and ".join(f"{fault.kind} of {fault.subject}" for fault in list(faults)[:2])
-        return f"The lab has active faults ({names}). Heal everything first."
+        names = ", ".join(sorted({fault.subject for fault in faults})[:3])
+        return f"The lab has active faults on {names}. Heal everything first."
     if world.workload().state in ("creating", "finishing"):
         return "A workload is running. Wait for it to finish, or stop it."
     ensemble = world.ensemble()
