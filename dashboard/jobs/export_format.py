@@ -72,6 +72,7 @@ class Line(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_field
     base64: bytes | None = None
     locked: bool = False
     unlisted: int = 0
+    sequence_counter: int = 0
 
 
 class End(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True):
@@ -205,6 +206,7 @@ class Reader:
             found.locked,
             found.owner,
             unlisted=found.unlisted,
+            sequence_counter=found.sequence_counter,
             untold="null" if vague else "",
         )
 
@@ -238,7 +240,8 @@ def line(item: Item) -> Line:
         text = readable(item.data)
         blob = item.data if text is None else None
     acl = NO_ACL if item.acl is None else msgspec.Raw(_encoder.encode(item.acl))
-    return Line(item.path, item.kind, item.ttl, item.owner, acl, text, blob, item.locked, item.unlisted)
+    counter = item.sequence_counter if item.is_drained else 0  # Otherwise the names of the children are checked.
+    return Line(item.path, item.kind, item.ttl, item.owner, acl, text, blob, item.locked, item.unlisted, counter)
 
 
 def readable(data: bytes) -> str | None:

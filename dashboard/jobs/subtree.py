@@ -31,7 +31,9 @@ class Item(msgspec.Struct, frozen=True, gc=False):
     unlisted: int = 0
     untold: Literal["", "null", "all"] = ""
     sequence_counter: int = 0
-    """The number of its next sequential child. Exports and the history do not have it, and give 0."""
+    """The number of its next sequential child. For exports and the history, this is a lower bound."""
+    is_drained: bool = False
+    """Whether it has had children, but has none now."""
     unseen: Unseen = ""
     """Why a znode from the history is ``locked``."""
 
@@ -51,6 +53,7 @@ def of(entry: Entry, top: str, *, masks: bool = False) -> Item:
         int(entry.mzxid, 16),
         entry.unlisted,
         sequence_counter=entry.sequence_counter,
+        is_drained=entry.sequence_counter > 0 and not entry.children,
         unseen=entry.unseen,
     )
 

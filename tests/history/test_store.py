@@ -338,3 +338,11 @@ def test_builtin_znodes_are_not_listed_as_changes_in_1970(store: Store) -> None:
     store.listed(Listed({path: pack(znode) for path, znode in znodes.items()}))
     store.compare(Compare(1, NOW + 1))
     assert [(change.name, change.ms) for change in store.read(Read("/", below=True)).rows] == [("app", NOW)]
+
+
+def test_past_subtree_has_the_sequence_counter_of_a_drained_queue(store: Store) -> None:
+    child = "/q/e-0000000049"
+    rows = [row(1, "created", "/q"), row(2, "created", child), row(3, "deleted", child)]
+    store.add([*rows, row(4, "created", "/q/config"), row(9, "created", "/q/e-0000000050")], NOW)
+    znodes = store.read_subtree(ReadSubtree("/q", (5, 0))).znodes
+    assert {znode.path: znode.sequence_counter for znode in znodes} == {"/q": 50, "/q/config": 0}

@@ -71,3 +71,9 @@ async def test_list_is_bounded_and_starts_with_broken_order() -> None:
     outcome = await copying(add_queue(forest, "/a/z", [7], 8), dry=True).run()
     assert len(resets(outcome)) == MAX_LISTED and resets(outcome)[0][0] == "/copy/z"
     assert outcome.report["counter_reset_count"] == 31 and "and 28 more" in outcome.words
+
+
+async def test_import_warns_about_a_drained_queue() -> None:
+    forest = add_queue(Forest(), "/a/q", (), 9)
+    outcome = await importing(forest, await exported(forest, "/a"), "/copy").run()
+    assert resets(outcome) == [("/copy/q", 0, 8, False)]

@@ -177,6 +177,7 @@ class HistoryCommand:
             data=None if locked else data,
             acl=None if locked else acl,
             locked=locked,
+            sequence_counter=0 if locked else znode.sequence_counter,
             unseen=unseen,
         )
 

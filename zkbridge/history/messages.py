@@ -346,6 +346,8 @@ class PastZnode(msgspec.Struct, frozen=True, gc=False):
     version: int
     data: bytes | None
     missing: MissingValue
+    sequence_counter: int = 0
+    """One more than the highest number of a recorded sequential child. Only set by `ReadSubtree`."""
 
 
 class PastSubtree(msgspec.Struct, frozen=True, tag=True):

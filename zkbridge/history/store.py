@@ -373,6 +373,14 @@ SELECT replace(path(parent, name), '/', chr(1)) AS path, * EXCLUDE (parent, name
 """
 """The znodes that existed then, each with the place of its last write. Parents come first: no path has U+0001."""
 
+_SEQUENCE_COUNTERS = """
+SELECT parent, max(try_cast(right(name, 10) AS BIGINT)) + 1 FROM changes
+WHERE above IN (SELECT key(path) FROM (SELECT unnest(?::VARCHAR[]) AS path)) AND zxid <= ? AND kind = 'created'
+    AND regexp_matches(name, '[0-9]{10}$')
+GROUP BY parent
+"""
+"""A lower bound for the sequence counters of some parents, from all their recorded children, deleted ones included."""
+
 _OTHERS = """
 CREATE OR REPLACE TEMP TABLE others AS
 SELECT replace(path(parent, name), '/', chr(1)) AS path, above, {states} FROM (
@@ -770,7 +778,10 @@ class Store:
                 page_bytes += len(znode.data or b"")
                 if page_bytes >= PAGE_DATA_BYTES:
                     break
-            closed = self._closed({znode.path for znode in znodes})
+            paths = [znode.path for znode in znodes]
+            counters = dict(self._database.execute(_SEQUENCE_COUNTERS, [paths, before[0]]).fetchall())
+            znodes = [msgspec.structs.replace(znode, sequence_counter=counters.get(znode.path, 0)) for znode in znodes]
+            closed = self._closed(set(paths))
             return PastSubtree(znodes, before, more or len(znodes) < len(found), closed)
 
     def read_directory(self, wanted: ReadDirectory) -> PastDirectory:
