@@ -49,6 +49,21 @@ def test_a_tree_that_was_read_again_is_shown_as_it_is_now_whatever_the_log_left_
     assert world.value("status").rates == rate, "nobody knows in which second it changed"
 
 
+def test_summary_labels_counts_as_incomplete_after_a_bulk_load() -> None:
+    world = World(lab=False)
+    world.wait(60_000)
+    for number in range(20):
+        world.put(f"/bulk/{number}")
+    world.wait(10_000)
+    assert "incomplete" not in repr(world.value("story"))
+    world.tell([Entry("gap", "/", world.now, lost=10_000, held=True)])
+    world.wait(1_000)
+    story = world.value("story")
+    text = "".join(part.text for part in story.chapters[story.order[-1]].parts)
+    assert "created" in text
+    assert text.endswith(". These counts are incomplete: too many znodes changed at once.")
+
+
 def test_only_what_is_touched_gets_a_new_stamp() -> None:
     world = World(lab=False)
     world.put("/a/b/c")

@@ -214,6 +214,7 @@ class Storyteller:
         self._drafts = [self._first]
         self._of: dict[int, Draft] = {}
         self._settled = False
+        self._skipped_range: tuple[Ms, Ms] = (0.0, 0.0)
         self._played: deque[tuple[Ms, str]] = deque([(0, "")], maxlen=20)
         """The states of scenarios, and since when. While one is running or putting everything back, events begin no
         chapter: the results of its steps are the chapters."""
@@ -275,6 +276,16 @@ class Storyteller:
         ident = f"{play.run}-{len(results)}"
         if self._drafts[-1].id != ident:
             self._drafts.append(Draft(ident, "scenario", play.started_at, now, step))
+
+    def note_skipped_changes(self, since: Ms, until: Ms) -> None:
+        """Record that the mirror reread the tree instead of reporting each change in this time range."""
+        self._skipped_range = since, until
+        for draft in filter(self._has_skipped_changes, self._drafts):
+            draft.over = False
+
+    def _has_skipped_changes(self, draft: Draft) -> bool:
+        since, until = self._skipped_range
+        return draft.about == "znodes" and draft.latest >= since - SETTLE and draft.at <= until + SETTLE
 
     def refresh(self, now: Ms) -> None:
         """Take in what is new, and tell again what is not over. To be called a few times a second."""
@@ -410,6 +421,8 @@ class Storyteller:
             awaited = self._tell_opening(told, draft)
         else:
             self._tell_events(told, draft)
+            if self._has_skipped_changes(draft):
+                told.text(" These counts are incomplete: too many znodes changed at once.")
             self._add_failover_timing(told, draft)
             if draft is self._outage():
                 self._tell_outage(told, draft)
