@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import time
+
 import pytest
 
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import Hidden
-from zkbridge.model.visibility import Access, Visibility
+from zkbridge.model.visibility import Access, Visibility, with_ancestors
 from zkbridge.model.znode import Znode
 
 
@@ -38,3 +40,10 @@ def test_protection_outlives_the_znode(visibility: Visibility) -> None:
     assert visibility.access("/reused", 10, protected_until) is Access.PROTECTED
     assert visibility.access("/reused/child", 10, protected_until) is Access.UNLISTED
     assert visibility.access("/reused/child", 21, protected_until) is Access.READABLE
+
+
+def test_with_ancestors_visits_a_deep_chain_once() -> None:
+    chain = ["/d" * depth for depth in range(3_000, 0, -1)]
+    started = time.thread_time()
+    assert with_ancestors(chain[::2]) == {"/", *chain}
+    assert time.thread_time() - started < 0.3

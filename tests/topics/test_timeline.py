@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import time
+
 from tests.topics.test_story import kill, kill_leader
 from tests.topics.world import World
-from zkbridge.events.timeline import ENSEMBLE
+from zkbridge.events import types as ev
+from zkbridge.events.timeline import ENSEMBLE, Spans
 from zkbridge.model.observations import SessionFacts
 from zkbridge.protocol.events import Moment
 
@@ -151,3 +154,16 @@ def test_a_server_that_left_the_ensemble_is_not_missed_there() -> None:
     world.say("server-4", "spawned", pid=45)
     world.say("server-4", "exited", pid=45, signal=9)
     assert None not in down(), "its process ended after it had left"
+
+
+def test_cost_of_an_event_does_not_grow_with_the_number_of_held_locks() -> None:
+    spans = Spans()
+    started = time.thread_time()
+    for number in range(5_000):
+        spans.take(ev.MemberJoined(1.0, who="0x1", group=f"/locks/{number}"))
+        spans.take(ev.LeaderElected(1.0, who="0x1", group=f"/locks/{number}"))
+    for number in range(4_000):
+        spans.take(ev.EphemeralDeleted(2.0, who="0x1", group=f"/locks/{number}"))
+    assert time.thread_time() - started < 1.0
+    assert [span.end for span in spans.of("/locks/3999")] == [2.0, 2.0]
+    assert [span.end for span in spans.of("/locks/4000")] == [None, None]

@@ -20,7 +20,7 @@ from zkbridge.history.messages import Logged, Row, Written
 from zkbridge.history.recorder import Recorder
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.observations import hexadecimal
-from zkbridge.model.visibility import ANY_ZXID, CURRENT_ZXID, Access, Visibility, ancestors
+from zkbridge.model.visibility import ANY_ZXID, CURRENT_ZXID, Access, Visibility, ancestors, with_ancestors
 from zkbridge.model.znode import czxid_of, join
 from zkbridge.protocol.base import Hex, Path
 
@@ -171,7 +171,7 @@ class VisibleHistory:
         return replace(result, sessions=[past for past in sessions if text in f"{past.name} {past.client}".lower()])
 
     async def _filter_for(self, paths: Iterable[Path], sessions: Iterable[int] = ()) -> _Filter:
-        lineage = {step for path in set(paths) for step in (path, *ancestors(path))}
+        lineage = with_ancestors(paths)
         named = set(sessions) - {0}
         parents = {ancestor for path in lineage for ancestor in islice(ancestors(path), 1) if ancestor in self._tree}
         owners = self._tree.owners

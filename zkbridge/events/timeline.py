@@ -34,7 +34,9 @@ class Spans:
     """A fold over events: what goes on, by (lane, kind, group or server), and what has ended."""
 
     def __init__(self) -> None:
-        self.open: dict[tuple[str, SpanKind, str], Span] = {}
+        # A cluster can have thousands of locks, and the log is replayed for each value, so no event may scan them all.
+        self._open: dict[tuple[str, SpanKind], dict[str, Span]] = {}
+        self._leader_lanes: dict[Path, str] = {}
         self.ended = deque[tuple[str, Span]]()
         self.since: Ms = 0
         """Of the time before this, not all of them are kept."""
@@ -43,7 +45,10 @@ class Spans:
 
     def copy(self) -> Spans:
         copied = Spans()
-        copied.open, copied.ended, copied.since = dict(self.open), self.ended.copy(), self.since
+        copied._open = {key: dict(spans) for key, spans in self._open.items()}
+        copied._leader_lanes = dict(self._leader_lanes)
+        copied.ended = self.ended.copy()
+        copied.since = self.since
         copied._reshaped = self._reshaped
         return copied
 
@@ -54,13 +59,13 @@ class Spans:
 
     def leave(self, servers: Collection[str]) -> None:
         """The ensemble lacks none but these. A server can also end after it has left."""
-        for _, kind, who in list(self.open):
-            if kind == "down" and server_of(who) not in servers:
+        for who in list(self._open.get((ENSEMBLE, "down"), ())):
+            if server_of(who) not in servers:
                 self._end(Event(self._reshaped), ENSEMBLE, "down", more=who)
 
     def of(self, group: Path) -> list[Span]:
         """All but those of members of other groups."""
-        every = [*((more, span) for (_, _, more), span in self.open.items()), *self.ended]
+        every = [*(entry for spans in self._open.values() for entry in spans.items()), *self.ended]
         return [span for more, span in every if more == group or not more.startswith("/")]
 
     def take(self, event: Event) -> None:
@@ -80,7 +85,7 @@ class Spans:
             elif isinstance(event, (ev.ServerLeading, ev.ServerFollowing, ev.ServerServing, ev.ServerLooking)):
                 self._end(event, ENSEMBLE, "down", more=who)
         elif isinstance(event, (ev.ProcessKilled, ev.ProcessExited)):
-            alive = any(lane == who and what == "alive" for lane, what, _ in self.open)
+            alive = (who, "alive") in self._open
             self._end(event, who, "alive", "paused", "leading")
             if alive and not (isinstance(event.cause, ev.ProcessStopping)):
                 self._begin(event, who, "silent")
@@ -94,22 +99,27 @@ class Spans:
             self._end(event, who, "alive", "leading", more=group)
         elif isinstance(event, (ev.LeaderElected, ev.LeaderLost, ev.GroupRemoved)):
             leads = who if isinstance(event, ev.LeaderElected) else ""
-            for lane in [
-                lane for lane, what, more in self.open if (what, more) == ("leading", group) and lane != leads
-            ]:
-                self._end(event, lane, "leading", more=group)
+            if (previous := self._leader_lanes.get(group, leads)) != leads:
+                self._end(event, previous, "leading", more=group)
             if leads:
                 self._begin(event, who, "leading", group)
+                self._leader_lanes[group] = who
 
     def _begin(self, event: Event, lane: str, kind: SpanKind, more: str = "") -> None:
-        self.open.setdefault((lane, kind, more), Span(f"s{event.id}{kind}", lane, event.at, kind))
+        self._open.setdefault((lane, kind), {}).setdefault(more, Span(f"s{event.id}{kind}", lane, event.at, kind))
 
     def _end(self, event: Event, lane: str, *kinds: SpanKind, more: str = "") -> None:
-        for key in [key for key in self.open if key[0] == lane and key[1] in kinds and more in ("", key[2])]:
-            span = self.open.pop(key)
-            self.ended.append((key[2], msgspec.structs.replace(span, end=max(event.at, span.start))))
-            if len(self.ended) > MOST_SPANS:
-                self.since = self.ended.popleft()[1].end or 0
+        for kind in kinds:
+            spans = self._open.get((lane, kind), {})
+            for key in spans.keys() & {more} if more else list(spans):
+                span = spans.pop(key)
+                if kind == "leading":
+                    self._leader_lanes.pop(key, None)
+                self.ended.append((key, msgspec.structs.replace(span, end=max(event.at, span.start))))
+                if len(self.ended) > MOST_SPANS:
+                    self.since = self.ended.popleft()[1].end or 0
+            if not spans:
+                self._open.pop((lane, kind), None)
 
 
 class Lanes:

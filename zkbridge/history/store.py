@@ -54,7 +54,7 @@ from zkbridge.history.messages import (
 from zkbridge.history.moments import Moments
 from zkbridge.history.purge import open_purged
 from zkbridge.history.values import HAS_DIGEST, MAX_INLINE_BYTES, VALUES_FILE, ValueStore
-from zkbridge.model.visibility import ancestors
+from zkbridge.model.visibility import with_ancestors
 from zkbridge.model.znode import join, kind_shown, name_of, owner_of, parent_of, unpack
 from zkbridge.monitoring.plot_files import Folder, UnusableFolder
 from zkbridge.protocol.editing import OPEN
@@ -906,7 +906,7 @@ class Store:
             if query.sessions:
                 statement = _EPHEMERALS.format(sessions=", ".join(f"{session:d}" for session in query.sessions))
                 ephemerals = self._database.execute(statement, {"own_name": OWN}).fetchall()
-            lineage = {step for _, path, _ in ephemerals for step in (path, *ancestors(path))}
+            lineage = with_ancestors(path for _, path, _ in ephemerals)
             return Protection(self._closed({*query.paths, *lineage}), ephemerals)
 
     def _closed(self, paths: set[str]) -> dict[str, int]:

@@ -13,7 +13,7 @@ from itertools import islice
 from zkbridge.mirror.batch import Batch
 from zkbridge.mirror.tree import Difference, Tree
 from zkbridge.mirror.walk import PER_NAME
-from zkbridge.model.visibility import ancestors
+from zkbridge.model.visibility import with_ancestors
 from zkbridge.model.znode import Znode, join, parent_of
 from zkbridge.protocol.base import Ms
 
@@ -69,7 +69,7 @@ class SelfCheck:
         for path in self._asked:
             (lists if self._is_listed_sooner(path) else paths).append(path)
         # The ACL of any ancestor can conceal a name, and an ancestor may be missing from the tree for that reason.
-        paths += sorted({ancestor for path in self._asked for ancestor in ancestors(path)} - self._asked.keys())
+        paths += sorted(with_ancestors(self._asked) - self._asked.keys())
         if due:
             step = list(islice(self._round, STEP))
             if not step:

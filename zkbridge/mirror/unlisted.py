@@ -17,7 +17,7 @@ from zkbridge.mirror.tree import Difference, Tree
 from zkbridge.model.hidden import NOTHING
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.transactions import Write
-from zkbridge.model.visibility import CURRENT_ZXID, Visibility, ancestors
+from zkbridge.model.visibility import CURRENT_ZXID, Visibility, ancestors, with_ancestors
 from zkbridge.model.znode import join, parent_of
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.editing import Ace
@@ -66,7 +66,7 @@ class UnlistedNames:
     @contextmanager
     def requesting(self, paths: Iterable[Path]) -> Iterator[None]:
         """Admit znodes that a user asked for by path, even if their parent is unreadable."""
-        missing = Counter({step for path in paths if path not in self._tree for step in (path, *ancestors(path))})
+        missing = Counter(with_ancestors(path for path in paths if path not in self._tree))
         self._requested += missing
         try:
             yield

@@ -133,3 +133,13 @@ def ancestors(path: Path) -> Iterator[Path]:
     while path != "/":
         path = parent_of(path)
         yield path
+
+
+def with_ancestors(paths: Iterable[Path]) -> set[Path]:
+    """Return ``paths`` and all their ancestors. Shared ancestors are visited once, so deep trees stay cheap."""
+    result: set[Path] = set()
+    for path in paths:
+        while path not in result:
+            result.add(path)
+            path = parent_of(path) if path != "/" else path
+    return result

@@ -37,7 +37,7 @@ from zkbridge.model.observations import (
 from zkbridge.model.process_log import Record, is_node
 from zkbridge.model.seen_clients import SeenClient
 from zkbridge.model.transactions import Missed, Transaction
-from zkbridge.model.visibility import Visibility, ancestors
+from zkbridge.model.visibility import Visibility, with_ancestors
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol.alert_rules import DEFAULTS, Rule
 from zkbridge.protocol.alerts import Alert, Delivery, Sender
@@ -169,7 +169,7 @@ class ClusterState:
         """Forget everything that was derived from znodes that have become unreadable."""
         protected_until = revocation.protected_until
         is_allowed = partial(self._visibility.allows, protected_until=protected_until)
-        lineage = {step for path in revocation.protected for step in (path, *ancestors(path))}
+        lineage = with_ancestors(revocation.protected)
 
         def is_unaffected(group: Path) -> bool:
             return group not in lineage and is_allowed(Sources.of([group]))
