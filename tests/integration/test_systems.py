@@ -214,17 +214,15 @@ async def test_compression_bombs_do_not_stall_the_bridge(stack: Stack, people: l
 async def test_status_follows_the_acl_of_kafka_topics(stack: Stack, people: list[KazooClient]) -> None:
     client, _ = people
     client.add_auth("digest", BOB)
-    client.create("/acl/brokers/topics", acl=LOCKED, makepath=True)
-    for path in ("/acl", "/acl/brokers"):
-        client.set_acls(path, OPEN_ACL_UNSAFE)
     client.create("/acl/brokers/ids/1", b"{}", ephemeral=True, makepath=True)
+    client.create("/acl/brokers/topics", acl=LOCKED)
     client.create("/acl/controller", b"{}", ephemeral=True)
 
     async with Page(stack, "groups", "children?path=/acl/brokers") as page:
 
         def has_state(state: str) -> bool:
             group = page.values.get("groups", {}).get("groups", {}).get("/acl", {})
-            return bool(group.get("leader")) and group.get("state", "ok") == state
+            return bool(group.get("leader")) and group.get("state", "unknown") == state
 
         await page.until("the status is incomplete", lambda: has_state("unknown"))
         client.set_acls("/acl/brokers/topics", OPEN_ACL_UNSAFE)

@@ -8,6 +8,7 @@ import msgspec
 import pytest
 
 from tests.topics.world import World
+from zkbridge.events import story
 from zkbridge.mirror.change_log import Entry
 from zkbridge.model.observations import SessionFacts, hexadecimal, signed
 from zkbridge.model.text import clean, count, duration, ordinal, short_name
@@ -58,8 +59,8 @@ def test_summary_labels_counts_as_incomplete_after_a_bulk_load() -> None:
     assert "incomplete" not in repr(world.value("story"))
     world.tell([Entry("gap", "/", world.now, lost=10_000, held=True)])
     world.wait(1_000)
-    story = world.value("story")
-    text = "".join(part.text for part in story.chapters[story.order[-1]].parts)
+    summary = world.value("story")
+    text = "".join(part.text for part in summary.chapters[summary.order[-1]].parts)
     assert "created" in text
     assert text.endswith(". These counts are incomplete: too many znodes changed at once.")
 
@@ -295,3 +296,13 @@ def test_precise_diagnosis_is_not_replaced_by_failed_probes() -> None:
     world.cluster_state.on_session(SessionFacts("stale", world.now, 1, problem=expired), world.now)
     world.probe(s1="", s2="", s3="")
     assert world.wait(10_000).value("status").problem == expired
+
+
+def test_burst_of_locks_renders_only_the_chapters_that_are_kept(monkeypatch: pytest.MonkeyPatch) -> None:
+    world = World(lab=False)
+    world.wait(60_000)
+    rendered = set()
+    monkeypatch.setattr(story.Storyteller, "_tell", lambda self, draft, now: rendered.add(draft.id))
+    world.tell([world.put(f"/locks/{number}/lock-0000000001", owner=0x77, tell=False) for number in range(300)])
+    world.wait(1_000)
+    assert 0 < len(rendered) <= story.MOST + 1

@@ -297,6 +297,8 @@ class Storyteller:
                 waiting.append(event)
             elif not event.found or isinstance(event, (ev.EphemeralDeleted, ev.SessionEnded)):
                 self._place(event)
+                # A burst can start thousands of chapters. Each would be searched for every later event, and rendered.
+                del self._drafts[: -MOST - 1]
         log.new = waiting
         self._settle(now)
         if self._renamed != self._chronicle.names.changes:
