@@ -87,10 +87,14 @@ async def connected(config: str, *handlers: Handler) -> AsyncIterator[Rig]:
     async with contextlib.AsyncExitStack() as stack:
         rig = Rig(config, [await stack.enter_async_context(serving(handler)) for handler in handlers])
         stack.callback(asyncio.create_task(rig.session.run()).cancel)
-        async with asyncio.timeout(10):
-            while not rig.session.connected:  # noqa: ASYNC110
-                await asyncio.sleep(0.005)
+        await until_connected(rig.session)
         yield rig
+
+
+async def until_connected(session: Session) -> None:
+    async with asyncio.timeout(10):
+        while not session.connected:  # noqa: ASYNC110
+            await asyncio.sleep(0.005)
 
 
 @pytest.mark.parametrize("server_id", [3, 200])
@@ -171,6 +175,17 @@ async def test_session_does_not_move_to_an_unverified_server_with_other_znodes()
         assert not await session.step()
         assert session.problem is not None
         assert (session.problem.code, session.id) == ("separate-installations", 0)
+
+
+async def test_every_start_selects_the_first_installation_of_the_connect_string() -> None:
+    async with contextlib.AsyncExitStack() as stack:
+        ports = [await stack.enter_async_context(serving(Installation().server(1))) for _ in range(5)]
+        for _ in range(5):
+            rig = Rig("", ports)
+            rig.session.hosts = Hosts(tuple((HOST, port) for port in ports))
+            stack.callback(asyncio.create_task(rig.session.run()).cancel)
+            await until_connected(rig.session)
+            assert rig.session.server == f"{HOST}:{ports[0]}"
 
 
 async def test_failed_identification_is_retried_with_backoff() -> None:

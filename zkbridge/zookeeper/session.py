@@ -293,8 +293,10 @@ class Session:
             return [(host, str(entry[4][0]), port) for entry in found]
 
         lists = await asyncio.gather(*(resolve(host, port) for host, port in self.hosts.servers))
-        addresses = [address for found in lists for address in found]
-        random.shuffle(addresses)
+        addresses = [address for found in lists for address in sorted(found)]
+        # The first connection selects the installation. A random one would mix several in the history across restarts.
+        if self.epoch or self.admits is None:
+            random.shuffle(addresses)
         addresses.sort(key=lambda address: address[1:] == self._last_address)
         return addresses
 
