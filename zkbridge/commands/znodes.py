@@ -62,6 +62,7 @@ class Znodes:
     def __init__(self, asker: CommandClient, hidden: Hidden = NOTHING, *, allow_changes: bool = False) -> None:
         self._allow_changes = allow_changes
         self._skips_acls_by_epoch: dict[int, bool] = {}
+        self._skip_acl_lock = asyncio.Lock()
         self._asker, self._hidden = asker, hidden
         self._ephemeral_lock = asyncio.Lock()
         hosts = asker.session.hosts
@@ -244,8 +245,10 @@ class Znodes:
         epoch = self._asker.session.epoch
         if self._allow_changes and epoch not in self._skips_acls_by_epoch:
             try:
-                async with asyncio.timeout(PREPARE):
-                    await self._asker.change(probe)
+                # Any viewer can trigger the probe, so concurrent reads share one.
+                async with asyncio.timeout(PREPARE), self._skip_acl_lock:
+                    if epoch not in self._skips_acls_by_epoch:
+                        await self._asker.change(probe)
             except ZooKeeperError as error:
                 if error.code in (NO_AUTH, errors.BAD_VERSION):
                     self._skips_acls_by_epoch = {epoch: error.code == errors.BAD_VERSION}
