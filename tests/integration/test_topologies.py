@@ -78,10 +78,6 @@ class View(Page):
     def alerts(self) -> dict[str, Any]:
         return dict(self.values["alerts"].get("firing", {}))
 
-    @property
-    def problem(self) -> str:
-        return str(self.values["status"].get("problem", {}).get("text", ""))
-
     async def until_headline(self, headline: str) -> None:
         await self.until(headline, lambda: self.values["servers"]["quorum"]["headline"] == headline)
 
