@@ -38,6 +38,10 @@ nav:
   - Get started: get-started.md
   - User guide:
       - guide/applications.md
+      - guide/znodes.md
+      - guide/history.md
+      - guide/export-import.md
+      - guide/usage.md
       - guide/decoders.md
       - guide/servers.md
       - guide/reconfiguration.md

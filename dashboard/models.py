@@ -205,7 +205,7 @@ class Job(models.Model):
 
     id = models.UUIDField(primary_key=True, default=uuid.uuid4)
     kind = models.CharField(max_length=40)
-    """The permission that it needed: 'subtree.delete' …, or 'subtree.compare', which needs none."""
+    """The permission that it needed: 'subtree.delete' …, or 'subtree.diff', which needs none."""
     user = models.CharField(max_length=150)
     cluster = models.CharField(max_length=60, blank=True)
     path = models.TextField()

@@ -220,7 +220,7 @@ MAX_BODIES = {
     "/api/znodes": 2_500_000,
     "/api/decode": 2_500_000,
 }
-UPLOADS = frozenset({"/api/jobs/import", "/api/jobs/compare-file"})
+UPLOADS = frozenset({"/api/jobs/import", "/api/jobs/diff-file"})
 """Addresses with a file as the body, which is written to the disk."""
 MAX_UPLOAD = _general.max_upload_bytes
 DATA_UPLOAD_MAX_MEMORY_SIZE = max(MAX_BODY, *MAX_BODIES.values())

@@ -26,7 +26,7 @@ from dashboard.jobs.subtree import Item
 from dashboard.live.bridge_connection import CallFailed
 from dashboard.sharing import Person, Pool
 from zkbridge.protocol.history import MOST, Differences, History, PastChange
-from zkbridge.protocol.usage import Lives, WholeLife
+from zkbridge.protocol.usage import SessionActivityDetail, SessionActivityList
 from zkbridge.protocol.znodes import Unseen
 
 router = Router(tags=["history"])
@@ -45,9 +45,9 @@ SessionId = Annotated[str, Field(pattern=r"^(0x[0-9a-f]{1,16})?$")]
 Time = Annotated[float, Field(ge=0, le=1e15)]
 
 
-class Wanted(Schema):
+class HistoryQuery(Schema):
     path: ZnodePath
-    below: bool = False
+    recursive: bool = False
     """Also the changes of all znodes below it."""
     kind: Literal["", "created", "data", "deleted", "acl"] = ""
     """Only changes of this kind."""
@@ -66,7 +66,7 @@ class Wanted(Schema):
     gaps: bool = False
     """Also the times in which Zooscope did not hear all changes, as entries of the kind 'gap'."""
     session: SessionId = ""
-    """Only changes by this session. ``path`` is then usually '/', with ``below``."""
+    """Only changes by this session. ``path`` is then usually '/', with ``recursive``."""
     data: bool = True
     """False: without data, which is quicker."""
 
@@ -82,7 +82,7 @@ class RecordedChange(Schema):
     path: str
     session: str
     """'' if it is not known."""
-    who: str
+    author: str
     """The person who made the change through Zooscope, or else the name of the session; '' if neither is known."""
     client: str
     """The address of the session's client; '' if it is not known."""
@@ -90,11 +90,11 @@ class RecordedChange(Schema):
     """Of the data, or with 'acl' of the ACL."""
     writes: int
     """How many writes this one stands for. Only the last one's data are known."""
-    sure: bool
+    certain: bool
     """Whether ``zxid`` is exact. Otherwise it is the highest possible one."""
     data: str | None
-    """In base64; null for null data, and if ``unseen`` says why they are missing."""
-    unseen: Unseen
+    """In base64; null for null data, and if ``missing_reason`` says why they are missing."""
+    missing_reason: Unseen
     acl: list[schemas.Entry] | None
     """The new ACL, if it is known."""
     since: Annotated[float | None, Field(alias="from")]
@@ -103,13 +103,13 @@ class RecordedChange(Schema):
 
 
 @router.get("", response=list[RecordedChange], summary="List recorded changes, oldest first")
-async def changes(request: HttpRequest, wanted: Query[Wanted]) -> HttpResponse:
+async def changes(request: HttpRequest, wanted: Query[HistoryQuery]) -> HttpResponse:
     """Requires read access to the cluster. Values that the current ACL does not let Zooscope read are omitted."""
     sound(wanted.path)
     return JsonResponse([told(change) for change in await _asked(request, wanted.model_dump())], safe=False)
 
 
-class SessionsWanted(Schema):
+class SessionActivityQuery(Schema):
     since: Annotated[Time, Field(alias="from")] = 0
     until: Annotated[Time, Field(alias="to")] = 1e15
     """In ms since 1970."""
@@ -120,20 +120,20 @@ class SessionsWanted(Schema):
     limit: Annotated[int, Field(ge=1, le=MOST)] = 100
 
 
-@router.get("/sessions", summary="List sessions by number of writes", openapi_extra=answers(Lives))
-async def lives(request: HttpRequest, wanted: Query[SessionsWanted]) -> HttpResponse:
+@router.get("/sessions", summary="List sessions by number of writes", openapi_extra=answers(SessionActivityList))
+async def lives(request: HttpRequest, wanted: Query[SessionActivityQuery]) -> HttpResponse:
     """Includes closed sessions. Without the transaction stream (``--learner``), only ephemeral znodes can be
     attributed to a session, and ``unknown`` counts the other writes."""
     sound(wanted.path)
     return JsonResponse(await ask(request, "session.lives", wanted.model_dump()))
 
 
-@router.get("/sessions/{id}", summary="Get a session's recorded activity", openapi_extra=answers(WholeLife))
+@router.get("/sessions/{id}", summary="Get a session's recorded activity", openapi_extra=answers(SessionActivityDetail))
 async def life(request: HttpRequest, id: str) -> HttpResponse:
     return JsonResponse(await ask(request, "session.life", {"id": sound_id(id)}))
 
 
-class MomentsWanted(Schema):
+class HistoryDiffQuery(Schema):
     path: ZnodePath
     since: Annotated[Time, Field(alias="from")]
     until: Annotated[Time, Field(alias="to")]
@@ -141,11 +141,11 @@ class MomentsWanted(Schema):
 
 
 @router.get(
-    "/differences",
+    "/diff",
     summary="Download a diff of a subtree between two points in time",
     openapi_extra=file_of(NDJSON),
 )
-async def differences(request: HttpRequest, wanted: Query[MomentsWanted]) -> StreamingHttpResponse:
+async def differences(request: HttpRequest, wanted: Query[HistoryDiffQuery]) -> StreamingHttpResponse:
     """Returns NDJSON: a header, one line per znode, and a trailer. Requires the subtree.export permission."""
     path, since, until = sound(wanted.path), wanted.since, min(wanted.until, time.time() * 1000)
     await permissions.check(request.auth, "subtree.export", path)
@@ -157,7 +157,7 @@ async def differences(request: HttpRequest, wanted: Query[MomentsWanted]) -> Str
     row = await actions.written_down(request, "subtree.export", path, {"path": path, "from": since, "to": until})
     cluster = clusters.of(request)
     head = {
-        "zooscope": "differences",
+        "zooscope": "diff",
         "format": 1,
         "path": path,
         "cluster": cluster.name,
@@ -190,7 +190,13 @@ async def _written(
                 what, differs = changed(then, now)
                 if what and (there := now or then) is not None:
                     count += 1
-                    told = {"path": there.path, "what": what, "differs": differs, "then": side(then), "now": side(now)}
+                    told = {
+                        "path": there.path,
+                        "status": what,
+                        "differs": differs,
+                        "before": side(then),
+                        "after": side(now),
+                    }
                     lines.append({name: value for name, value in told.items() if value not in (None, [])})
             yield msgspec.json.Encoder().encode_lines(lines)
             lines, page = [], await anext(pages, None)
@@ -201,9 +207,9 @@ def _spelled(ms: float) -> str:
     return datetime.fromtimestamp(ms / 1000, UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
-class Followed(Schema):
+class StreamQuery(Schema):
     path: ZnodePath
-    below: bool = False
+    recursive: bool = False
     """Also the changes of all znodes below it."""
     after: ChangeId = ""
     """The ``id`` or ``zxid`` of the last change that you have. By default the stream begins with what happens from now
@@ -215,11 +221,11 @@ class Followed(Schema):
     summary="Stream changes as server-sent events",
     openapi_extra=file_of("text/event-stream", {"type": "string"}),
 )
-async def stream(request: HttpRequest, wanted: Query[Followed]) -> Any:
+async def stream(request: HttpRequest, wanted: Query[StreamQuery]) -> Any:
     """Each event has a change's ``id``, and the change as JSON in ``data``, as in /api/history. If the stream
     closes, reconnect with the last id to resume without losing changes."""
     sound(wanted.path)
-    asked = {"path": wanted.path, "below": wanted.below, "gaps": True}
+    asked = {"path": wanted.path, "recursive": wanted.recursive, "gaps": True}
     after = request.headers.get("Last-Event-ID") or wanted.after
     if not after:
         last = await _asked(request, {**asked, "latest": True, "limit": 1})

@@ -32,7 +32,7 @@ LASTS = 3_600
 _SALT = "dashboard.identity"
 
 
-class IdentityWanted(Schema):
+class IdentityRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
     path: ZnodePath
@@ -42,29 +42,29 @@ class IdentityWanted(Schema):
     """From the last answer for this user and password. Without it, the request is a new try."""
 
 
-class SeenChild(Schema):
+class IdentityChild(Schema):
     name: str
     locked: bool
     """Whether the identity may not read it."""
 
 
-class SeenZnode(Schema):
-    """``may`` has letters from 'cdrwa' that the ACL certainly gives. It gives those in ``perhaps`` if the password is
-    right, which the servers do not show."""
+class IdentityView(Schema):
+    """``permissions`` lists the letters from 'cdrwa' that the ACL grants. ``unverified_permissions`` also apply if the
+    password is correct, which ZooKeeper does not report."""
 
     znode: schemas.Znode
-    may: str
-    perhaps: str
+    permissions: str
+    unverified_permissions: str
     password: Literal["right", "wrong", ""]
     """Whether the ACL shows that the password is right, or that it is wrong."""
-    judged: bool
+    acl_known: bool
     """False if the ACL is not known. Then the identity may have more permissions."""
-    not_named: bool
+    no_acl_entry: bool
     """The ACL does not name it. It could read the data only because of Zooscope's address or certificate, or because
     the servers ignore ACLs."""
-    children: list[SeenChild] | None
+    children: list[IdentityChild] | None
     """The first ones by name; null if it may not list them."""
-    more: int
+    omitted_count: int
     ticket: str
 
 
@@ -86,8 +86,8 @@ class Look(Command):
         return {}
 
 
-@router.post("", response=SeenZnode, summary="View a znode as another ZooKeeper identity")
-async def use(request: HttpRequest, body: IdentityWanted) -> HttpResponse:
+@router.post("", response=IdentityView, summary="View a znode as another ZooKeeper identity")
+async def use(request: HttpRequest, body: IdentityRequest) -> HttpResponse:
     await permissions.check(request.auth, IDENTITY, "/")
     sound(body.path)
     who, cluster = request.auth.get_username(), clusters.of(request).name

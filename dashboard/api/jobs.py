@@ -20,7 +20,7 @@ from dashboard.api import actions, schemas
 from dashboard.api.auth import asking
 from dashboard.api.schemas import NDJSON, ChangeId, ZnodePath, takes_file
 from dashboard.api.uploads import UploadSpace
-from dashboard.api.znodes import WrittenEntry, existing, highest, sound, written
+from dashboard.api.znodes import AclEntryRequest, existing, highest, sound, written
 from dashboard.errors import Refused
 from dashboard.jobs import job_rows, runner
 from dashboard.jobs.acls import AclChange
@@ -54,7 +54,7 @@ class Difference(Schema):
     """``path`` is relative to the root of the subtree. ``differs`` lists what differs, or why the znode was skipped."""
 
     path: str
-    what: str
+    status: str
     differs: list[str] = []
 
 
@@ -69,12 +69,12 @@ class CounterReset(Schema):
 
 
 class Report(Schema):
-    """``more``: whether there are more differences than listed. ``counter_resets``: the first of the
+    """``truncated``: whether there are more differences than listed. ``counter_resets``: the first of the
     ``counter_reset_count`` parents whose sequence counter is not preserved."""
 
     counts: dict[str, int]
     differences: list[Difference]
-    more: bool
+    truncated: bool
     counter_resets: list[CounterReset] = []
     counter_reset_count: int = 0
 
@@ -84,21 +84,21 @@ class Job(Schema):
 
     id: UUID
     kind: str
-    who: str
+    user: str
     path: str
     parameters: dict[str, Any]
     state: Literal["running", "done", "failed", "cancelled", "unknown"]
     done: int
     total: int | None = None
-    words: str
+    message: str
     problem: schemas.Problem | None = None
     report: Report | None = None
     cancelling: bool
-    begun: float
-    ended: float | None = None
+    started_at: float
+    ended_at: float | None = None
 
 
-class Begun(Schema):
+class JobResponse(Schema):
     job: Job
 
 
@@ -109,25 +109,25 @@ class Jobs(Schema):
 JobId = Annotated[str, Field(json_schema_extra={"format": "uuid"})]
 """A wrong id gets the same answer as an id that does not exist."""
 
-BEGUN = {202: Begun}
+BEGUN = {202: JobResponse}
 
 
-class WorkWanted(Schema):
+class JobRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
     path: ZnodePath
 
 
-class DeletionWanted(WorkWanted):
+class DeleteRequest(JobRequest):
     confirm: ZnodePath
     """The path, typed again."""
     znodes: Count
     """The number of znodes that the person saw."""
-    cap: Count | None = None
+    max_znodes: Count | None = None
     """Delete at most this many; by default as many as the person saw."""
 
 
-class TransferWanted(WorkWanted):
+class TransferRequest(JobRequest):
     ephemerals: Ephemerals = "skip"
     """Leave ephemeral znodes out, or make them persistent."""
     existing: Existing = "fail"
@@ -140,44 +140,44 @@ class TransferWanted(WorkWanted):
         return Rules(self.existing, self.ephemerals, self.acl)
 
 
-class PlaceWanted(TransferWanted):
+class DestinationRequest(TransferRequest):
     to: ZnodePath
     """The new path."""
     parents: bool = False
     """Also create missing parents of ``to``, without data and with the ACL of the znode above them."""
 
 
-class CopyWanted(PlaceWanted):
+class CopyRequest(DestinationRequest):
     cluster: str = ""
     """The name of another cluster of this Zooscope, to copy there."""
     dry_run: bool = False
     """Only say what would change."""
 
 
-class MoveWanted(PlaceWanted):
+class MoveRequest(DestinationRequest):
     confirm: ZnodePath
     """The old path, typed again."""
     dry_run: bool = False
     """Only report what would be created at the new path."""
 
 
-class AclWanted(WorkWanted):
+class RecursiveAclRequest(JobRequest):
     confirm: ZnodePath
-    acl: Annotated[list[WrittenEntry], Field(min_length=1, max_length=acl.MOST)]
+    acl: Annotated[list[AclEntryRequest], Field(min_length=1, max_length=acl.MOST)]
     mode: Literal["replace", "add", "remove"]
     """Replace the ACL, or add or remove these permissions."""
     force: bool = False
     """Remove permissions even if nobody can change an ACL afterwards."""
 
 
-class PastWanted(TransferWanted):
+class RestoreRequest(TransferRequest):
     before: Annotated[ChangeId, Field(min_length=1)]
     """The subtree comes back as it was just before this change."""
     dry_run: bool = False
     """Only say what would change."""
 
 
-class MomentsComparisonWanted(Schema):
+class HistoryDiffRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
     path: ZnodePath
@@ -186,7 +186,7 @@ class MomentsComparisonWanted(Schema):
     """In ms since 1970."""
 
 
-class ComparisonWanted(Schema):
+class DiffRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
     left: ZnodePath
@@ -197,18 +197,18 @@ class ComparisonWanted(Schema):
 
 
 @router.post("/delete", response=BEGUN, summary="Delete a subtree recursively")
-async def delete(request: HttpRequest, body: DeletionWanted) -> HttpResponse:
+async def delete(request: HttpRequest, body: DeleteRequest) -> HttpResponse:
     _confirmed(body.path, body.confirm)
     await permissions.check(request.auth, "subtree.delete", _not_root(body.path), below=True)
-    cap = body.cap or body.znodes
-    parameters = {"path": body.path, "znodes": body.znodes, "cap": cap}
+    cap = body.max_znodes or body.znodes
+    parameters = {"path": body.path, "znodes": body.znodes, "max_znodes": cap}
     return await begin(
         request, "subtree.delete", body.path, parameters, lambda context: Deletion(context, body.path, cap)
     )
 
 
 @router.post("/copy", response=BEGUN, summary="Copy a subtree")
-async def copy(request: HttpRequest, body: CopyWanted) -> HttpResponse:
+async def copy(request: HttpRequest, body: CopyRequest) -> HttpResponse:
     there = None
     if body.cluster in ("", clusters.of(request).name):
         _apart(body.path, body.to)
@@ -232,7 +232,7 @@ async def copy(request: HttpRequest, body: CopyWanted) -> HttpResponse:
 
 
 @router.post("/move", response=BEGUN, summary="Move or rename a subtree")
-async def move(request: HttpRequest, body: MoveWanted) -> HttpResponse:
+async def move(request: HttpRequest, body: MoveRequest) -> HttpResponse:
     _confirmed(body.path, body.confirm)
     _apart(body.path, body.to)
     for path in (body.path, body.to):
@@ -250,7 +250,7 @@ async def move(request: HttpRequest, body: MoveWanted) -> HttpResponse:
 
 
 @router.post("/acl", response=BEGUN, summary="Set ACLs recursively")
-async def change_acl(request: HttpRequest, body: AclWanted) -> HttpResponse:
+async def change_acl(request: HttpRequest, body: RecursiveAclRequest) -> HttpResponse:
     _confirmed(body.path, body.confirm)
     await permissions.check(request.auth, "subtree.acl", sound(body.path), below=True)
     entries = written(body.acl)
@@ -318,8 +318,8 @@ async def _origin(source: Export) -> str:
     return found
 
 
-@router.post("/bring-back", response=BEGUN, summary="Restore a subtree from the history")
-async def bring_back(request: HttpRequest, body: PastWanted) -> HttpResponse:
+@router.post("/restore", response=BEGUN, summary="Restore a subtree from the history")
+async def bring_back(request: HttpRequest, body: RestoreRequest) -> HttpResponse:
     """Equivalent to importing the result of `GET /api/export?before=`."""
     await permissions.check(request.auth, "subtree.export", sound(body.path))
     await permissions.check(request.auth, "subtree.import", body.path, below=True)
@@ -331,8 +331,8 @@ async def bring_back(request: HttpRequest, body: PastWanted) -> HttpResponse:
     return await begin(request, "subtree.import", body.path, body.dict(), make, audited=not body.dry_run)
 
 
-@router.post("/compare", response=BEGUN, summary="Diff two subtrees")
-async def compare(request: HttpRequest, body: ComparisonWanted) -> HttpResponse:
+@router.post("/diff", response=BEGUN, summary="Diff two subtrees")
+async def compare(request: HttpRequest, body: DiffRequest) -> HttpResponse:
     for path in (body.left, body.right):
         sound(path)
 
@@ -341,11 +341,11 @@ async def compare(request: HttpRequest, body: ComparisonWanted) -> HttpResponse:
         return Comparison(context, left, right)
 
     parameters = {"left": body.left, "right": body.right}
-    return await begin(request, "subtree.compare", body.left, parameters, make, audited=False)
+    return await begin(request, "subtree.diff", body.left, parameters, make, audited=False)
 
 
 @router.post(
-    "/compare-file",
+    "/diff-file",
     response=BEGUN,
     summary="Diff a subtree (left) against an export file (right)",
     openapi_extra=takes_file(NDJSON),
@@ -359,11 +359,11 @@ async def compare_file(request: HttpRequest, path: ZnodePath) -> HttpResponse:
         return Comparison(context, left, right)
 
     parameters = {"left": path, **upload.described}
-    return await begin(request, "subtree.compare", path, parameters, make, audited=False)
+    return await begin(request, "subtree.diff", path, parameters, make, audited=False)
 
 
-@router.post("/compare-moments", response=BEGUN, summary="Diff a subtree between two points in time")
-async def compare_moments(request: HttpRequest, body: MomentsComparisonWanted) -> HttpResponse:
+@router.post("/diff-history", response=BEGUN, summary="Diff a subtree between two points in time")
+async def compare_moments(request: HttpRequest, body: HistoryDiffRequest) -> HttpResponse:
     """`GET /api/history/diff` returns the same diff as a file that includes the data."""
     sound(body.path)
     parameters = {"left": body.path, "from": body.since, "to": body.until}
@@ -371,7 +371,7 @@ async def compare_moments(request: HttpRequest, body: MomentsComparisonWanted) -
     def make(context: JobContext) -> Moments:
         return Moments(context, body.path, body.since, body.until)
 
-    return await begin(request, "subtree.compare", body.path, parameters, make, audited=False)
+    return await begin(request, "subtree.diff", body.path, parameters, make, audited=False)
 
 
 async def _unmasked(request: HttpRequest, path: str, entries: list[Ace]) -> list[Ace]:
@@ -389,7 +389,7 @@ async def _unmasked(request: HttpRequest, path: str, entries: list[Ace]) -> list
         raise Refused(errors.problem("bad-acl", str(bad), "Nothing was changed.")) from None
 
 
-def _recorded(body: PlaceWanted) -> dict[str, Any]:
+def _recorded(body: DestinationRequest) -> dict[str, Any]:
     return {"path": body.path, "to": body.to, **msgspec.structs.asdict(body.rules), "parents": body.parents}
 
 
@@ -467,13 +467,13 @@ async def newest(request: HttpRequest) -> HttpResponse:
     return JsonResponse({"jobs": [shown(job) for job in jobs if not job_rows.is_withheld(job, cluster)]})
 
 
-@router.get("/{id}", response=Begun, summary="Get a job's progress or result")
+@router.get("/{id}", response=JobResponse, summary="Get a job's progress or result")
 async def read(request: HttpRequest, id: JobId) -> HttpResponse:
     await job_rows.find_abandoned()
     return JsonResponse({"job": shown(await _visible(request, id))})
 
 
-@router.post("/{id}/cancel", response=Begun, summary="Cancel a job after its current step")
+@router.post("/{id}/cancel", response=JobResponse, summary="Cancel a job after its current step")
 async def cancel(request: HttpRequest, id: JobId) -> HttpResponse:
     job = await _visible(request, id)
     if job.user != request.auth.get_username() and not await permissions.allows(request.auth, job.kind, job.path):
@@ -581,14 +581,14 @@ def shown(job: models.Job) -> dict[str, Any]:
     found: dict[str, Any] = {
         "id": str(job.pk),
         "kind": job.kind,
-        "who": job.user,
+        "user": job.user,
         "path": job.path,
         "parameters": json.loads(job.parameters),
         "state": job.state,
         "done": job.done,
-        "words": job.message,
+        "message": job.message,
         "cancelling": job.cancelling,
-        "begun": job.started_at.timestamp() * 1000,
+        "started_at": job.started_at.timestamp() * 1000,
     }
     if job.total is not None:
         found["total"] = job.total
@@ -597,7 +597,7 @@ def shown(job: models.Job) -> dict[str, Any]:
     if job.report:
         found["report"] = json.loads(job.report)
     if job.ended_at is not None:
-        found["ended"] = job.ended_at.timestamp() * 1000
+        found["ended_at"] = job.ended_at.timestamp() * 1000
     return found
 
 

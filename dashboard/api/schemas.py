@@ -58,7 +58,7 @@ class Entry(Schema):
     id: str
     perms: str
     """Letters from 'cdrwa': create, delete, read, write, administer."""
-    words: str
+    description: str
 
 
 class Znode(Schema):
@@ -79,13 +79,13 @@ class Znode(Schema):
 
 
 class Changed(Schema):
-    """The result of a change. ``made``: parents that were created too."""
+    """The result of a change. ``created_parents``: parents that were created too."""
 
     result: Literal["ok"] = "ok"
     path: str
     stat: Stat | None = None
     zxid: str
-    made: list[str] = []
+    created_parents: list[str] = []
 
 
 class ActionResult(Schema):
@@ -129,7 +129,7 @@ def entries(acl_: list[Ace]) -> list[dict[str, str]]:
     shown = []
     for ace in acl_:
         masked = acl.masked(ace)
-        shown.append({"scheme": ace.scheme, "id": masked.id, "perms": ace.perms, "words": acl.words(masked)})
+        shown.append({"scheme": ace.scheme, "id": masked.id, "perms": ace.perms, "description": acl.words(masked)})
     return shown
 
 

@@ -7,18 +7,20 @@ from ninja import Query, Router
 
 from dashboard.api.actions import ask
 from dashboard.api.schemas import answers
-from zkbridge.protocol.search import MOST, Findings
+from zkbridge.protocol.search import MOST, SearchResults
 
 router = Router(tags=["znodes"])
 
 
-@router.get("", summary="Search znode paths and data", openapi_extra=answers(Findings))
+@router.get("", summary="Search znode paths and data", openapi_extra=answers(SearchResults))
 async def search(
     request: HttpRequest,
     q: Annotated[str, Query(min_length=1, max_length=1_000)],
-    how: Literal["substring", "glob", "regex"] = "substring",
+    mode: Literal["substring", "glob", "regex"] = "substring",
     limit: Annotated[int, Query(ge=1, le=MOST)] = 200,
-    whole: bool = False,
+    full_data: bool = False,
 ) -> HttpResponse:
-    """Of longer data, only the first `preview` bytes are searched, unless `whole` is true."""
-    return JsonResponse(await ask(request, "search.read", {"q": q, "how": how, "limit": limit, "whole": whole}))
+    """Searches the first `preview` bytes of each value, or complete values if `full_data` is true."""
+    return JsonResponse(
+        await ask(request, "search.read", {"q": q, "mode": mode, "limit": limit, "full_data": full_data})
+    )

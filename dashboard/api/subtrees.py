@@ -24,16 +24,16 @@ from dashboard.jobs.context import Asking, no_acls, znodes
 from dashboard.jobs.export_format import FORMAT, Header, Writer
 from dashboard.jobs.subtree import Item, secret
 from dashboard.live.bridge_connection import CallFailed
-from zkbridge.protocol.editing import LARGEST, Counted, Page, Paged
+from zkbridge.protocol.editing import LARGEST, Page, Paged, SubtreeCount
 
 router = Router(tags=["subtrees"])
 
 
-@router.get("/subtree", summary="Count the znodes in a subtree", openapi_extra=answers(Counted))
+@router.get("/subtree", summary="Count the znodes in a subtree", openapi_extra=answers(SubtreeCount))
 async def count(request: HttpRequest, path: ZnodePath) -> HttpResponse:
     sound(path)
     value = await ask(request, "subtree.count", {"path": path})
-    return JsonResponse(msgspec.structs.asdict(msgspec.convert(value, Counted)))
+    return JsonResponse(msgspec.structs.asdict(msgspec.convert(value, SubtreeCount)))
 
 
 class HiddenAcls(Schema):
@@ -41,7 +41,7 @@ class HiddenAcls(Schema):
 
     hidden: int
     """ACLs whose password digests are hidden from Zooscope, so that it cannot restore them."""
-    more: bool
+    truncated: bool
 
 
 @router.get("/subtree/acls", response=HiddenAcls, summary="Count ACLs with hidden password digests")
@@ -49,7 +49,7 @@ async def hidden_acls(request: HttpRequest, path: ZnodePath) -> HttpResponse:
     asked = Page(sound(path), data=False, bytes=1_000_000)
     found = msgspec.convert(await ask(request, "subtree.page", msgspec.to_builtins(asked)), Paged)
     hidden = sum(secret(entry.acl or []) for entry in found.entries)
-    return JsonResponse({"hidden": hidden, "more": found.next != ""})
+    return JsonResponse({"hidden": hidden, "truncated": found.next != ""})
 
 
 @router.get("/export", summary="Export a subtree", openapi_extra=file_of(NDJSON))
@@ -141,6 +141,6 @@ async def _written(pages: AsyncIterator[list[Item]], header: Header, row: audit_
 
 
 def _told(writer: Writer) -> str:
-    less = f"; {writer.left_out:,} unreadable" if writer.left_out else ""
+    less = f"; {writer.omitted_count:,} unreadable" if writer.omitted_count else ""
     lost = f" {no_acls(writer.hidden_acls, sources.Subtree.hides)}" if writer.hidden_acls else ""
     return f"Exported {znodes(writer.znodes)}{less}.{lost}"

@@ -40,7 +40,7 @@ MOST_CHILDREN = 10_000
 """Names in one answer."""
 
 
-class WrittenEntry(Schema):
+class AclEntryRequest(Schema):
     """``id``, or for the scheme 'digest' ``user`` and ``password``. A masked id keeps the existing digest."""
 
     model_config = ConfigDict(extra="forbid", strict=True)
@@ -52,25 +52,25 @@ class WrittenEntry(Schema):
     password: str | None = None
 
 
-class WrittenAcl(Schema):
+class AclRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
-    acl: Annotated[list[WrittenEntry], Field(min_length=1, max_length=acl.MOST)]
+    acl: Annotated[list[AclEntryRequest], Field(min_length=1, max_length=acl.MOST)]
     aversion: schemas.Version
 
 
 class Acl(Schema):
     acl: list[schemas.Entry]
     aversion: int
-    fixed: schemas.Problem | None = None
+    acl_problem: schemas.Problem | None = None
     """Why Zooscope cannot change it, if that is known."""
-    data_fixed: schemas.Problem | None = None
+    data_problem: schemas.Problem | None = None
     """Why Zooscope cannot change the data, if that is known."""
     identities: list[tuple[str, str]] | None = None
     """How the servers know Zooscope, each with scheme and name. Missing if they do not say."""
 
 
-class Creation(Schema):
+class CreateRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
     path: ZnodePath
@@ -80,13 +80,13 @@ class Creation(Schema):
     sequential: bool = False
     ttl: Annotated[int, Field(ge=0, lt=1 << 40)] = 0
     """In ms, only for kind 'ttl'."""
-    acl: list[WrittenEntry] = Field(default_factory=list, min_length=1, max_length=acl.MOST)
+    acl: list[AclEntryRequest] = Field(default_factory=list, min_length=1, max_length=acl.MOST)
     """By default, everybody can do everything."""
     parents: bool = False
     """Also create missing parents, without data and with the same ACL."""
 
 
-class Edit(Schema):
+class SetDataRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
     data: Data
@@ -101,7 +101,7 @@ async def read(request: HttpRequest, path: ZnodePath) -> HttpResponse:
 
 
 @router.post("/znodes", response={201: schemas.Changed}, summary="Create a znode")
-async def create(request: HttpRequest, body: Creation) -> HttpResponse:
+async def create(request: HttpRequest, body: CreateRequest) -> HttpResponse:
     name = body.path + NUMBER if body.sequential else body.path
     await permissions.check(request.auth, "znode.create", sound(name, new=True))
     parameters: dict[str, Any] = {"path": body.path, "kind": body.kind, "sequential": body.sequential}
@@ -116,7 +116,7 @@ async def create(request: HttpRequest, body: Creation) -> HttpResponse:
 
 
 @router.put("/znodes", response={200: schemas.Changed}, summary="Set a znode's data")
-async def edit(request: HttpRequest, path: ZnodePath, body: Edit) -> HttpResponse:
+async def edit(request: HttpRequest, path: ZnodePath, body: SetDataRequest) -> HttpResponse:
     await permissions.check(request.auth, "znode.set", sound(path))
     data = base64.b64encode(body.data.read(request.body)).decode()
     parameters = {"path": path, "data": data, "version": body.version}
@@ -162,20 +162,20 @@ async def read_acl(request: HttpRequest, path: ZnodePath) -> HttpResponse:
     found = await existing(request, path)
     assert found.stat is not None
     answer = {"acl": schemas.entries(_readable(found.acl)), "aversion": found.stat.aversion}
-    more = {"fixed": found.acl_fixed, "data_fixed": found.data_fixed, "identities": found.identities}
+    more = {"acl_problem": found.acl_problem, "data_problem": found.data_problem, "identities": found.identities}
     return JsonResponse(answer | msgspec.to_builtins({key: value for key, value in more.items() if value is not None}))
 
 
 @router.put("/acl", response={200: schemas.Changed}, summary="Set a znode's ACL")
-async def edit_acl(request: HttpRequest, path: ZnodePath, body: WrittenAcl) -> HttpResponse:
+async def edit_acl(request: HttpRequest, path: ZnodePath, body: AclRequest) -> HttpResponse:
     await permissions.check(request.auth, "znode.acl", sound(path))
     entries = written(body.acl)
     if kept := {ace.id for ace in entries if acl.is_masked(ace)}:
         # ZooKeeper leaves out what is there twice.
         await guesses.count_written(request, path, [ace for ace in entries if acl.masked(ace).id in kept])
         found = await existing(request, path)
-        if found.acl_fixed:
-            raise Refused(found.acl_fixed)
+        if found.acl_problem:
+            raise Refused(found.acl_problem)
         try:
             entries = acl.unmasked(entries, _readable(found.acl))
         except acl.BadAcl as bad:
@@ -184,7 +184,7 @@ async def edit_acl(request: HttpRequest, path: ZnodePath, body: WrittenAcl) -> H
     return await carry_out(request, Change("znode.acl", path, parameters))
 
 
-def resolved(entries: list[WrittenEntry]) -> list[dict[str, Any]]:
+def resolved(entries: list[AclEntryRequest]) -> list[dict[str, Any]]:
     """The ACL of a new znode for the bridge. Raise `Refused`."""
     found = written(entries)
     if any(map(acl.is_masked, found)):
@@ -193,7 +193,7 @@ def resolved(entries: list[WrittenEntry]) -> list[dict[str, Any]]:
     return _plain(found)
 
 
-def written(entries: list[WrittenEntry]) -> list[Ace]:
+def written(entries: list[AclEntryRequest]) -> list[Ace]:
     """The ACL from a person, with digests instead of passwords. It may have masks. Raise `Refused`."""
     try:
         return [

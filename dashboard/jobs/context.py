@@ -13,7 +13,7 @@ from dashboard.jobs import subtree
 from dashboard.jobs.subtree import Item, has_parent
 from dashboard.live.bridge_connection import CallFailed
 from zkbridge.protocol.base import Message, Problem, Request
-from zkbridge.protocol.editing import Applied, Apply, Count, Counted, Op, Page, Paged
+from zkbridge.protocol.editing import Applied, Apply, Count, Op, Page, Paged, SubtreeCount
 from zkbridge.protocol.history import Differences, PastPage, PastPaged, ReadDifferences
 
 PATIENCE = 20.0
@@ -44,8 +44,8 @@ class Asking:
     def __init__(self, hub: Hub, who: str) -> None:
         self._hub, self._who = hub, who
 
-    async def count(self, path: str) -> Counted:
-        return await self._read("subtree.count", Count(path), Counted)
+    async def count(self, path: str) -> SubtreeCount:
+        return await self._read("subtree.count", Count(path), SubtreeCount)
 
     async def one(self, path: str, *, acl: bool = False) -> Item | None:
         """A znode without its data; None if it does not exist. Its ACL is for a znode beside it or below it, so its
@@ -310,7 +310,7 @@ class Report:
         self._characters += len(path)
         self._more = len(self._differences) == MOST or self._characters > MOST_CHARACTERS
         if not self._more:
-            entry: dict[str, Any] = {"path": path, "what": what}
+            entry: dict[str, Any] = {"path": path, "status": what}
             if differs:
                 entry["differs"] = list(differs)
             self._differences.append(entry)
@@ -318,7 +318,7 @@ class Report:
     def plain(self, *kinds: str) -> dict[str, Any]:
         """For JSON. Each of ``kinds`` has a count, even if it is 0."""
         counts = {kind: self.counts[kind] for kind in kinds} | dict(self.counts)
-        return {"counts": counts, "differences": self._differences, "more": self._more}
+        return {"counts": counts, "differences": self._differences, "truncated": self._more}
 
 
 def number(count: int) -> str:

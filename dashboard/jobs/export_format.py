@@ -76,14 +76,15 @@ class Line(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_field
 
 
 class End(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True):
-    """The last line, with the number of znodes and the digest of everything before it. ``left_out``: how many could not
-    be read and have no data, or could not be listed and are missing. ``hidden_acls``: how many have an ACL with hidden
+    """The last line, with the number of znodes and the digest of everything before it. ``omitted_count``: how many
+    could not be read and have no data, or could not be listed and are missing.
+    ``hidden_acls``: how many have an ACL with hidden
     password digests, which cannot be restored."""
 
     end: Literal[True]
     znodes: int
     sha256: str = ""
-    left_out: int = 0
+    omitted_count: int = 0
     hidden_acls: int = 0
 
 
@@ -97,7 +98,7 @@ class Writer:
     `Reader` would refuse the result, because a znode may have grown meanwhile."""
 
     def __init__(self) -> None:
-        self.znodes = self.left_out = self.hidden_acls = 0
+        self.znodes = self.omitted_count = self.hidden_acls = 0
         self._digest = sha256()
 
     def begin(self, header: Header) -> bytes:
@@ -107,13 +108,13 @@ class Writer:
         for item in items:
             self.znodes += 1
             check_length(item.data, self.znodes + 1)
-        self.left_out += sum(item.locked + item.unlisted for item in items)
+        self.omitted_count += sum(item.locked + item.unlisted for item in items)
         self.hidden_acls += sum(secret(item.acl or []) for item in items)
         return self._add(_encoder.encode_lines([line(item) for item in items]))
 
     def end(self) -> bytes:
         return _encoder.encode_lines(
-            [End(True, self.znodes, self._digest.hexdigest(), self.left_out, self.hidden_acls)]
+            [End(True, self.znodes, self._digest.hexdigest(), self.omitted_count, self.hidden_acls)]
         )
 
     def _add(self, text: bytes) -> bytes:

@@ -1,6 +1,6 @@
 // A tree of znodes that lives in the page and answers topics as the bridge does, for looking at the tree panel.
 import { Store } from "../src/lib/store";
-import type { Children, Ghost, Hit, Row, Search, Znode } from "../src/protocol";
+import type { Children, DeletedChild, Hit, Row, Search, Znode } from "../src/protocol";
 import { sequenceNumber } from "../src/lib/format";
 import { join, nameOf, parentOf } from "../src/lib/paths";
 
@@ -23,7 +23,7 @@ export class Forest {
   /** Topics of other pages; null for those of the tree. */
   others: (name: string, query: URLSearchParams) => object | null = () => null;
   private readonly children = new Map<string, Map<string, Leaf>>([["/", new Map()]]);
-  private readonly ghosts = new Map<string, Map<string, Ghost>>();
+  private readonly ghosts = new Map<string, Map<string, DeletedChild>>();
   private readonly sorted = new Map<string, { stamp: number; names: string[] }>();
   private readonly stamps = new Map<string, number>();
   private readonly seqs = new Map<string, number>();
@@ -50,7 +50,7 @@ export class Forest {
     const name = nameOf(path);
     const bytes = typeof data === "string" ? new TextEncoder().encode(data) : data;
     const row: Row = { name, kind: "persistent", sequential: sequenceNumber(name) !== null, size: bytes.length, ...more };
-    if (!quiet) Object.assign(row, { changed: this.now(), change: "created" });
+    if (!quiet) Object.assign(row, { changed_at: this.now(), change: "created" });
     const siblings = this.children.get(parent) ?? new Map<string, Leaf>();
     this.children.set(parent, siblings.set(name, { row, data: bytes, born: (this.births += 1) }));
     this.ghosts.get(parent)?.delete(name);
@@ -62,7 +62,7 @@ export class Forest {
     const leaf = this.children.get(parentOf(path))?.get(nameOf(path));
     if (!leaf) return;
     leaf.data = new TextEncoder().encode(data);
-    leaf.row = { ...leaf.row, size: leaf.data.length, version: (leaf.row.version ?? 0) + 1, changed: this.now(), change: "data" };
+    leaf.row = { ...leaf.row, size: leaf.data.length, version: (leaf.row.version ?? 0) + 1, changed_at: this.now(), change: "data" };
     this.touch(path);
   }
 
@@ -71,8 +71,8 @@ export class Forest {
     const leaf = this.children.get(parent)?.get(nameOf(path));
     if (!leaf) return;
     this.children.get(parent)?.delete(leaf.row.name);
-    const ghosts = this.ghosts.get(parent) ?? new Map<string, Ghost>();
-    const ghost: Ghost = { name: leaf.row.name, kind: leaf.row.kind, at: this.now(), ...(leaf.row.holder ? { holder: leaf.row.holder } : {}) };
+    const ghosts = this.ghosts.get(parent) ?? new Map<string, DeletedChild>();
+    const ghost: DeletedChild = { name: leaf.row.name, kind: leaf.row.kind, at: this.now(), ...(leaf.row.owner_name ? { owner_name: leaf.row.owner_name } : {}) };
     this.ghosts.set(parent, ghosts.set(ghost.name, ghost));
     setTimeout(() => {
       if (ghosts.get(ghost.name) === ghost) ghosts.delete(ghost.name);
@@ -85,7 +85,7 @@ export class Forest {
   private count(parent: string, quiet: boolean): void {
     const leaf = this.children.get(parentOf(parent))?.get(nameOf(parent));
     if (!leaf || parent === "/") return;
-    leaf.row = { ...leaf.row, children: this.children.get(parent)?.size ?? 0, ...(quiet ? {} : { changed: this.now(), change: "children" as const }) };
+    leaf.row = { ...leaf.row, children: this.children.get(parent)?.size ?? 0, ...(quiet ? {} : { changed_at: this.now(), change: "children" as const }) };
   }
 
   private touch(path: string, quiet = false): void {
@@ -109,7 +109,7 @@ export class Forest {
     if (other) return this.store.take({ type: "snapshot", topic, epoch: 1, seq, data: other });
     const data = name === "children" ? this.window(query) : name === "search" ? this.search(query, 1) : this.znode(query.get("path") ?? "/");
     if (name === "search") {
-      if (query.get("how") === "regex" && !regular(query.get("q") ?? "")) return this.refuse(topic);
+      if (query.get("mode") === "regex" && !regular(query.get("q") ?? "")) return this.refuse(topic);
       this.store.take({ type: "snapshot", topic, epoch: 1, seq, data: this.search(query, 0.4) });
       setTimeout(() => this.open.has(topic) && this.store.take({ type: "snapshot", topic, epoch: 1, seq: seq + 1, data }), this.searching);
       return;
@@ -125,7 +125,7 @@ export class Forest {
   /** What is found once a part of the tree was looked at. */
   private search(query: URLSearchParams, part: number): Search {
     const q = query.get("q") ?? "";
-    const pattern = query.get("how") === "regex" ? (regular(q) ?? /$^/) : new RegExp(q.replace(/[^\p{L}\p{N}*?]/gu, "\\$&").replace(/\*/g, "[^/]*").replace(/\?/g, "."));
+    const pattern = query.get("mode") === "regex" ? (regular(q) ?? /$^/) : new RegExp(q.replace(/[^\p{L}\p{N}*?]/gu, "\\$&").replace(/\*/g, "[^/]*").replace(/\?/g, "."));
     const inData = query.get("in") === "data";
     const limit = Number(query.get("limit"));
     const all = [...this.children].flatMap(([parent, leaves]) => [...leaves.values()].map((leaf) => ({ path: join(parent, leaf.row.name), leaf })));
@@ -139,8 +139,8 @@ export class Forest {
       if (found < limit) hits[found] = { path, kind: leaf.row.kind, start: match.index, end: match.index + match[0].length, ...(inData ? { text } : {}) };
       found += 1;
     }
-    const more = found > limit ? { more: true } : {};
-    return { hits, searched, of: all.length, ...(part === 1 ? { done: true } : {}), ...(part === 1 ? more : {}), ...(inData ? { preview: 1024 } : {}) };
+    const more = found > limit ? { truncated: true } : {};
+    return { hits, searched, total: all.length, ...(part === 1 ? { done: true } : {}), ...(part === 1 ? more : {}), ...(inData ? { preview: 1024 } : {}) };
   }
 
   private window(query: URLSearchParams): Children {
@@ -152,7 +152,7 @@ export class Forest {
     const siblings = this.children.get(path);
     const rows = Object.fromEntries(order.map((one) => [one, siblings!.get(one)!.row]));
     const ghosts = Object.fromEntries(this.ghosts.get(path) ?? []);
-    return { path, exists: true, total: all.length, offset, order, rows, ghosts };
+    return { path, exists: true, total: all.length, offset, order, rows, deleted: ghosts };
   }
 
   private names(path: string, order: string, filter: string): string[] {
@@ -182,17 +182,17 @@ export class Forest {
     const children = row.children ?? 0;
     return {
       path, exists: true, kind: row.kind, sequential: row.sequential ?? false, locked: row.locked ?? false, redacted: row.redacted ?? false, preview: row.redacted ? 0 : some.length,
-      data: row.redacted ? "" : btoa(String.fromCharCode(...some)), holder: row.holder ?? "", leads: row.leads ?? false,
-      summary: row.holder ? `It is ${row.holder}'s candidacy. It will go when that session ends.` : `A znode with ${children} children.`,
+      data: row.redacted ? "" : btoa(String.fromCharCode(...some)), owner_name: row.owner_name ?? "", is_leader: row.is_leader ?? false,
+      summary: row.owner_name ? `It is ${row.owner_name}'s candidacy. It will go when that session ends.` : `A znode with ${children} children.`,
       stat: {
         czxid: zxid(born), mzxid: zxid(born + 14 + (row.version ?? 0)), pzxid: zxid(born), ctime: this.now() - 90_000, mtime: this.now() - 660_000,
         version: row.version ?? 0, cversion: 0, aversion: 0, owner: row.owner ?? "0x0", data_length: data.length, children,
       },
-      explained: [
-        { field: "czxid", value: "0x500001a21", words: "The transaction that created it: the 6,689th of epoch 5." },
-        { field: "version", value: String(row.version ?? 0), words: "Its data was set 7 times since it was created." },
-        { field: "ephemeralOwner", value: "0x200003a7c5e0004", words: "The session that owns it. It goes when this session ends." },
-        { field: "numChildren", value: String(children), words: children ? "" : "Ephemeral znodes cannot have children." },
+      stat_fields: [
+        { field: "czxid", value: "0x500001a21", description: "The transaction that created it: the 6,689th of epoch 5." },
+        { field: "version", value: String(row.version ?? 0), description: "Its data was set 7 times since it was created." },
+        { field: "ephemeralOwner", value: "0x200003a7c5e0004", description: "The session that owns it. It goes when this session ends." },
+        { field: "numChildren", value: String(children), description: children ? "" : "Ephemeral znodes cannot have children." },
       ],
     };
   }
@@ -203,8 +203,8 @@ export class Forest {
     for (const path of ["/election", "/service_registry", "/tasks", "/assign", "/config", "/zookeeper", "/hostile", "/deep"]) forest.add(path);
     forest.add("/service_registry", { kind: "container" });
     const names = ["node-5", "node-6", "node-4", "node-7", "node-3", "node-1"];
-    names.forEach((holder, at) => forest.add(`/election/c_${digits(at + 4)}`, { kind: "ephemeral", holder, leads: at === 0 }, `10.0.0.${at}:9000`));
-    ["node-3", "node-5", "node-4"].forEach((holder, at) => forest.add(`/service_registry/n_${digits(at + 11)}`, { kind: "ephemeral", holder }, '{"host":"10.0.0.3","port":9003}'));
+    names.forEach((holder, at) => forest.add(`/election/c_${digits(at + 4)}`, { kind: "ephemeral", owner_name: holder, is_leader: at === 0 }, `10.0.0.${at}:9000`));
+    ["node-3", "node-5", "node-4"].forEach((holder, at) => forest.add(`/service_registry/n_${digits(at + 11)}`, { kind: "ephemeral", owner_name: holder }, '{"host":"10.0.0.3","port":9003}'));
     for (let at = 0; at < 100_000; at += 1) forest.add(`/tasks/task-${digits(at)}`, {}, at % 7 ? "x".repeat(at % 900) : "");
     for (let at = 1; at < 5; at += 1) {
       forest.add(`/assign/worker-${at}`);

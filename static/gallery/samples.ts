@@ -214,7 +214,7 @@ const NO_STORY: Story = { chapters: {}, order: [] };
 function changesOf(timeline: Timeline | null): Changes {
   const written = Object.values(timeline?.moments ?? {}).filter((one) => one.path && ["created", "deleted", "data", "gap"].includes(one.kind)).sort((a, b) => a.at - b.at);
   const list = written.map((one, i): Change => ({
-    id: i + 1, at: one.at, kind: one.kind as Change["kind"], path: one.path!, zxid: one.zxid ?? "", sure: i % 9 !== 0,
+    id: i + 1, at: one.at, kind: one.kind as Change["kind"], path: one.path!, zxid: one.zxid ?? "", certain: i % 9 !== 0,
     ...(one.kind === "data" ? { version: i, writes: i % 11 === 0 ? 3 : 1 } : {}),
     ...(i ? { delta: one.at - written[i - 1]!.at } : {}),
   }));

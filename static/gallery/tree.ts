@@ -40,6 +40,6 @@ if (query.has("live")) {
   let next = 20;
   setTimeout(() => forest.remove("/election/c_0000000007"), 300);
   setTimeout(() => forest.write("/config", '{"batch_size": 30}'), 400);
-  setTimeout(() => forest.add(`/election/c_${digits(10)}`, { kind: "ephemeral", holder: "node-2" }, "", false), 500);
+  setTimeout(() => forest.add(`/election/c_${digits(10)}`, { kind: "ephemeral", owner_name: "node-2" }, "", false), 500);
   setInterval(() => forest.add(`/tasks/task-${digits(100_000 + (next += 1))}`, {}, "", false), 700);
 }

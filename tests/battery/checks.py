@@ -247,12 +247,12 @@ class _Segment:
 
     def seen(self) -> list[dict[str, Any]]:
         """The changes that were seen when they happened."""
-        return [entry for entry in self.entries if not entry.get("found", False) and entry["kind"] in _TELLING]
+        return [entry for entry in self.entries if not entry.get("inferred", False) and entry["kind"] in _TELLING]
 
     def ordered(self) -> list[str]:
         highest, wrong = 0, []
         for entry in self.seen():
-            if entry.get("sure", True):
+            if entry.get("certain", True):
                 zxid = _zxid(entry)
                 if zxid < highest:
                     wrong.append(f"D: {self.name}: change {entry['id']} ({zxid:#x}) comes after {highest:#x}")
@@ -264,7 +264,7 @@ class _Segment:
         wrong = []
         for entry in self.entries:
             kind, path, zxid = entry["kind"], entry["path"], _zxid(entry)
-            if kind not in _TELLING or not record.about(path) or not entry.get("sure", True):
+            if kind not in _TELLING or not record.about(path) or not entry.get("certain", True):
                 continue
             if not record.has(kind, path, zxid):
                 wrong.append(f"D: {self.name}: nobody did what change {entry['id']} tells: {entry}")
@@ -275,7 +275,7 @@ class _Segment:
         told: dict[str, list[_Told]] = defaultdict(list)
         for entry in self.seen():
             before = [_Told(entry["kind"], FOREVER, False, None)] * (entry.get("writes", 1) - 1)
-            last = _Told(entry["kind"], _zxid(entry), entry.get("sure", True), entry.get("version"))
+            last = _Told(entry["kind"], _zxid(entry), entry.get("certain", True), entry.get("version"))
             told[entry["path"]] += [*before, last]
         done: dict[str, list[Op]] = defaultdict(list)
         for op in record.between(self.least, self.most):
@@ -325,7 +325,7 @@ def _segments(run: Run) -> list[_Segment]:
         else:
             current.entries.append(entry)
     if run.ended and current is not None:
-        sure = [_zxid(entry) for entry in current.seen() if entry.get("sure", True)]
+        sure = [_zxid(entry) for entry in current.seen() if entry.get("certain", True)]
         current.high = max(sure, default=current.low + 1) - 1
     return segments
 
@@ -334,7 +334,7 @@ def _unique(run: Run) -> list[str]:
     seen: dict[tuple[str, str, str], int] = {}
     wrong = []
     for number, entry in run.entries.items():
-        if entry["kind"] in _TELLING and entry.get("sure", True):
+        if entry["kind"] in _TELLING and entry.get("certain", True):
             key = entry["kind"], entry["path"], entry["zxid"]
             if key in seen:
                 wrong.append(f"D: changes {seen[key]} and {number} of run {run.name} tell the same: {entry}")

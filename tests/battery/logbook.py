@@ -47,7 +47,7 @@ class Logbook:
     def __init__(self, parts: list[str]) -> None:
         self.runs: list[Run] = []
         self.wrong: list[str] = []
-        self._parts = [spell("changes", limit=1_000, under=path) for path in parts]
+        self._parts = [spell("changes", limit=1_000, prefix=path) for path in parts]
         self._asked: set[str] = set()
         self._hole = False
 
@@ -98,5 +98,7 @@ class Logbook:
 
 def _are_one(before: dict[str, Any], now: dict[str, Any]) -> bool:
     """Whether only the author is new, whom the leader may tell later, and with it the exact zxid of a deletion."""
-    told = {"session", "by"} if before.get("sure", True) else {"session", "by", "zxid", "sure"}
+    told = (
+        {"session", "session_name"} if before.get("certain", True) else {"session", "session_name", "zxid", "certain"}
+    )
     return all(before.get(key) == now.get(key) for key in {*before, *now} - told)

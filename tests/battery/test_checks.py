@@ -32,7 +32,7 @@ def entries() -> list[dict[str, Any]]:
         {"id": 4, "kind": "deleted", "path": "/b/w0/a", "zxid": "0xe"},
         {"id": 5, "kind": "created", "path": "/b/w0/b", "zxid": "0x10"},
         {"id": 6, "kind": "gap", "path": "/", "zxid": "0x12", "until": "0x19"},
-        {"id": 7, "kind": "created", "path": "/b/w0/c", "zxid": "0x14", "found": True},
+        {"id": 7, "kind": "created", "path": "/b/w0/c", "zxid": "0x14", "inferred": True},
         {"id": 8, "kind": "created", "path": "/b/w0/d", "zxid": "0x1a"},
     ]
 
@@ -76,8 +76,8 @@ def test_an_order_or_a_version_that_was_not_so_is_named() -> None:
     some = [
         {"id": 1, "kind": "created", "path": "/b", "zxid": "0x9"},
         {"id": 2, "kind": "created", "path": "/b/w0/a", "zxid": "0xa"},
-        {"id": 3, "kind": "data", "path": "/b/w0/a", "zxid": "0xd", "sure": False, "version": 1},
-        {"id": 4, "kind": "deleted", "path": "/b/w0/a", "zxid": "0xd", "sure": False},
+        {"id": 3, "kind": "data", "path": "/b/w0/a", "zxid": "0xd", "certain": False, "version": 1},
+        {"id": 4, "kind": "deleted", "path": "/b/w0/a", "zxid": "0xd", "certain": False},
         {"id": 5, "kind": "created", "path": "/b/w0/a", "zxid": "0xe"},
     ]
 

@@ -199,7 +199,7 @@ def comparing(stack: Stack) -> list[Figure]:
     end = time.monotonic() + 60
 
     def compare(person: Person, path: str) -> bool:
-        return person.post("/api/jobs/compare", {"left": path, "right": path})[0] == 202
+        return person.post("/api/jobs/diff", {"left": path, "right": path})[0] == 202
 
     def delete(number: int) -> bool:
         path = f"/mine/n{number:05}"

@@ -111,7 +111,7 @@ def paths(tree: Tree) -> Iterator[str]:
 def alone(tree: Tree, where: str, how: str, q: str) -> tuple[float, float, float, Search]:
     """Seconds to the first hit, to the end, and of the longest slice, with the rests between slices."""
     searches = Searches(Ticking(), tree, 1_024, lambda: None)
-    topic = parse(f"search?in={where}&how={how}&limit=1000&q={quote(q, safe='')}")
+    topic = parse(f"search?in={where}&mode={how}&limit=1000&q={quote(q, safe='')}")
     began = last = time.perf_counter()
     first, longest = 0.0, 0.0
     value = searches.value(topic, 0)
@@ -137,7 +137,7 @@ async def read(path: str, searching: bool) -> None:
 
     def asked() -> str:
         where, how, q = list(QUERIES.values())[turn % len(QUERIES)]
-        return f"search?in={where}&how={how}&limit={1_000 - turn % 500}&q={quote(q, safe='')}"
+        return f"search?in={where}&mode={how}&limit={1_000 - turn % 500}&q={quote(q, safe='')}"
 
     async with unix_connect(path, "ws://bridge/", max_size=None, compression=None) as socket:
         await socket.send('{"op":"subscribe","topic":"status"}')
@@ -219,7 +219,7 @@ def figures(tree: Tree) -> list[Figure]:
         began = time.perf_counter()
         count = naive(tree, where, how, q)
         plain = time.perf_counter() - began
-        assert not value.more and len(value.hits) == count, (name, len(value.hits), count)
+        assert not value.truncated and len(value.hits) == count, (name, len(value.hits), count)
         found += [
             Figure(f"search of {value.searched:,} znodes, {name}: first hit", first * 1000, "ms"),
             Figure(f"  {name}, all {len(value.hits)}", whole * 1000, "ms", 1_000.0, plain * 1000, "plain loop"),

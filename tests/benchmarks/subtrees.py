@@ -82,9 +82,9 @@ def figures(stack: Stack, caller: Caller, folder: Path) -> list[Figure]:
     job = caller.get(f"/api/jobs/{begun['job']['id']}")["job"]
     assert job["state"] == "done", job
     began = time.perf_counter()
-    compared = caller.finished(caller.post("/api/jobs/compare", {"left": "/forest", "right": "/again"}), 300)
+    compared = caller.finished(caller.post("/api/jobs/diff", {"left": "/forest", "right": "/again"}), 300)
     compare = time.perf_counter() - began
-    assert compared["words"].startswith("No differences"), compared
+    assert compared["message"].startswith("No differences"), compared
     began = time.perf_counter()
     wanted = {"path": "/again", "confirm": "/again", "znodes": counted}
     removed = caller.finished(caller.post("/api/jobs/delete", wanted), 300)

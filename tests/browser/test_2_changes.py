@@ -280,7 +280,7 @@ def test_a_work_is_stopped_and_says_how_far_it_came(operator: Page, demo: Demo) 
         sheet(operator).get_by_role("button", name="Delete 20,001 znodes").click()
         sheet(operator).get_by_role("button", name="Stop").click()
         expect(sheet(operator)).to_contain_text("before the job was canceled", timeout=30_000 * SCALE)
-        said = re.search(r"Removed ([\d,]+) of 20,001 znodes", sheet(operator).inner_text())
+        said = re.search(r"Deleted ([\d,]+) of 20,001 znodes", sheet(operator).inner_text())
         client.sync(TOP)
         left = len(client.get_children(f"{TOP}/lots"))
         assert said and count - int(said[1].replace(",", "")) == left > 0

@@ -299,11 +299,11 @@ def test_a_text_is_found_in_names_and_data_and_a_script_finds_the_same(operator:
     assert hands.steps == 7
 
     for whole, paths in (("false", ["mailhost", "shop"]), ("true", ["mailhost", "shop", "report"])):
-        answer = operator.request("GET", f"/api/search?q=mailhost&whole={whole}").value
-        assert [(hit["path"], hit["found"]) for hit in answer["hits"]] == [
+        answer = operator.request("GET", f"/api/search?q=mailhost&full_data={whole}").value
+        assert [(hit["path"], hit["matched_in"]) for hit in answer["hits"]] == [
             (f"{TOP}/{name}", "name" if name == "mailhost" else "data") for name in paths
         ]
-        assert answer["partly"] == (0 if whole == "true" else 1)
+        assert answer["partial_count"] == (0 if whole == "true" else 1)
 
 
 def test_what_differs_between_two_places_is_seen_and_taken_over(operator: Page, top: KazooClient) -> None:

@@ -57,7 +57,7 @@ class History:
         return {entry.path: entry for entry in page.entries}
 
     async def read(self, **params: Any) -> list[PastChange]:
-        return (await self._command.read({"path": "/", "below": True, **params})).changes  # type: ignore[attr-defined,no-any-return]
+        return (await self._command.read({"path": "/", "recursive": True, **params})).changes  # type: ignore[attr-defined,no-any-return]
 
 
 async def test_old_data_are_shown_only_where_they_may_be_read_today() -> None:
@@ -65,7 +65,7 @@ async def test_old_data_are_shown_only_where_they_may_be_read_today() -> None:
     history = History(
         *(row(1, name) for name in names), row(2, "long", data=None, missing="over-budget"), closed={"/closed": 1}
     )
-    found = {change.path: (change.data, change.unseen) for change in await history.read()}
+    found = {change.path: (change.data, change.missing_reason) for change in await history.read()}
     assert found == {
         "/open": (b"old", ""),
         "/locked": (None, "acl-denied"),
@@ -76,7 +76,7 @@ async def test_old_data_are_shown_only_where_they_may_be_read_today() -> None:
     }
     assert history.looked == [{f"/{name}" for name in names}]
     (change,) = await History(row(1, "open"), live=False).read()
-    assert (change.data, change.unseen) == (None, "not-live")
+    assert (change.data, change.missing_reason) == (None, "not-live")
 
 
 async def test_what_is_hidden_has_no_history() -> None:

@@ -69,12 +69,12 @@ async def test_data_of_a_moment_are_shown_only_where_they_may_be_read_today(past
     assert {name for name, value in found.items() if value.data} == {"open"}
     assert {name for name, value in found.items() if value.locked} == {"locked", "closed"}
     assert found["secret"].redacted and not found["hidden"].exists
-    assert (found["long"].unseen, found["long"].stat.data_length) == ("over-budget", 9)
+    assert (found["long"].missing_reason, found["long"].stat.data_length) == ("over-budget", 9)
     rows_then = (await past.ask("children", 25, path="/")).rows
     assert "hidden" not in rows_then and rows_then["secret"].redacted and rows_then["closed"].locked
     past.live = False
     unchecked = await past.ask("znode", 25, path="/open")
-    assert (unchecked.data, unchecked.unseen) == ("", "not-live")
+    assert (unchecked.data, unchecked.missing_reason) == ("", "not-live")
 
 
 async def test_a_moment_before_the_record_and_other_topics_are_refused(past: Past) -> None:

@@ -149,7 +149,7 @@ async def test_what_not_everybody_may_read_is_left_out(tmp_path: Path) -> None:
         "/now",
         "/then",
     ]
-    told = {change.path: change.unseen for change in found.log if change.kind == "created"}
+    told = {change.path: change.missing_reason for change in found.log if change.kind == "created"}
     assert told == {"/": "", "/open": "", "/beside": "", "/open/unknown": "not-in-file"}
 
 

@@ -12,7 +12,7 @@ from zkbridge.model.hidden import Hidden
 from zkbridge.model.znode import Znode, pack
 from zkbridge.protocol.base import Refused
 from zkbridge.protocol.sessions import Session
-from zkbridge.protocol.usage import Branch
+from zkbridge.protocol.usage import SubtreeUsage
 
 
 class Recorder:
@@ -49,22 +49,22 @@ async def test_each_place_has_its_size_and_what_was_written(monkeypatch: pytest.
         Written("/gone", 9, 0, 1, [Writes(7, "", 8), Writes(0, "", 1)]), Written("/jobs", 5, 5, 0, [], 700)
     )
     usage = await command(recorder).read({"hours": 1})
-    places = {place.path: place for place in usage.places}
+    places = {place.path: place for place in usage.subtrees}
     assert set(recorder.asked[0].paths) == {"/big", "/jobs"} and recorder.asked[0].first == 1_400_000
     each = RECORD + len("/chroot/jobs/0000") + 10
-    assert places["/jobs"] == Branch(
+    assert places["/jobs"] == SubtreeUsage(
         "/jobs", True, 3_000 * each + RECORD + len("/chroot/jobs"), 3_001, 3_000, 3_000, 5, 5, 0, 700
     )
     assert (places["/big"].bytes, places["/big"].znodes) == (1_000_000 + RECORD + len("/chroot/big"), 1)
     gone = places["/gone"]
-    assert (gone.exists, gone.writes, gone.by[0].name, gone.by[1].session) == (False, 9, "node-7", "")
-    assert usage.whole.znodes == 3_003 and usage.whole.writes == 900
+    assert (gone.exists, gone.writes, gone.writers[0].name, gone.writers[1].session) == (False, 9, "node-7", "")
+    assert usage.root.znodes == 3_003 and usage.root.writes == 900
 
 
 async def test_without_a_history_sizes_are_told_all_the_same() -> None:
     usage = await command(Recorder(history=False)).read({})
     assert usage.problem is not None and usage.since is None
-    assert usage.whole.writes is None and usage.whole.bytes > 1_000_000
+    assert usage.root.writes is None and usage.root.bytes > 1_000_000
 
 
 async def test_many_who_ask_at_once_cost_one_reading() -> None:
@@ -81,6 +81,6 @@ async def test_many_who_ask_at_once_cost_one_reading() -> None:
 
 async def test_hidden_znodes_leave_no_trace() -> None:
     usage = await command(Recorder(Written("/hidden/a", 9, 9, 0, [])), Hidden(["/hidden", "/jobs/x"])).read({})
-    places = {place.path: place for place in usage.places}
+    places = {place.path: place for place in usage.subtrees}
     assert "/hidden/a" not in places
-    assert places["/jobs"].made is None, "the number of changes of its children includes hidden ones"
+    assert places["/jobs"].children_created is None, "the number of changes of its children includes hidden ones"

@@ -46,7 +46,7 @@ def test_a_member_has_one_name_on_all_pages_also_after_its_end() -> None:
     world.put(f"{db}/leader", b"pg1", owner=1)
     world.put("/locks/0123456789abcdef0123456789abcdef__lock__0000000000", b"10.0.0.1", owner=1)
     world.probe()
-    assert world.value("children?path=/service/db").rows["leader"].holder == "pg1"
+    assert world.value("children?path=/service/db").rows["leader"].owner_name == "pg1"
     assert [one.name for one in world.value("sessions").sessions.values()] == ["pg1"]
     assert world.value("stage?group=/locks").nodes["0x1"].name == "pg1"
     world.wait(10_000).delete(*sorted(world.tree.owners[1]))
@@ -56,7 +56,7 @@ def test_a_member_has_one_name_on_all_pages_also_after_its_end() -> None:
     assert [node.name for node in world.stage.nodes.values()] == ["pg1"]
     assert [one.leader for one in world.value("groups").led[db]] == ["pg1", ""]
     assert "pg1" in [lane.name for lane in world.timeline.lanes]
-    assert {one.holder for one in world.value("changes").changes.values() if one.owner} == {"pg1"}
+    assert {one.owner_name for one in world.value("changes").changes.values() if one.owner} == {"pg1"}
 
 
 def test_names_of_the_living_are_not_forgotten() -> None:

@@ -35,6 +35,6 @@ async def unfinished(origin: str, count: int, begun: bytes = BEGUN) -> AsyncIter
 def sending(origin: str, length: int, more: str = "") -> bytes:
     """The head of a request with a file of this length."""
     return (
-        f"POST /api/jobs/compare-file?path=/a HTTP/1.1\r\nHost: {urlsplit(origin).netloc}\r\n{more}"
+        f"POST /api/jobs/diff-file?path=/a HTTP/1.1\r\nHost: {urlsplit(origin).netloc}\r\n{more}"
         f"Content-Type: application/x-ndjson\r\nContent-Length: {length}\r\n\r\n"
     ).encode()

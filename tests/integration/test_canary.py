@@ -165,14 +165,14 @@ class Deployment:
             "to": self.timestamps_ms[-1:],
             "at": self.timestamps_ms[1:],
             "topic": [topic for topic in topics if topic.startswith(("children", "znode", "changes"))],
-            "below": ["true"],
-            "whole": ["true"],
+            "recursive": ["true"],
+            "full_data": ["true"],
             "limit": [200],
         }
         urls = canary.list_urls(arguments)
-        urls[canary.STREAM] = [f"{canary.STREAM}?path=/&below=true&after=0x1"]
+        urls[canary.STREAM] = [f"{canary.STREAM}?path=/&recursive=true&after=0x1"]
         urls["/api/export"] += [f"/api/export?path={root}&before=0x7fffffffffffffff" for root in ("/", *roots)]
-        urls["/api/history"] += ["/api/history?path=/&below=true&limit=1000"]
+        urls["/api/history"] += ["/api/history?path=/&recursive=true&limit=1000"]
         for endpoint in ("/api/history/sessions", "/api/watches", "/api/audit", "/api/audit.csv", "/api/audit.json"):
             urls[endpoint].append(endpoint)
         outputs, failed = await asyncio.to_thread(canary.read_endpoints, self.stack.origin, self.token, urls)
@@ -237,7 +237,7 @@ async def test_restricted_markers_appear_nowhere(deployment: Deployment) -> None
     assert status == 200, response
     deployment.audit_rows.append(json.loads(deployment.get("/api/audit"))["entries"][0]["id"])
     for area in (OPEN, HIDDEN_LATER):
-        status, response = deployment.user.post("/api/jobs/compare", {"left": area.root, "right": "/public"})
+        status, response = deployment.user.post("/api/jobs/diff", {"left": area.root, "right": "/public"})
         assert status == 202, response
         deployment.job_ids.append(response["job"]["id"])
     rule = {"kind": "members", "path": HIDDEN_LATER.child, "fewer": 5, "for": 0}

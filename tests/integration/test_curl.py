@@ -135,7 +135,7 @@ def shell(stack: Stack, tmp_path: Path) -> Iterator[Shell]:
     operator = Person(stack.links["operator"])  # who is there from their first visit on
 
     def recorded() -> bool:
-        status, changes = operator.send("GET", "/api/history?path=/&below=true")
+        status, changes = operator.send("GET", "/api/history?path=/&recursive=true")
         return status == 200 and bool(changes)
 
     wait_for("changes are recorded", recorded)

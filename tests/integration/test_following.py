@@ -43,7 +43,7 @@ def told(listening: Listening) -> list[tuple[str, str, str]]:
 
 def logged(made: Mirroring) -> list[tuple[str, str, str]]:
     """Changes of ACLs from before the tree followed the leader are found later."""
-    return [(change.kind, change.path, change.zxid) for change in made.changes if change.sure]
+    return [(change.kind, change.path, change.zxid) for change in made.changes if change.certain]
 
 
 async def test_each_change_is_in_the_tree_and_once_in_the_log(ensemble: RunningEnsemble) -> None:

@@ -42,7 +42,7 @@ NO_LAB = (
 UNLIKELY = {
     "GET /api/actions/{audit_id}",
     "POST /api/jobs/move",
-    "POST /api/jobs/bring-back",
+    "POST /api/jobs/restore",
     "GET /api/sessions/{id}",
     "POST /api/sessions/{id}/expire",
     "POST /api/ensemble/reconfig",
@@ -52,9 +52,9 @@ UNLIKELY = {
 FOR_VIEWERS = {
     "POST /api/decode",
     "POST /api/encode",
-    "POST /api/jobs/compare",
-    "POST /api/jobs/compare-file",
-    "POST /api/jobs/compare-moments",
+    "POST /api/jobs/diff",
+    "POST /api/jobs/diff-file",
+    "POST /api/jobs/diff-history",
     "POST /api/jobs/{id}/cancel",
 }
 """What is no change: a job of one's own, which compares, can be cancelled."""

@@ -35,7 +35,7 @@ TOPICS = [
     "plots",
     *(spell("children", path=path) for path in ("/", "/app", "/keys")),
     *(spell("znode", path=path) for path in ("/", "/app", "/keys", "/keys/one", "/keys/long")),
-    spell("changes", under="/app"),
+    spell("changes", prefix="/app"),
     spell("search", q="/"),
     spell("search", **{"q": "e", "in": "data"}),
 ]
@@ -110,7 +110,7 @@ async def test_what_is_hidden_or_redacted_reaches_nobody(stack: Stack, ensemble:
                 "/api/data?path=/keys/one",
                 "/api/decoded?path=/keys/one",
                 "/api/children?path=/app",
-                "/api/search?q=e&whole=true",
+                "/api/search?q=e&full_data=true",
                 "/api/subtree?path=/app",
                 "/api/export?path=/app",
                 "/api/export?path=/keys",

@@ -90,11 +90,11 @@ def test_it_tells_who_changed_a_znode_when_and_what_was_in_it(stack: Stack, ense
         ("data", 1, b"b"),
         ("deleted", 1, None),
     ]
-    assert [one["who"] for one in found] == ["", "operator", ""]
+    assert [one["author"] for one in found] == ["", "operator", ""]
     assert abs(found[0]["at"] - time.time() * 1000) < 60_000 * SCALE
     assert [one["session"] for one in history(operator, made) if one["kind"] == "created"] == [session]
     (secret,) = history(operator, "/app/secret")
-    assert (secret["data"], secret["unseen"]) == (None, "redacted")
+    assert (secret["data"], secret["missing_reason"]) == (None, "redacted")
     assert b"sesame" not in b"".join(file.read_bytes() for file in (stack.folder / "kept").rglob("*") if file.is_file())
     old = [(one["kind"], one["version"]) for one in history(operator, "/app/old")]
     assert old == [("created", 0), ("data", 1)]
@@ -135,7 +135,7 @@ def test_the_leader_tells_every_version_and_who_wrote_it(learning: Stack, ensemb
     wait_for("it is heard", lambda: [one["kind"] for one in history(person, "/app/a")][-1:] == ["deleted"], 20 * SCALE)
     found = history(person, "/app/a")
     assert [base64.b64decode(one["data"]) for one in found[1:-1]] == [str(number).encode() for number in range(100)]
-    assert {(one["session"], one["sure"], one["writes"]) for one in found} == {(session, True, 1)}
+    assert {(one["session"], one["certain"], one["writes"]) for one in found} == {(session, True, 1)}
 
 
 def test_a_deleted_subtree_is_brought_back_as_it_was(
@@ -157,13 +157,13 @@ def test_a_deleted_subtree_is_brought_back_as_it_was(
         before = {path: (client.get(path)[0], client.get_acls(path)[0]) for path in PATHS}
         client.delete("/app", recursive=True)
         wait_for("it is heard", lambda: history(person, "/app")[-1]["kind"] == "deleted", 20 * SCALE)
-        (gone,) = history(person, "/", below="true", kind="deleted", q="orders/1")
+        (gone,) = history(person, "/", recursive="true", kind="deleted", q="orders/1")
         assert gone["session"] == f"0x{client.client_id[0]:x}"
         wanted = {"path": "/app", "before": history(person, "/app")[-1]["id"]}
-        dry = caller.finished(caller.post("/api/jobs/bring-back", {**wanted, "dry_run": True}))
+        dry = caller.finished(caller.post("/api/jobs/restore", {**wanted, "dry_run": True}))
         assert dry["report"]["counts"]["create"] == 3 and client.exists("/app") is None, dry
-        job = caller.finished(caller.post("/api/jobs/bring-back", wanted))
-        assert job["words"] == "Restored 3 of 3 znodes to /app.", job
+        job = caller.finished(caller.post("/api/jobs/restore", wanted))
+        assert job["message"] == "Restored 3 of 3 znodes to /app.", job
         assert {path: (client.get(path)[0], client.get_acls(path)[0]) for path in PATHS} == before
 
 
@@ -187,9 +187,9 @@ def test_nobody_reads_a_closed_znode_by_making_another_one_in_its_place(
         before = last()["id"]
         assert caller.post("/api/znodes", {"path": "/closed"})["result"] == "ok"
         wait_for("the other one is heard", lambda: last()["kind"] == "created", 20 * SCALE)
-        assert [one["unseen"] for one in history(person, "/closed")] == ["acl-denied", "", "", ""]
+        assert [one["missing_reason"] for one in history(person, "/closed")] == ["acl-denied", "", "", ""]
         wanted = {"path": "/closed", "before": before, "existing": "overwrite", "acl": False}
-        job = caller.finished(caller.post("/api/jobs/bring-back", wanted))
+        job = caller.finished(caller.post("/api/jobs/restore", wanted))
         assert job["report"]["counts"]["skip"] == 1 and client.get("/closed")[0] == b"", job
 
 
@@ -263,9 +263,9 @@ def test_after_a_kill_in_mid_load_it_has_everything_or_a_gap(stack: Stack, ensem
     for at in (first[0] - 500, second[0] - 500, second[1] + 500):
         stretch = operator.get(f"/api/recording?at={at}")
         assert stretch["begin"] <= at < stretch["end"] and stretch["frames"]
-    latest = "/api/history?path=/app&below=true&latest=true&limit=1"
+    latest = "/api/history?path=/app&recursive=true&latest=true&limit=1"
     wait_for("the last write is heard", lambda: operator.get(latest)[0]["zxid"] == f"0x{done[-1][0]:x}", 20 * SCALE)
-    found = history(operator, "/app", below="true", gaps="true")
+    found = history(operator, "/app", recursive="true", gaps="true")
     gaps = [one for one in found if one["kind"] == "gap"]
     assert len(gaps) == 3 and gaps[0]["from"] == 0
     assert all(began < gap["from"] < gap["at"] for gap in gaps[1:])
@@ -320,7 +320,7 @@ def wait_for_values(viewer: Person, path: str, count: int) -> None:
     def has_values() -> bool:
         if not recorded(viewer, path):
             return False
-        return sum(bool(change["data"]) for change in history(viewer, path, below="true")) >= count
+        return sum(bool(change["data"]) for change in history(viewer, path, recursive="true")) >= count
 
     wait_for(f"the history has {count} values under {path}", has_values, 60 * SCALE)
 
@@ -349,7 +349,7 @@ def test_files_older_than_the_history_can_be_reverted_and_restored(ensemble: Run
             client.delete("/configs", recursive=True)
             wait_for("the deletion", lambda: history(viewer, "/configs")[-1]["kind"] == "deleted", 20 * SCALE)
             restore = {"path": "/configs", "before": history(viewer, "/configs")[-1]["id"], "acl": False}
-            job = caller.finished(caller.post("/api/jobs/bring-back", restore))
+            job = caller.finished(caller.post("/api/jobs/restore", restore))
             assert job["report"]["counts"]["create"] == len(files) + 1, job
         assert [path for path, value in files.items() if client.get(path)[0] != value] == []
 
@@ -371,6 +371,6 @@ def test_restart_records_only_the_values_that_changed(ensemble: RunningEnsemble,
             wait_for_values(viewer, "/configs", 4)
             client.set("/configs/new", b"e" * 42_000)
             wait_for_values(viewer, "/configs", 5)
-            changes = history(viewer, "/configs", below="true")
+            changes = history(viewer, "/configs", recursive="true")
     values = [base64.b64decode(change["data"]) for change in changes if change["data"]]
     assert values == [bytes([letter]) * 42_000 for letter in b"abcde"]

@@ -63,12 +63,17 @@ async def test_what_an_identity_may_do(look: Look, client: KazooClient) -> None:
     client.create("/own", b"mine", acl=only(eve(all=True)))
     client.create("/shut", b"shut", acl=only())
     seen = await look("/app")
-    assert (seen.znode.data, seen.may, seen.perhaps, seen.password) == (b"all", "r", "cw", "")
+    assert (seen.znode.data, seen.permissions, seen.unverified_permissions, seen.password) == (b"all", "r", "cw", "")
     seen = await look("/own")
-    assert (seen.znode.data, seen.may, seen.perhaps, seen.not_named) == (b"mine", "cdrwa", "", False)
+    assert (seen.znode.data, seen.permissions, seen.unverified_permissions, seen.no_acl_entry) == (
+        b"mine",
+        "cdrwa",
+        "",
+        False,
+    )
     assert seen.password == "right"  # noqa: S105
     wrong = await look("/own", "eve", "wrong")
-    assert (wrong.znode.locked, wrong.znode.data, wrong.may, wrong.children) == (True, b"", "", None)
+    assert (wrong.znode.locked, wrong.znode.data, wrong.permissions, wrong.children) == (True, b"", "", None)
     seen = await look("/")
     assert seen.children is not None
     assert [one for one in seen.children if one.name != "zookeeper"] == [
@@ -113,5 +118,5 @@ async def test_each_look_ends_its_session(look: Look, client: KazooClient, ensem
         client.create(f"/many/{number:04d}", makepath=True)
     before = sessions()
     found = await asyncio.gather(*(look("/many") for _ in range(12)))
-    assert {(len(seen.children or []), seen.more) for seen in found} == {(MOST_CHILDREN, 3)}
+    assert {(len(seen.children or []), seen.omitted_count) for seen in found} == {(MOST_CHILDREN, 3)}
     assert sessions() <= before

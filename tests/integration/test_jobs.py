@@ -111,8 +111,8 @@ def test_what_was_exported_is_imported_the_same(caller: Caller, client: KazooCli
     assert job["state"] == "done", job
     assert contents(client, "/app") == {path: found for path, found in before.items() if not found[2]}
     file.write_bytes(gzip.compress(file.read_bytes()))
-    assert caller.finished(caller.send("/api/jobs/compare-file", file, path="/app"))["report"]["differences"] == [
-        {"path": "live", "what": "only-right"}
+    assert caller.finished(caller.send("/api/jobs/diff-file", file, path="/app"))["report"]["differences"] == [
+        {"path": "live", "status": "only-right"}
     ]
     for address, body in (
         ("/api/jobs/copy", {"path": "/app", "to": "/copy"}),
@@ -130,15 +130,15 @@ def test_an_acl_that_cannot_be_put_back_is_told_before_it_is_lost(
     client.create("/app", b"1")
     client.create("/app/secret", b"2", acl=[*LOCKED, ACL(Permissions.READ | Permissions.WRITE, Id("world", "anyone"))])
     shown(caller, "/app", 2)
-    assert caller.get("/api/subtree/acls", path="/app") == {"hidden": 1, "more": False}
+    assert caller.get("/api/subtree/acls", path="/app") == {"hidden": 1, "truncated": False}
     file = tmp_path / "export"
     caller.save("/app", file)
     assert json.loads(file.read_bytes().splitlines()[-1])["hidden_acls"] == 1
     words = "The ACL of 1 znode cannot be copied, because the file lacks it or its password digests."
     caller.finished(deletion(caller, "/app", 2))
     dry = caller.finished(caller.send("/api/jobs/import", file, path="/app", dry_run="true"))
-    assert words in dry["words"] and "0 are in conflict" in dry["words"], dry
-    assert dry["report"]["differences"][1:] == [{"path": "secret", "what": "no-acl", "differs": ["secret"]}]
+    assert words in dry["message"] and "0 are in conflict" in dry["message"], dry
+    assert dry["report"]["differences"][1:] == [{"path": "secret", "status": "no-acl", "differs": ["secret"]}]
     job = caller.finished(caller.send("/api/jobs/import", file, path="/app"))
     assert job["problem"]["message"] == words and client.exists("/app") is None, job
     job = caller.finished(caller.send("/api/jobs/import", file, path="/app", acl="false"))
@@ -148,10 +148,10 @@ def test_an_acl_that_cannot_be_put_back_is_told_before_it_is_lost(
 def test_an_acl_that_zooscope_cannot_change_says_so_when_it_is_read(caller: Caller, client: KazooClient) -> None:
     client.create("/secret", acl=[*LOCKED, *READ_ONLY])
     found = caller.get("/api/acl", path="/secret")
-    assert "does not grant Zooscope the 'admin' permission" in found["fixed"]["message"]
+    assert "does not grant Zooscope the 'admin' permission" in found["acl_problem"]["message"]
     entries = [{name: entry[name] for name in ("scheme", "id", "perms")} for entry in found["acl"]]
     refused = caller.put("/api/acl?path=/secret", {"acl": entries[:1], "aversion": 0})
-    assert refused["problem"] == found["fixed"]
+    assert refused["problem"] == found["acl_problem"]
 
 
 def test_a_whole_tree_is_put_back_where_it_was(caller: Caller, client: KazooClient, tmp_path: Path) -> None:
@@ -227,9 +227,9 @@ def test_a_cap_and_a_cancelled_deletion_say_what_was_removed(caller: Caller, cli
     job = caller.finished(begun)
     left = count(client, "/app")
     assert job["state"] == "cancelled" and job["done"] == 8_000 - left > 0 or left == 8_000, (job, left)
-    assert job["words"] == f"Deleted {8_000 - left:,} of 8,000 znodes before the job was canceled."
+    assert job["message"] == f"Deleted {8_000 - left:,} of 8,000 znodes before the job was canceled."
     shown(caller, "/app", left)
-    assert caller.finished(deletion(caller, "/app", left))["words"] == f"Deleted all {left:,} znodes."
+    assert caller.finished(deletion(caller, "/app", left))["message"] == f"Deleted all {left:,} znodes."
 
 
 def test_copy_move_and_rename(caller: Caller, client: KazooClient) -> None:
@@ -237,16 +237,16 @@ def test_copy_move_and_rename(caller: Caller, client: KazooClient) -> None:
     shown(caller, "/app", 600)
     before = contents(client, "/app")
     copied = caller.finished(caller.post("/api/jobs/copy", {"path": "/app", "to": "/copy"}))
-    assert copied["words"] == "Copied 600 of 600 znodes to /copy." and contents(client, "/copy") == before, copied
+    assert copied["message"] == "Copied 600 of 600 znodes to /copy." and contents(client, "/copy") == before, copied
     shown(caller, "/copy", 600)
     move = {"path": "/copy", "to": "/moved", "confirm": "/copy"}
     moved = caller.finished(caller.post("/api/jobs/move", move))
-    assert moved["words"] == "Moved 600 znodes to /moved." and contents(client, "/moved") == before, moved
+    assert moved["message"] == "Moved 600 znodes to /moved." and contents(client, "/moved") == before, moved
     assert client.exists("/copy") is None
     shown(caller, "/moved/d00", 60)
     move = {"path": "/moved/d00", "to": "/moved/renamed", "confirm": "/moved/d00"}
     renamed = caller.finished(caller.post("/api/jobs/move", move))
-    assert renamed["words"] == "Moved 60 znodes to /moved/renamed in one transaction.", renamed
+    assert renamed["message"] == "Moved 60 znodes to /moved/renamed in one transaction.", renamed
     transactions = {client.exists(f"/moved/renamed/{name}").czxid for name in client.get_children("/moved/renamed")}
     assert len(transactions) == 1
 
@@ -259,7 +259,7 @@ def test_a_move_leaves_what_is_kept_at_the_new_place(caller: Caller, client: Kaz
     shown(caller, "/app", 6)
     move = {"path": "/app", "to": "/there", "confirm": "/app", "existing": "skip"}
     job = caller.finished(caller.post("/api/jobs/move", move))
-    assert job["state"] == "done" and job["words"] == (
+    assert job["state"] == "done" and job["message"] == (
         "Moved 2 znodes to /there. 4 znodes remain at /app: 1 exists at the destination with different data, 1 "
         "is ephemeral, 2 are ancestors of a remaining znode."
     ), job
@@ -281,7 +281,7 @@ def test_an_import_goes_on_where_it_was_cancelled(caller: Caller, client: KazooC
             caller.post(f"/api/jobs/{job['id']}/cancel")
     made = count(client, "/again")
     assert job["state"] in ("cancelled", "done"), job
-    assert job["words"].startswith(f"Imported {made:,} of 1,500 znodes to /again"), job
+    assert job["message"].startswith(f"Imported {made:,} of 1,500 znodes to /again"), job
     shown(caller, "/again", made)
     again = caller.finished(caller.send("/api/jobs/import", file, path="/again"))
     assert again["state"] == "done" and again["report"]["counts"] == {
@@ -316,8 +316,8 @@ def test_acls_of_a_whole_subtree(caller: Caller, client: KazooClient) -> None:
         caller.post("/api/jobs/acl", {"path": "/app", "confirm": "/app", "acl": [entry], "mode": "add"})
     )
     assert job["state"] == "failed" and job["problem"]["code"] == "acl-denied"
-    assert job["words"] == "Changed the ACL of 300 of 301 znodes; 1 could not be changed."
-    assert job["report"]["differences"] == [{"path": "/app/fixed", "what": "refused", "differs": ["acl-denied"]}]
+    assert job["message"] == "Changed the ACL of 300 of 301 znodes; 1 could not be changed."
+    assert job["report"]["differences"] == [{"path": "/app/fixed", "status": "refused", "differs": ["acl-denied"]}]
     with_bob = [acl.id.scheme for acl in client.get_acls("/app/d00/n00000")[0]]
     assert with_bob == ["world", "digest"] and "secret" not in json.dumps(job)
 
@@ -335,7 +335,7 @@ def test_a_bridge_that_is_killed_in_the_middle(stack: Stack, caller: Caller, cli
             stack.launch_bridge()
     left = count(client, "/app")
     assert job["state"] == "unknown" and job["problem"]["code"] == "unknown", job
-    assert job["words"].endswith(f"/app now has {left:,} znodes, including itself."), (job, left)
+    assert job["message"].endswith(f"/app now has {left:,} znodes, including itself."), (job, left)
     gone = 10_000 - left
     assert job["done"] <= gone <= job["done"] + 500, "what is counted has happened, and at most one step beside it"
     again = caller.finished(deletion(caller, "/app", left))
@@ -379,15 +379,15 @@ def test_what_may_not_be_read_any_more_is_neither_copied_nor_moved(
     file = tmp_path / "export"
     caller.save("/app", file)
     header, *_, end = map(json.loads, file.read_bytes().splitlines())
-    assert b"s3cret" not in file.read_bytes() and header["partial"] and end["left_out"] == 1
+    assert b"s3cret" not in file.read_bytes() and header["partial"] and end["omitted_count"] == 1
     copied = caller.finished(caller.post("/api/jobs/copy", {"path": "/app", "to": "/copy"}))
-    assert "1 znode was skipped (1 unreadable)" in copied["words"], copied
+    assert "1 znode was skipped (1 unreadable)" in copied["message"], copied
     moved = caller.finished(caller.post("/api/jobs/move", {"path": "/app", "to": "/moved", "confirm": "/app"}))
-    assert "1 is unreadable" in moved["words"], moved
+    assert "1 is unreadable" in moved["message"], moved
     assert client.get("/app/pw")[0] == b"s3cret" and client.get_acls("/app/pw")[0] == LOCKED
     assert client.get_children("/copy") == client.get_children("/moved") == ["other"]
-    both = caller.finished(caller.post("/api/jobs/compare", {"left": "/app", "right": "/app"}))
-    assert both["report"]["counts"]["locked"] == 1 and "1 unreadable" in both["words"], both
+    both = caller.finished(caller.post("/api/jobs/diff", {"left": "/app", "right": "/app"}))
+    assert both["report"]["counts"]["locked"] == 1 and "1 unreadable" in both["message"], both
 
 
 @pytest.mark.thorough
@@ -409,7 +409,7 @@ def test_what_may_not_be_listed_is_told_as_such(caller: Caller, client: KazooCli
     file = tmp_path / "export"
     caller.save("/app", file)
     header, *lines, end = map(json.loads, file.read_bytes().splitlines())
-    assert header["partial"] and end["left_out"] == 2 and lines[1]["unlisted"] == 1, lines
+    assert header["partial"] and end["omitted_count"] == 2 and lines[1]["unlisted"] == 1, lines
     client.delete("/app/mid/new")
     denied = caller.finished(deletion(caller, "/app", 4))
     assert denied["problem"]["code"] == "acl-denied" and "as fast as" not in denied["problem"]["message"], denied

@@ -55,7 +55,7 @@ def last_job(stack: Stack) -> dict[str, Any]:
         row = database.execute(
             "SELECT state, done, message, problem FROM dashboard_job ORDER BY started_at DESC"
         ).fetchone()
-    return dict(zip(("state", "done", "words", "problem"), row, strict=True)) if row else {"state": "", "done": 0}
+    return dict(zip(("state", "done", "message", "problem"), row, strict=True)) if row else {"state": "", "done": 0}
 
 
 @pytest.mark.thorough
@@ -87,7 +87,7 @@ def test_an_import_ends_with_the_rights_of_its_person(stack: Stack, ensemble: Ru
             job,
             made,
         )
-        assert f"Imported {made + 1:,} of {ZNODES:,} znodes" in job["words"]
+        assert f"Imported {made + 1:,} of {ZNODES:,} znodes" in job["message"]
 
 
 async def test_open_pages_follow_a_change_of_rights_within_about_a_second(stack: Stack) -> None:

@@ -177,7 +177,7 @@ async def test_the_list_of_changes_and_the_history_say_who_made_them(ensemble: R
 
                 operator = Person(stack.links["operator"])
                 await until(
-                    "the history has the tree", lambda: operator.send("GET", "/api/history?path=/&below=true")[1]
+                    "the history has the tree", lambda: operator.send("GET", "/api/history?path=/&recursive=true")[1]
                 )
                 await asyncio.to_thread(change)
                 assert client.client_id is not None

@@ -88,7 +88,7 @@ async def test_a_mirror_equals_a_fresh_read_and_its_log_the_record(ensemble: Run
                     into.setdefault(path, []).append(kind)
             assert by_path == truth
             assert [c.id for c in m.changes] == list(range(1, len(m.changes) + 1))
-            sure = [int(c.zxid, 16) for c in m.changes if c.sure]
+            sure = [int(c.zxid, 16) for c in m.changes if c.certain]
             assert sure == sorted(sure)
             assert len(sure) > len(m.changes) / 2
 

@@ -223,7 +223,7 @@ async def test_a_clock_that_is_set_while_nothing_is_seen(ensemble: RunningEnsemb
                 assert m.mirror.facts.state == "live" and m.mirror.self_check.mismatches == 0
             assert [c.id for c in m.log.latest()] == list(range(1, 10)), "nothing is purged"
             assert [c.kind for c in m.changes] == ["created", "gap", "created"] * 3
-            assert all(c.lost is not None and c.lost >= 0 for c in m.changes if c.kind == "gap")
+            assert all(c.gap_ms is not None and c.gap_ms >= 0 for c in m.changes if c.kind == "gap")
 
 
 @pytest.mark.thorough

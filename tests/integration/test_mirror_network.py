@@ -87,7 +87,7 @@ async def test_a_hundred_resets_under_load_are_as_many_gaps_and_nothing_is_wrong
             assert len(gaps(m)) == m.session.epoch - 1 >= RESETS
             bounds = [zxid for gap in gaps(m) for zxid in gap]
             assert bounds == sorted(bounds)
-            assert all(c.lost is not None and 0 <= c.lost < 20_000 * SCALE for c in m.changes if c.kind == "gap")
+            assert all(c.gap_ms is not None and 0 <= c.gap_ms < 20_000 * SCALE for c in m.changes if c.kind == "gap")
             assert never_back(m)
             assert m.mirror.self_check.mismatches == 0
             assert m.mirror.facts.problem is None
@@ -107,7 +107,7 @@ async def test_what_happened_during_a_gap_is_found(ensemble: RunningEnsemble) ->
             proxy.reset()
             proxy.replies.set()
             await m.live(2)
-            kinds = [(c.kind, c.path, c.found, c.writes) for c in m.changes]
+            kinds = [(c.kind, c.path, c.inferred, c.writes) for c in m.changes]
             assert kinds[0] == ("gap", "/", False, 1)
             assert int(m.changes[0].zxid, 16) < int(m.changes[0].until, 16) <= m.session.zxid
             assert sorted(kinds[1:]) == [
@@ -159,7 +159,7 @@ async def test_a_black_hole_that_outlasts_the_session(ensemble: RunningEnsemble)
             assert m.session.id != before
             gap, made = m.changes
             assert (gap.kind, made.kind, made.path) == ("gap", "created", "/meanwhile")
-            assert gap.lost is not None and gap.lost >= m.session.timeout
+            assert gap.gap_ms is not None and gap.gap_ms >= m.session.timeout
             await m.equal(client)
             assert never_back(m)
 

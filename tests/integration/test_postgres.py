@@ -80,7 +80,7 @@ async def test_many_share_few_connections(stack: Stack) -> None:
     person = await asyncio.to_thread(Person, stack.links["viewer"])
 
     def begin(_: int) -> int:
-        return person.post("/api/jobs/compare", {"left": "/", "right": "/"})[0]
+        return person.post("/api/jobs/diff", {"left": "/", "right": "/"})[0]
 
     async with contextlib.AsyncExitStack() as ends:
         for _ in range(12):

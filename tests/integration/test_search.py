@@ -40,7 +40,9 @@ async def test_searches_by_path_and_data_stay_live(stack: Stack, ensemble: Runni
             await page.until("all is read", lambda: page.values["status"].get("znodes", 0) > 600)
             topic = await search(page, q="lock-00")
             value = await ended(page, topic)
-            assert len(value["hits"]) == 100 and value["searched"] == value["of"] > 600 and not value.get("more")
+            assert (
+                len(value["hits"]) == 100 and value["searched"] == value["total"] > 600 and not value.get("truncated")
+            )
             hit = value["hits"]["0"]
             assert hit["path"][hit["start"] : hit["end"]] == "lock-00"
             await asyncio.to_thread(client.delete, "/locks/lock-0042")
@@ -58,15 +60,15 @@ async def test_searches_by_path_and_data_stay_live(stack: Stack, ensemble: Runni
             await asyncio.to_thread(client.set, "/locks/lock-0008", b"owner-7 too")
             await page.until("its data has it", lambda: len(page.values[by_data]["hits"]) == 2)
 
-            by_glob = await search(page, q="lock-0??7", how="glob", limit="4")
+            by_glob = await search(page, q="lock-0??7", mode="glob", limit="4")
             value = await ended(page, by_glob)
-            assert len(value["hits"]) == 4 and value["more"]
+            assert len(value["hits"]) == 4 and value["truncated"]
 
 
 async def test_a_bad_query_ends_its_topic_and_says_why(stack: Stack) -> None:
     async with Page(stack, "status") as page:
         await page.until("live", lambda: page.values.get("status", {}).get("state") == "live", 40)
-        topic = await search(page, q="(a", how="regex")
+        topic = await search(page, q="(a", mode="regex")
         await page.until("refused", lambda: page.of("trouble"))
         (trouble,) = page.of("trouble")
         assert trouble["topic"] == topic and trouble["problem"]["code"] == "bad-query"

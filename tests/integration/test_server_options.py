@@ -27,8 +27,8 @@ async def test_edit_is_available_only_if_acls_are_skipped(
         client.create("/a", b"kept", acl=READ_ACL_UNSAFE)
         async with commands_on(servers) as commands:
             first, second = [await commands.call("znode.read", path="/a") for _ in range(2)]
-    assert (first.data_fixed is None) == (first.acl_fixed is None) == skip_acl
-    assert (second.data, second.stat, second.data_fixed) == (b"kept", first.stat, first.data_fixed)
+    assert (first.data_problem is None) == (first.acl_problem is None) == skip_acl
+    assert (second.data, second.stat, second.data_problem) == (b"kept", first.stat, first.data_problem)
 
 
 async def test_learner_logs_no_acl_change_when_a_znode_turns_out_readable(ensemble: RunningEnsemble) -> None:
@@ -53,7 +53,7 @@ async def test_skip_acl_produces_no_phantom_acl_change(make_ensemble: Factory) -
             wait_for("the history runs", lambda: "problem" not in caller.get("/api/history", path="/"))
             client.create("/a", b"1", acl=LOCKED)
             await page.until("the data is shown", lambda: page.values.get("znode?path=%2Fa", {}).get("data"))
-            assert "data_fixed" not in caller.get("/api/acl", path="/a")
+            assert "data_problem" not in caller.get("/api/acl", path="/a")
             client.set("/a", b"2")
 
             def kinds() -> list[str]:

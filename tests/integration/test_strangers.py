@@ -71,7 +71,7 @@ async def test_files_that_never_end_keep_nobody_from_sending_one(stack: Stack, t
     greedy, other = [await asyncio.to_thread(Caller, stack, "viewer") for _ in range(2)]
     begun = sending(stack.origin, LARGEST, _known(stack, greedy) if joined else "") + b"x" * (LARGEST - 1)
     async with unfinished(stack.origin, 3, begun):
-        said = await asyncio.to_thread(other.send, "/api/jobs/compare-file", file, path="/a")
+        said = await asyncio.to_thread(other.send, "/api/jobs/diff-file", file, path="/a")
     assert "job" in said, said
 
 

@@ -75,12 +75,12 @@ def text(value: str) -> dict[str, str]:
 
 def test_a_znode_from_its_creation_to_its_end(person: Person, ensemble: RunningEnsemble) -> None:
     status, made = person.send("POST", "/api/znodes", {"path": "/a/b", "data": text("1"), "parents": True})
-    assert (status, made["path"], made["made"]) == (201, "/a/b", ["/a"])
+    assert (status, made["path"], made["created_parents"]) == (201, "/a/b", ["/a"])
     status, read = person.send("GET", at("/a/b"))
     assert (
         status == 200
         and base64.b64decode(read["data"]) == b"1"
-        and read["acl"][0]["words"] == ("Anyone has all permissions.")
+        and read["acl"][0]["description"] == ("Anyone has all permissions.")
     )
     status, edited = person.send("PUT", at("/a/b"), {"data": {"encoding": "hex", "value": "00 ff"}, "version": 0})
     assert status == 200 and edited["stat"]["version"] == 1

@@ -17,7 +17,7 @@ from zkbridge.commands.client import CommandClient
 from zkbridge.commands.subtree_steps import SubtreeStepCommand
 from zkbridge.commands.subtrees import Subtrees
 from zkbridge.protocol.base import Refused
-from zkbridge.protocol.editing import Ace, Applied, Counted, Entry, Op, Paged
+from zkbridge.protocol.editing import Ace, Applied, Entry, Op, Paged, SubtreeCount
 from zkbridge.protocol.status import Status
 from zkbridge.zookeeper.connection import Done
 from zkbridge.zookeeper.requests import Make, Multi, Sent, Sync
@@ -39,8 +39,8 @@ class Editing:
     async def call(self, method: str, **params: Any) -> Any:
         return await self._calls[method](msgspec.to_builtins(params))
 
-    async def count(self, path: str) -> Counted:
-        found: Counted = await self.call("subtree.count", path=path)
+    async def count(self, path: str) -> SubtreeCount:
+        found: SubtreeCount = await self.call("subtree.count", path=path)
         return found
 
     async def pages(self, path: str, **more: Any) -> list[Paged]:

@@ -95,15 +95,15 @@ def requests(path: str) -> list[Asked]:
         ("POST", "/api/jobs/copy", {"path": "/else", "to": f"{path}/copy"}),
         ("POST", "/api/jobs/move", {**works, "to": "/moved"}),
         ("POST", "/api/jobs/move", {"path": "/else", "confirm": "/else", "to": f"{path}/moved"}),
-        ("POST", "/api/jobs/compare", {"left": path, "right": "/else"}),
-        ("POST", "/api/jobs/compare", {"left": "/else", "right": path}),
-        ("POST", f"/api/jobs/compare-file?path={at}", EXPORT),
+        ("POST", "/api/jobs/diff", {"left": path, "right": "/else"}),
+        ("POST", "/api/jobs/diff", {"left": "/else", "right": path}),
+        ("POST", f"/api/jobs/diff-file?path={at}", EXPORT),
         ("POST", f"/api/jobs/import?path={at}%2Fnew", EXPORT),
         ("POST", f"/api/jobs/import?path={at}%2Fnew&dry_run=true", EXPORT),
         ("POST", f"/api/jobs/import?path={at}&dry_run=true", EXPORT),
-        ("POST", "/api/jobs/bring-back", {"path": path, "before": "0xffffffff", "dry_run": True}),
-        ("POST", "/api/jobs/compare-moments", {"path": path, "from": 0, "to": 1}),
-        ("GET", f"/api/history/differences?path={at}&from=0&to=1", None),
+        ("POST", "/api/jobs/restore", {"path": path, "before": "0xffffffff", "dry_run": True}),
+        ("POST", "/api/jobs/diff-history", {"path": path, "from": 0, "to": 1}),
+        ("GET", f"/api/history/diff?path={at}&from=0&to=1", None),
         *(
             ("GET", f"/api/recording/topic?at=1&topic={what}%3Fpath%3D{quote(at, safe='')}", None)
             for what in ("znode", "children")
@@ -242,7 +242,7 @@ def test_redacted_data_never_leave(stack: Stack, blind: Script, shared_ensemble:
     said = []
     for verb, address, body in requests("/keys/one"):
         if verb == "GET" or address.startswith(
-            ("/api/jobs/c", "/api/jobs/move", "/api/jobs/import", "/api/jobs/bring-back")
+            ("/api/jobs/c", "/api/jobs/move", "/api/jobs/import", "/api/jobs/restore")
         ):
             said.append(blind.ask(verb, address, body)[1])
     said.append(blind.ask("PUT", "/api/znodes?path=/keys/one", {"data": HI, "version": 9})[1])
@@ -250,7 +250,7 @@ def test_redacted_data_never_leave(stack: Stack, blind: Script, shared_ensemble:
     assert "redacted" in said[0] and '"length": 10' in said[0]
     # Nor is a right guess told from a wrong one.
     guesses = [
-        blind.ask("POST", "/api/jobs/compare-file?path=/keys/one", EXPORT.replace('"x"}', f'"{guess}"}}'))[1]
+        blind.ask("POST", "/api/jobs/diff-file?path=/keys/one", EXPORT.replace('"x"}', f'"{guess}"}}'))[1]
         for guess in (KEY, GUESS)
     ]
     assert alike(guesses[0], "/-") == alike(guesses[1], "/-") and '"locked"' in guesses[0]

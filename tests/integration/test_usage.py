@@ -44,7 +44,7 @@ def heard(person: Person, ensemble: RunningEnsemble, learner: bool) -> None:
 
 
 def lives(person: Person, **wanted: object) -> dict[str, dict[str, Any]]:
-    return {life["id"]: life for life in person.get(f"/api/history/sessions?{urlencode(wanted)}")["lives"]}
+    return {life["id"]: life for life in person.get(f"/api/history/sessions?{urlencode(wanted)}")["sessions"]}
 
 
 def test_what_fills_an_ensemble_and_who_wrote_it(stack: Stack, ensemble: RunningEnsemble, tmp_path: Path) -> None:
@@ -65,13 +65,13 @@ def test_what_fills_an_ensemble_and_who_wrote_it(stack: Stack, ensemble: Running
         before = time.time() * 1000
     wait_for("its end is heard", lambda: not ensemble_has(ensemble, member), 20)
     usage = person.get("/api/usage?hours=1")
-    places = {place["path"]: place for place in usage["places"]}
+    places = {place["path"]: place for place in usage["subtrees"]}
     assert places["/big"]["bytes"] == pytest.approx(200_000, rel=0.01)
     done = places["/jobs/done"]
-    assert (done["children"], done["made"], done["created"], done.get("deleted", 0)) == (400, 400, 401, 0)
+    assert (done["children"], done["children_created"], done["created"], done.get("deleted", 0)) == (400, 400, 401, 0)
     assert places["/beat"]["writes"] >= (151 if learner else 1)
     if learner:
-        assert places["/beat"]["by"][0]["session"] == session
+        assert places["/beat"]["writers"][0]["session"] == session
 
     # The size is that of a snapshot, which a server without data gets from the leader.
     server = next(server for server in ensemble.processes if server != ensemble.leader())
@@ -81,7 +81,7 @@ def test_what_fills_an_ensemble_and_who_wrote_it(stack: Stack, ensemble: Running
     ensemble.wait_until_serving()
     files = (ensemble.home(server) / "data/version-2").glob("snapshot.*")
     newest = max(files, key=lambda file: file.stat().st_mtime)
-    assert usage["whole"]["bytes"] == pytest.approx(newest.stat().st_size, rel=0.01)
+    assert usage["root"]["bytes"] == pytest.approx(newest.stat().st_size, rel=0.01)
 
     # What the session did, after its end.
     found = lives(person, path="/member")
@@ -89,9 +89,9 @@ def test_what_fills_an_ensemble_and_who_wrote_it(stack: Stack, ensemble: Running
     if learner:
         wait_for("its end is recorded", lambda: lives(person, q=session)[session].get("cause"), 20)
         whole = person.get(f"/api/history/sessions/{session}")
-        assert whole["life"]["cause"] == "closed" and whole["life"]["writes"] >= 553
-        assert whole["went"] == ["/member"]
-        assert {place["path"] for place in whole["places"]} >= {"/jobs/done", "/beat"}
+        assert whole["session"]["cause"] == "closed" and whole["session"]["writes"] >= 553
+        assert whole["deleted_ephemerals"] == ["/member"]
+        assert {place["path"] for place in whole["subtrees"]} >= {"/jobs/done", "/beat"}
     else:
         assert person.get("/api/history/sessions")["unknown"] > 0
 
@@ -102,9 +102,9 @@ def test_what_fills_an_ensemble_and_who_wrote_it(stack: Stack, ensemble: Running
         client.create("/new")
         wait_for("it is heard", lambda: person.get("/api/history?path=/new"), 20)
     job = caller.finished(
-        caller.post("/api/jobs/compare-moments", {"path": "/", "from": before, "to": time.time() * 1000})
+        caller.post("/api/jobs/diff-history", {"path": "/", "from": before, "to": time.time() * 1000})
     )
-    differences = {one["path"]: (one["what"], one.get("differs", [])) for one in job["report"]["differences"]}
+    differences = {one["path"]: (one["status"], one.get("differs", [])) for one in job["report"]["differences"]}
     differences.pop("probe", None)
     assert differences == {
         "big": ("deleted", []),
@@ -113,16 +113,16 @@ def test_what_fills_an_ensemble_and_who_wrote_it(stack: Stack, ensemble: Running
         "new": ("created", []),
     }
     file = tmp_path / "differences"
-    caller.save("/jobs", file, "/api/history/differences", **{"from": str(before), "to": str(time.time() * 1000)})
+    caller.save("/jobs", file, "/api/history/diff", **{"from": str(before), "to": str(time.time() * 1000)})
     head, one, end = map(json.loads, file.read_text().splitlines())
-    assert (head["zooscope"], one["path"], one["then"]["text"], one["now"]["text"]) == (
-        "differences",
+    assert (head["zooscope"], one["path"], one["before"]["text"], one["after"]["text"]) == (
+        "diff",
         "done/7",
         "y" * 500,
         "other",
     )
     assert end == {"end": True, "znodes": 1}
-    assert person.send("GET", "/api/history/differences?path=/&from=0&to=1")[0] == 403
+    assert person.send("GET", "/api/history/diff?path=/&from=0&to=1")[0] == 403
 
 
 def ensemble_has(ensemble: RunningEnsemble, path: str) -> bool:
@@ -144,9 +144,9 @@ def test_a_killed_client_is_told_to_have_expired(ensemble: RunningEnsemble, tmp_
         session = nodes.wait("node-1", "connected").session
         nodes.wait("node-1", "acknowledged")
         nodes.signal("node-1", signal.SIGKILL)
-        wait_for("its end is recorded", lambda: lives(person, q=session).get(session, {}).get("closed"), 40)
+        wait_for("its end is recorded", lambda: lives(person, q=session).get(session, {}).get("ended_at"), 40)
         whole = person.get(f"/api/history/sessions/{session}")
-        assert whole["life"]["cause"] == "expired" and whole["went"]
+        assert whole["session"]["cause"] == "expired" and whole["deleted_ephemerals"]
     finally:
         stack.stop()
         nodes.stop()

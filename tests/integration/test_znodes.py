@@ -120,21 +120,21 @@ async def test_every_kind_is_made(bridge: Bridge, client: Client) -> None:
 
 async def test_parents_are_made_in_the_same_transaction_or_not_at_all(bridge: Bridge, client: Client) -> None:
     made = await bridge.create("/a/b/c", b"x", parents=True, acl=[Ace("world", "anyone", "cdr")])
-    assert made.made == ["/a", "/a/b"] and client.get("/a/b/c")[0] == b"x"
+    assert made.created_parents == ["/a", "/a/b"] and client.get("/a/b/c")[0] == b"x"
     assert client.exists("/a").czxid == client.exists("/a/b/c").czxid == int(made.zxid, 16)
     assert client.get_acls("/a/b")[0] == client.get_acls("/a/b/c")[0]
     for kind in ("ephemeral", "container"):
-        assert (await bridge.create(f"/a/{kind}/x", kind=kind, parents=True)).made == [f"/a/{kind}"]
+        assert (await bridge.create(f"/a/{kind}/x", kind=kind, parents=True)).created_parents == [f"/a/{kind}"]
     numbered = await bridge.create("/n/m/s-", sequential=True, kind="ephemeral", parents=True)
     assert numbered.path == "/n/m/s-0000000000" and client.exists(numbered.path).ephemeralOwner
-    assert (await bridge.create("/a/b/d", parents=True)).made == []
+    assert (await bridge.create("/a/b/d", parents=True)).created_parents == []
     problem = await bridge.refused("znode.create", "/x/y/z", parents=True, highest="/x/y")
     assert problem.code == "not-permitted" and client.exists("/x") is None
     problem = await bridge.refused("znode.create", "/x/y/z", parents=True, acl=READ)
     assert problem.code == "acl-denied" and "/x " in problem.message and client.exists("/x") is None
     problem = await bridge.refused("znode.create", "/x" * (MOST_PARENTS + 2), parents=True)
     assert problem.code == "bad-request" and client.exists("/x") is None
-    assert (await bridge.create("/x" * (MOST_PARENTS + 1), parents=True)).made[-1] == "/x" * MOST_PARENTS
+    assert (await bridge.create("/x" * (MOST_PARENTS + 1), parents=True)).created_parents[-1] == "/x" * MOST_PARENTS
 
 
 async def test_data_and_acls_are_replaced_and_znodes_deleted(bridge: Bridge, client: Client) -> None:
@@ -245,12 +245,12 @@ async def test_whether_a_znode_can_be_changed_is_known_beforehand(
     holder = [ACL(Permissions.ALL, who)] if who else []
     client.create("/a", acl=[ACL(Permissions.READ, Id("world", "anyone")), *holder])
     whole = await bridge.read("/a")
-    if whole.data_fixed is None:
+    if whole.data_problem is None:
         await bridge.call("znode.set", "/a", data=b"", version=0)
     else:
-        assert whole.data_fixed == await bridge.refused("znode.set", "/a", data=b"", version=0)
-    found = whole.acl_fixed
-    assert (found is None) == (whole.data_fixed is None) == changeable
+        assert whole.data_problem == await bridge.refused("znode.set", "/a", data=b"", version=0)
+    found = whole.acl_problem
+    assert (found is None) == (whole.data_problem is None) == changeable
     if found is None:
         await bridge.call("znode.acl", "/a", acl=READ, aversion=0)
     else:

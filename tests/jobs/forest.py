@@ -15,12 +15,12 @@ from zkbridge.protocol.editing import (
     Applied,
     Apply,
     Count,
-    Counted,
     Entry,
     Failed,
     Op,
     Page,
     Paged,
+    SubtreeCount,
 )
 
 
@@ -114,10 +114,10 @@ class Forest:
         plain: dict[str, Any] = msgspec.to_builtins(value)
         return plain
 
-    def _count(self, top: str) -> Counted:
+    def _count(self, top: str) -> SubtreeCount:
         paths = self.below(top)
         owners = [self.nodes[path].owner for path in paths if self.nodes[path].owner]
-        return Counted(
+        return SubtreeCount(
             top,
             top in self.nodes,
             len(paths),

@@ -36,13 +36,13 @@ async def test_two_subtrees_are_compared() -> None:
     assert outcome.report == {
         "counts": {"same": 4, "only-left": 0, "only-right": 2, "differs": 3},
         "differences": [
-            {"path": "b", "what": "differs", "differs": ["kind"]},
-            {"path": "e", "what": "differs", "differs": ["data"]},
-            {"path": "f", "what": "differs", "differs": ["acl"]},
-            {"path": "f/g/h", "what": "only-right"},
-            {"path": "more", "what": "only-right"},
+            {"path": "b", "status": "differs", "differs": ["kind"]},
+            {"path": "e", "status": "differs", "differs": ["data"]},
+            {"path": "f", "status": "differs", "differs": ["acl"]},
+            {"path": "f/g/h", "status": "only-right"},
+            {"path": "more", "status": "only-right"},
         ],
-        "more": False,
+        "truncated": False,
     }
     assert await stopped(compare("/a", "/nowhere")) == "no-znode"
 
@@ -54,11 +54,11 @@ async def test_what_may_be_there_unlisted_does_not_count_as_missing() -> None:
     sides = (Subtree(context.asking, path, acl=True) for path in ("/a", "/copy"))
     outcome = await Comparison(context, *sides).run()
     assert outcome.report["differences"] == [
-        {"path": "b", "what": "locked", "differs": ["locked"]},
-        {"path": "b/c/x", "what": "only-right"},
-        {"path": "b/d", "what": "locked", "differs": ["locked"]},
-        {"path": "b/d/e", "what": "locked", "differs": ["locked"]},
-        {"path": "f", "what": "only-left"},
+        {"path": "b", "status": "locked", "differs": ["locked"]},
+        {"path": "b/c/x", "status": "only-right"},
+        {"path": "b/d", "status": "locked", "differs": ["locked"]},
+        {"path": "b/d/e", "status": "locked", "differs": ["locked"]},
+        {"path": "f", "status": "only-left"},
     ]
 
 
@@ -67,7 +67,7 @@ def test_a_report_has_so_many_characters_of_paths_at_the_most() -> None:
     for number in range(100):
         report.add("only-left", f"{number:02}".ljust(15_000, "a"))
     plain = report.plain()
-    assert (plain["counts"], len(plain["differences"]), plain["more"]) == ({"only-left": 100}, 66, True)
+    assert (plain["counts"], len(plain["differences"]), plain["truncated"]) == ({"only-left": 100}, 66, True)
 
 
 def test_what_is_not_known_of_two_moments_is_no_difference() -> None:
@@ -97,4 +97,4 @@ async def test_two_moments_are_compared_page_by_page() -> None:
     assert outcome.words.startswith(
         "1 znode created, 0 changed, 1 deleted. The start or end time falls in a history gap"
     )
-    assert outcome.report["differences"] == [{"path": "b", "what": "deleted"}, {"path": "c", "what": "created"}]
+    assert outcome.report["differences"] == [{"path": "b", "status": "deleted"}, {"path": "c", "status": "created"}]

@@ -126,7 +126,7 @@ async def test_what_may_not_be_read_is_skipped_with_what_is_below() -> None:
     forest.nodes["/a/f"].locked = True
     outcome = await copying(forest).run()
     assert outcome.report["counts"]["skip"] == 3 and "/copy/f" not in forest.nodes
-    assert {"path": "f", "what": "skip", "differs": ["locked"]} in outcome.report["differences"]
+    assert {"path": "f", "status": "skip", "differs": ["locked"]} in outcome.report["differences"]
 
 
 async def test_a_copy_needs_a_place() -> None:

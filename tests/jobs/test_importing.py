@@ -47,8 +47,8 @@ async def test_a_dry_run_changes_nothing_and_says_all() -> None:
         "First new znodes: /a/b/c. Nothing was changed."
     )
     assert outcome.report["differences"] == [
-        {"path": "b/c", "what": "create"},
-        {"path": "e", "what": "conflict", "differs": ["data"]},
+        {"path": "b/c", "status": "create"},
+        {"path": "e", "status": "conflict", "differs": ["data"]},
     ]
     outcome = await importing(forest, text, "/a", dry=True, existing="overwrite").run()
     assert "1 overwritten" in outcome.words

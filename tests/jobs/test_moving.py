@@ -104,8 +104,8 @@ async def test_what_is_kept_at_the_new_place_stays_at_the_old_one() -> None:
     )
     assert outcome.report == {
         "counts": {"moved": 1, "skip": 3},
-        "differences": [{"path": "db/host", "what": "skip", "differs": ["data"]}],
-        "more": False,
+        "differences": [{"path": "db/host", "status": "skip", "differs": ["data"]}],
+        "truncated": False,
     }
 
 

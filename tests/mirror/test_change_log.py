@@ -35,7 +35,7 @@ def test_under_takes_whole_segments_and_keeps_gaps() -> None:
 
 def test_wire_form() -> None:
     change = ChangeLog().append(Entry("deleted", "/a", 1.0, 0x1_0000_0003, owner=-1, sure=False, writes=3))
-    assert (change.zxid, change.owner, change.sure, change.writes) == ("0x100000003", "0xffffffffffffffff", False, 3)
+    assert (change.zxid, change.owner, change.certain, change.writes) == ("0x100000003", "0xffffffffffffffff", False, 3)
     assert ChangeLog().append(Entry("deleted", "/a", 1.0)).zxid == ""
 
 

@@ -50,7 +50,7 @@ async def test_a_late_reply_never_resurrects_a_znode() -> None:
     await flushed(session)
     session.answer()
     assert tree.get("/a") is None
-    assert [(c.kind, c.zxid, c.sure) for c in log.latest()] == [("created", "0x2", False), ("deleted", "0x3", True)]
+    assert [(c.kind, c.zxid, c.certain) for c in log.latest()] == [("created", "0x2", False), ("deleted", "0x3", True)]
 
 
 async def test_a_deletion_during_the_walk_is_not_undone_by_it() -> None:
@@ -179,11 +179,11 @@ async def test_a_backlog_that_costs_more_than_the_tree_has_the_tree_read_again()
     session.answer()
     assert facts[-1].state == "live" and dict(tree.walk()) == session.states
     gap = log.latest(KEPT)[0]
-    assert (gap.kind, gap.held, tree.epoch, tree.readings) == ("gap", True, 1, 2)
+    assert (gap.kind, gap.overloaded, tree.epoch, tree.readings) == ("gap", True, 1, 2)
     session.tell(session.put("/old", Znode(czxid=1 << 20, mzxid=1 << 20)))
     await flushed(session)
     session.answer()
-    assert [(c.kind, c.path, c.found) for c in log.latest(1)] == [("created", "/old", False)]
+    assert [(c.kind, c.path, c.inferred) for c in log.latest(1)] == [("created", "/old", False)]
 
 
 STEPS = ("/a", "/a/b", "/a/b/c", "/a/d", "/e", "answer", "answer", "late answer", "self-check")
@@ -282,7 +282,7 @@ def resumed(session: Ensemble, *unseen: tuple[str, Znode | None]) -> None:
 
 
 def told(log: ChangeLog) -> list[tuple[str, str, str, int, bool]]:
-    return [(c.kind, c.path, c.zxid, c.writes, c.found) for c in log.latest() if c.kind != "children"]
+    return [(c.kind, c.path, c.zxid, c.writes, c.inferred) for c in log.latest() if c.kind != "children"]
 
 
 async def test_what_is_read_ahead_of_its_event_after_a_gap_is_told_once() -> None:

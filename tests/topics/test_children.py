@@ -31,8 +31,8 @@ def test_rows_say_kind_holder_and_leader() -> None:
     assert (children.exists, children.total, children.offset) == (True, 2, 0)
     assert children.order == ["c_0000000000", "c_0000000001"]
     first, second = (children.rows[name] for name in children.order)
-    assert (first.kind, first.sequential, first.holder, first.leads) == ("ephemeral", True, "node-1", True)
-    assert (second.holder, second.leads, second.change) == ("node-2", False, "created")
+    assert (first.kind, first.sequential, first.owner_name, first.is_leader) == ("ephemeral", True, "node-1", True)
+    assert (second.owner_name, second.is_leader, second.change) == ("node-2", False, "created")
 
 
 def test_orders() -> None:
@@ -66,14 +66,14 @@ def test_a_deleted_child_is_a_ghost_for_ten_seconds() -> None:
     world = World().nodes(2)
     topic = parse("children?path=%2Felection")
     world.expire("node-2")
-    ghosts = window(world, path="/election").ghosts
-    assert [(ghost.name, ghost.kind, ghost.holder) for ghost in ghosts.values()] == [
+    ghosts = window(world, path="/election").deleted
+    assert [(ghost.name, ghost.kind, ghost.owner_name) for ghost in ghosts.values()] == [
         ("c_0000000001", "ephemeral", "node-2")
     ]
     before = world.cluster_state.stamp(topic)
     assert world.wait(9_500).cluster_state.stamp(topic) == before
     assert world.wait(1_000).cluster_state.stamp(topic) > before
-    assert window(world, path="/election").ghosts == {}
+    assert window(world, path="/election").deleted == {}
 
 
 def test_a_child_that_comes_back_is_no_ghost() -> None:
@@ -81,7 +81,7 @@ def test_a_child_that_comes_back_is_no_ghost() -> None:
     world.put("/p/a")
     world.delete("/p/a")
     world.put("/p/a")
-    assert window(world, path="/p").ghosts == {}
+    assert window(world, path="/p").deleted == {}
 
 
 @pytest.mark.parametrize(

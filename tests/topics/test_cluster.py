@@ -106,7 +106,7 @@ def test_a_nodes_word_touches_the_rows_of_its_znodes() -> None:
     before = stamp(world, "children?path=%2Felection")
     world.say("node-7", "connected", session="0x77", timeout=4000)
     assert stamp(world, "children?path=%2Felection") > before
-    assert world.value("children?path=%2Felection").rows["c_0000000000"].holder == "node-7"
+    assert world.value("children?path=%2Felection").rows["c_0000000000"].owner_name == "node-7"
 
 
 def test_changes_are_the_logs() -> None:
@@ -116,7 +116,7 @@ def test_changes_are_the_logs() -> None:
     changes = world.value("changes?limit=2")
     assert list(changes.changes) == ["2", "3"]
     assert changes.last == 3
-    assert list(world.value("changes?under=%2Fb").changes) == ["2", "3"]
+    assert list(world.value("changes?prefix=%2Fb").changes) == ["2", "3"]
     with pytest.raises(BadTopic):
         world.value("changes?limit=1001")
 
@@ -252,7 +252,7 @@ def test_changes_have_the_authors_that_the_leader_told() -> None:
     world.log.append(Entry("deleted", "/a", world.now, written + 5, sure=False))
 
     def told() -> list[tuple[str, bool, str]]:
-        return [(one.zxid, one.sure, one.session) for one in world.value("changes").changes.values()][1:]
+        return [(one.zxid, one.certain, one.session) for one in world.value("changes").changes.values()][1:]
 
     def hear(zxid: int, kind: Literal["data", "deleted"], session: int) -> None:
         world.cluster_state.on_transactions(

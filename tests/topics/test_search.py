@@ -268,9 +268,9 @@ def test_what_could_not_be_searched_is_told() -> None:
     bench = Bench(wide(3))
     bench.tree.apply({"/a": Znode(czxid=1, num_children=4, locked=True), "/a/n0001": Znode(czxid=1, locked=True)})
     for where, left_out in (("path", 1), ("data", 2)):
-        assert bench.value("n", in_=where).left_out == 0
+        assert bench.value("n", in_=where).omitted_count == 0
         bench.finish()
-        assert bench.value("n", in_=where).left_out == left_out
+        assert bench.value("n", in_=where).omitted_count == left_out
 
 
 def topic(q: str, **more: str | int) -> Topic:
@@ -293,7 +293,7 @@ def test_a_search_goes_on_bit_by_bit_until_all_was_looked_at() -> None:
         stamps.append(bench.searches.stamp(topic("n00")))
         values.append(bench.value("n00"))
     last = bench.value("n00")
-    assert last.done and not last.more and last.searched == last.of == 502
+    assert last.done and not last.truncated and last.searched == last.total == 502
     assert shown(last) == [f"/a/n00{n:02}" for n in range(100)]
     assert any(0 < len(value.hits) < 100 and not value.done for value in values)
     assert stamps == sorted(set(stamps))
@@ -305,7 +305,7 @@ def test_no_more_hits_than_asked_for() -> None:
     bench.value("n", limit=3)
     bench.finish()
     value = bench.value("n", limit=3)
-    assert value.done and value.more and len(value.hits) == 3 and value.searched < value.of == 502
+    assert value.done and value.truncated and len(value.hits) == 3 and value.searched < value.total == 502
     for limit in ("0", "1001", "x"):
         with pytest.raises(BadTopic):
             bench.value("n", limit=limit)
@@ -388,8 +388,8 @@ def test_one_that_nobody_looks_at_any_more_ends() -> None:
 def test_a_refused_one_leaves_nothing_behind() -> None:
     bench = Bench(wide())
     with pytest.raises(BadTopic):
-        bench.value("(", how="regex")
-    bench.searches.release(topic("(", how="regex"))
+        bench.value("(", mode="regex")
+    bench.searches.release(topic("(", mode="regex"))
     assert not bench.step()
 
 
@@ -465,11 +465,11 @@ def test_a_search_for_nothing_is_refused(key: str) -> None:
 def test_a_slow_expression_is_matched_with_few_znodes_at_a_time() -> None:
     """On data that is as long as the tree keeps it: what cannot be done in a slice is done znode by znode."""
     bench = Bench(build({f"/a/n{n:04}": b"xy" * 512 for n in range(40)}))
-    bench.value("(x?y?){200}z", in_="data", how="regex")
+    bench.value("(x?y?){200}z", in_="data", mode="regex")
     for _ in range(8):
-        before = bench.value("(x?y?){200}z", in_="data", how="regex").searched
+        before = bench.value("(x?y?){200}z", in_="data", mode="regex").searched
         bench.step(1.0)
-        assert bench.value("(x?y?){200}z", in_="data", how="regex").searched - before <= 3
+        assert bench.value("(x?y?){200}z", in_="data", mode="regex").searched - before <= 3
 
 
 def test_a_step_looks_at_fewer_znodes_where_data_are_long() -> None:

@@ -23,17 +23,17 @@ def look(world: World, path: str) -> Znode:
 
 
 def words(znode: Kept, holder: str = "") -> dict[str, str]:
-    return {one.field: one.words for one in explain("/x", znode, holder, kind_shown(znode, 0))}
+    return {one.field: one.description for one in explain("/x", znode, holder, kind_shown(znode, 0))}
 
 
 def test_a_candidate_says_whose_it_is_and_where_it_stands() -> None:
     world = World().nodes(4)
     third = look(world, "/election/c_0000000002")
     assert third.summary == "node-3's candidacy in the election at /election; 3rd in line."
-    assert (third.holder, third.group, third.leads, third.sequential) == ("node-3", "/election", False, True)
+    assert (third.owner_name, third.group, third.is_leader, third.sequential) == ("node-3", "/election", False, True)
     first = look(world, "/election/c_0000000000")
     assert first.summary == "node-1's candidacy in the election at /election; it is the leader."
-    assert first.leads
+    assert first.is_leader
     entry = look(world, world.entries["node-2"])
     assert entry.summary == (
         "node-2's entry in the registry at /service_registry, with the address http://127.0.0.1:9000."

@@ -27,14 +27,14 @@ CHANGES = [
 async def test_changes_are_told_with_every_field(viewer: Person, hub: FakeHub) -> None:
     hub.outcome = msgspec.to_builtins(History(CHANGES))
     response = await viewer.browser.get(
-        "/api/history?path=/a&from=5&to=20&after=1-0&latest=true&below=true&kind=deleted&q=conf&gaps=true"
+        "/api/history?path=/a&from=5&to=20&after=1-0&latest=true&recursive=true&kind=deleted&q=conf&gaps=true"
     )
     assert response.status_code == 200
     ((method, asked, who),) = hub.calls
     assert method == "history.read" and who
     assert asked == {
         "path": "/a",
-        "below": True,
+        "recursive": True,
         "kind": "deleted",
         "text": "conf",
         "since": 5.0,
@@ -56,13 +56,13 @@ async def test_changes_are_told_with_every_field(viewer: Person, hub: FakeHub) -
         "kind": "created",
         "path": "/a",
         "session": "0x1",
-        "who": "ann",
+        "author": "ann",
         "client": "10.0.0.7:5",
         "version": 0,
         "writes": 1,
-        "sure": True,
+        "certain": True,
         "data": "AA==",
-        "unseen": "",
+        "missing_reason": "",
         "acl": None,
         "from": None,
     }
@@ -74,7 +74,7 @@ async def test_who_may_not_look_and_what_cannot_be_meant_is_refused(
 ) -> None:
     assert problem(await stranger.get("/api/history?path=/a")) == "not-authenticated"
     assert problem(await viewer.browser.get("/api/history?path=a")) == "bad-path"
-    for wrong in ("limit=0", "limit=1001", "from=yesterday", "after=x", "below=perhaps", "kind=gap"):
+    for wrong in ("limit=0", "limit=1001", "from=yesterday", "after=x", "recursive=perhaps", "kind=gap"):
         assert problem(await viewer.browser.get(f"/api/history?path=/a&{wrong}")) == "bad-request"
     assert not hub.calls
     hub.fails("not-recorded")
@@ -157,9 +157,9 @@ async def test_who_may_not_export_does_not_get_what_was_there(viewer: Person, op
 async def test_what_is_different_between_two_moments_is_a_file_for_who_may_export(
     viewer: Person, operator: Person, hub: FakeHub
 ) -> None:
-    address = "/api/history/differences?path=/a&from=5&to=2000"
+    address = "/api/history/diff?path=/a&from=5&to=2000"
     assert problem(await viewer.browser.get(address)) == "not-permitted"
-    assert problem(await operator.browser.get("/api/history/differences?path=/a&from=5")) == "bad-request"
+    assert problem(await operator.browser.get("/api/history/diff?path=/a&from=5")) == "bad-request"
     assert not hub.calls
     pairs = [Pair("/a", past("/a"), replace(past("/a"), mzxid="0x6", data=b"\0")), Pair("/a/b", past("/a/b"))]
     hub.outcome = msgspec.to_builtins(Differences(pairs))
@@ -167,9 +167,9 @@ async def test_what_is_different_between_two_moments_is_a_file_for_who_may_expor
     lines = b"".join([piece async for piece in response.streaming_content]).splitlines()
     head, changed, deleted, end = map(msgspec.json.decode, lines)
     assert (head["from"], head["to"]) == ("1970-01-01T00:00:00.005Z", "1970-01-01T00:00:02.000Z")
-    assert (changed["path"], changed["differs"], changed["now"]["base64"]) == ("", ["data"], "AA==")
-    assert (deleted["path"], deleted["what"], deleted["then"]["text"]) == ("b", "deleted", "/a/b")
-    assert "now" not in deleted
+    assert (changed["path"], changed["differs"], changed["after"]["base64"]) == ("", ["data"], "AA==")
+    assert (deleted["path"], deleted["status"], deleted["before"]["text"]) == ("b", "deleted", "/a/b")
+    assert "after" not in deleted
     assert end == {"end": True, "znodes": 2}
 
 

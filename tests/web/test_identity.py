@@ -16,7 +16,7 @@ from tests.web.support import FakeHub, Person, problem
 pytestmark = pytest.mark.usefixtures("quick")
 
 WHOLE = {"path": "/app", "exists": True, "zxid": "0x5"}
-SEEN = {"znode": WHOLE, "may": "r", "children": [{"name": "a"}]}
+SEEN = {"znode": WHOLE, "permissions": "r", "children": [{"name": "a"}]}
 SECRET = "open sesame"  # noqa: S105
 
 
@@ -35,12 +35,12 @@ async def test_it_takes_a_permission_of_its_own(viewer: Person, operator: Person
     assert found.pop("ticket")
     assert found == {
         "znode": WHOLE,
-        "may": "r",
-        "perhaps": "",
+        "permissions": "r",
+        "unverified_permissions": "",
         "password": "",
-        "judged": True,
-        "not_named": False,
-        "more": 0,
+        "acl_known": True,
+        "no_acl_entry": False,
+        "omitted_count": 0,
         "children": [{"name": "a", "locked": False}],
     }
 

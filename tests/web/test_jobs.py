@@ -83,13 +83,13 @@ async def upload(person: Person, address: str, text: bytes, **headers: str) -> A
 
 async def test_an_operator_deletes_a_subtree(operator: Person, hub: Forest) -> None:
     job = await finished(operator, "/api/jobs/delete", DELETE)
-    assert (job["state"], job["words"]) == ("done", "Deleted all 8 znodes.")
-    assert (job["done"], job["total"], job["kind"], job["who"]) == (8, 8, "subtree.delete", "operator")
-    assert job["ended"] >= job["begun"] and hub.below("/a") == []
+    assert (job["state"], job["message"]) == ("done", "Deleted all 8 znodes.")
+    assert (job["done"], job["total"], job["kind"], job["user"]) == (8, 8, "subtree.delete", "operator")
+    assert job["ended_at"] >= job["started_at"] and hub.below("/a") == []
     [row] = await audit_rows()
     assert (row.action, row.target, row.result, row.code) == ("subtree.delete", "/a", "ok", "")
-    assert json.loads(row.response) == {"job": job["id"], "message": job["words"]}
-    assert json.loads(row.parameters) == {"path": "/a", "znodes": 8, "cap": 8}
+    assert json.loads(row.response) == {"job": job["id"], "message": job["message"]}
+    assert json.loads(row.parameters) == {"path": "/a", "znodes": 8, "max_znodes": 8}
 
 
 @pytest.mark.parametrize("kind", JOBS)
@@ -135,7 +135,7 @@ async def test_a_viewer_and_a_stranger_may_not(viewer: Person, stranger: Browser
         ("acl", {**ACL, "confirm": "a"}, "bad-request"),
         ("acl", {**ACL, "acl": []}, "bad-request"),
         ("acl", {**ACL, "path": "/", "confirm": "/"}, "protected"),
-        ("compare", {"left": "/a", "right": "b"}, "bad-path"),
+        ("diff", {"left": "/a", "right": "b"}, "bad-path"),
     ],
 )
 async def test_what_cannot_be_is_refused_at_once(
@@ -178,7 +178,7 @@ async def test_a_job_is_cancelled_between_steps(operator: Person, hub: Forest) -
     await asyncio.sleep(0.1 * SCALE)  # its worker looks every 0.01 s
     gate.set()
     job = await ended(operator, ident)
-    assert (job["state"], job["words"]) == ("cancelled", "Deleted 4 of 8 znodes before the job was canceled.")
+    assert (job["state"], job["message"]) == ("cancelled", "Deleted 4 of 8 znodes before the job was canceled.")
     assert (job["done"], len(hub.below("/a"))) == (4, 4)
     [row] = await audit_rows()
     assert (row.result, row.code) == ("failed", "cancelled")
@@ -188,7 +188,7 @@ async def test_a_lost_step_is_unknown_and_looked_after(operator: Person, hub: Fo
     hub.losing = lambda ops: len(hub.steps) == 2
     job = await finished(operator, "/api/jobs/delete", DELETE)
     assert job["state"] == "unknown" and job["problem"]["code"] == "unknown"
-    assert job["words"] == (
+    assert job["message"] == (
         "Deleted 2 of 8 znodes. The outcome for 2 more is unknown. /a now has 4 znodes, including itself."
     )
     [row] = await audit_rows()
@@ -198,7 +198,7 @@ async def test_a_lost_step_is_unknown_and_looked_after(operator: Person, hub: Fo
 async def test_a_refusal_ends_it_with_what_was_done(operator: Person, hub: Forest) -> None:
     hub.denied = lambda op: op.path == "/a/b/d"
     job = await finished(operator, "/api/jobs/delete", DELETE)
-    assert (job["state"], job["problem"]["code"], job["words"]) == ("failed", "acl-denied", "Deleted 5 of 8 znodes.")
+    assert (job["state"], job["problem"]["code"], job["message"]) == ("failed", "acl-denied", "Deleted 5 of 8 znodes.")
 
 
 async def test_what_nobody_foresaw_is_unknown(operator: Person, hub: Forest) -> None:
@@ -228,7 +228,7 @@ async def test_the_job_of_a_process_that_ended_is_found_out(operator: Person, hu
         kind="subtree.copy", user="ann", path="/a", parameters="{}", worker="other", cluster=HERE
     )
     found = {each["id"]: each for each in (await operator.browser.get("/api/jobs")).json()["jobs"]}
-    assert found[str(job.pk)]["state"] == "unknown" and found[str(job.pk)]["words"] == "Deleted 3 of 8 znodes"
+    assert found[str(job.pk)]["state"] == "unknown" and found[str(job.pk)]["message"] == "Deleted 3 of 8 znodes"
     assert found[str(job.pk)]["problem"]["code"] == "unknown" and found[str(alive.pk)]["state"] == "running"
     [row] = await audit_rows()
     assert (row.result, row.code) == ("unknown", "unknown")
@@ -273,7 +273,7 @@ async def test_a_job_waits_for_its_turn_and_can_be_cancelled_meanwhile(
         cancelled = await ended(operator, second)
         assert (cancelled["state"], hub.steps) == ("cancelled", [])
         waiting = (await operator.browser.get(f"/api/jobs/{first}")).json()["job"]
-        assert (waiting["state"], waiting["words"]) == ("running", "Queued")
+        assert (waiting["state"], waiting["message"]) == ("running", "Queued")
     assert (await ended(operator, first))["state"] == "done"
 
 
@@ -294,8 +294,8 @@ async def test_only_ones_own_jobs_are_seen(operator: Person, viewer: Person, hub
     response = await viewer.browser.get(f"/api/jobs/{job['id']}")
     assert (response.status_code, problem(response)) == (404, "no-such-job")
     assert problem(await viewer.post(f"/api/jobs/{job['id']}/cancel")) == "no-such-job"
-    compared = await finished(viewer, "/api/jobs/compare", {"left": "/a", "right": "/copy"})
-    assert compared["words"] == "No differences in 8 znodes."
+    compared = await finished(viewer, "/api/jobs/diff", {"left": "/a", "right": "/copy"})
+    assert compared["message"] == "No differences in 8 znodes."
     assert [row.action for row in await audit_rows()] == ["subtree.copy"]
     assert len((await operator.browser.get("/api/jobs")).json()["jobs"]) == 2, "who reads the audit log sees all"
     for unknown in (uuid4(), "x", "1", "%00", "a" * 36):
@@ -325,14 +325,12 @@ async def test_an_export_is_imported_again(operator: Person, hub: Forest) -> Non
     await finished(operator, "/api/jobs/delete", DELETE)
     dry = await upload(operator, "/api/jobs/import?path=/a&dry_run=true", text)
     job = await ended(operator, dry.json()["job"]["id"])
-    assert job["words"].startswith("8 znodes would be created") and "/a" not in hub.nodes
+    assert job["message"].startswith("8 znodes would be created") and "/a" not in hub.nodes
     job = await ended(operator, (await upload(operator, "/api/jobs/import?path=/a", text)).json()["job"]["id"])
     assert job["state"] == "done" and hub.contents("/a") == before
     assert job["report"]["counts"] == {"create": 8, "overwrite": 0, "same": 0, "skip": 0, "conflict": 0}
-    compared = await ended(
-        operator, (await upload(operator, "/api/jobs/compare-file?path=/a", text)).json()["job"]["id"]
-    )
-    assert compared["words"] == "No differences in 8 znodes."
+    compared = await ended(operator, (await upload(operator, "/api/jobs/diff-file?path=/a", text)).json()["job"]["id"])
+    assert compared["message"] == "No differences in 8 znodes."
     methods = [(row.action, row.result) for row in await audit_rows()]
     assert methods == [("subtree.export", "ok"), ("subtree.delete", "ok"), *[("subtree.import", "ok")] * 2]
     imported = json.loads((await audit_rows())[-1].parameters)
@@ -346,11 +344,11 @@ async def test_nobody_guesses_a_password_by_comparing(operator: Person, viewer: 
     hub.plant("/guess", acl=[wrong])
 
     async def same(person: Person, guess: bytes, path: str) -> list[int]:
-        of_file = (await upload(person, "/api/jobs/compare-file?path=/a/e", guess)).json()["job"]["id"]
+        of_file = (await upload(person, "/api/jobs/diff-file?path=/a/e", guess)).json()["job"]["id"]
         jobs = [
             await ended(person, of_file),
-            await finished(person, "/api/jobs/compare", {"left": "/a/e", "right": path}),
-            await finished(person, "/api/jobs/compare", {"left": path, "right": "/a/e"}),
+            await finished(person, "/api/jobs/diff", {"left": "/a/e", "right": path}),
+            await finished(person, "/api/jobs/diff", {"left": path, "right": "/a/e"}),
         ]
         return [one["report"]["counts"]["same"] for one in jobs]
 
@@ -379,11 +377,11 @@ async def test_nobody_guesses_a_password_by_importing(
         address = f"/api/jobs/import?path=/a/e&existing={existing}"
         for more in ("&dry_run=true", ""):
             told = await ended(viewer, (await upload(viewer, address + more, text)).json()["job"]["id"])
-            said.append((told["state"], told["words"], told.get("problem"), told.get("report")))
+            said.append((told["state"], told["message"], told.get("problem"), told.get("report")))
         assert hub.nodes["/a/e"].acl == [guess if existing == "overwrite" else right]
         hub.nodes["/a/e"].acl = [right]
         told = await finished(viewer, "/api/jobs/copy", {"path": "/guess", "to": "/a/e", "existing": existing})
-        said.append((told["state"], told["words"], told.get("problem"), told.get("report")))
+        said.append((told["state"], told["message"], told.get("problem"), told.get("report")))
     assert said[:3] == said[3:]
 
 

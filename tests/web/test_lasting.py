@@ -82,7 +82,7 @@ async def last_job() -> dict[str, Any]:
         while True:
             job = await runner.Job.objects.afirst()
             if job is not None and job.state != "running":
-                return {"state": job.state, "words": job.message, "problem": job.problem}
+                return {"state": job.state, "message": job.message, "problem": job.problem}
             await asyncio.sleep(0.01)
 
 
@@ -93,7 +93,7 @@ async def test_a_job_goes_no_further_than_its_persons_rights(
     once(hub, 2, end)
     assert (await operator.post("/api/jobs/delete", DELETE)).status_code == 202
     job = await last_job()
-    assert job["state"] == "failed" and job["words"] == "Removed 4 of 8 znodes.", job
+    assert job["state"] == "failed" and job["message"] == "Deleted 4 of 8 znodes.", job
     assert f'"{ENDS[end]}"' in job["problem"] and len(hub.steps) == 2
     row = await AuditEntry.objects.filter(action="subtree.delete").aget()
     assert (row.result, row.code) == ("failed", ENDS[end])

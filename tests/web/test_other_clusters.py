@@ -55,9 +55,9 @@ def _several(monkeypatch: pytest.MonkeyPatch, hub: Forest, other: Forest) -> Non
 async def test_a_subtree_is_copied_and_written_down_on_both_sides(operator: Person, hub: Forest, other: Forest) -> None:
     assert (await operator.browser.get("/api/me")).json()["copy_targets"] == ["there"]
     job = await finished(operator, "/api/jobs/copy", {**COPY, "dry_run": True})
-    assert job["words"].startswith("4 znodes would be created on there, ") and other.below("/a") == []
+    assert job["message"].startswith("4 znodes would be created on there, ") and other.below("/a") == []
     job = await finished(operator, "/api/jobs/copy", COPY)
-    assert job["words"] == "Copied 4 of 4 znodes to /a on there."
+    assert job["message"] == "Copied 4 of 4 znodes to /a on there."
     assert other.contents("/a") == hub.contents("/a") and hub.steps == []
     rows = [row async for row in AuditEntry.objects.order_by("id")][2:]
     assert [(row.cluster, row.target, row.result) for row in rows] == [(HERE, "/a", "ok"), ("there", "/a", "ok")]
@@ -93,7 +93,7 @@ async def test_records_of_one_cluster_do_not_name_a_private_one(operator: Person
     user = await User.objects.aget(username="operator")
     await Grant.objects.acreate(user=user, permission="cluster.view", prefix="/", cluster="secret")
     job = await finished(operator, "/api/jobs/copy", {**COPY, "cluster": "secret"})
-    assert job["words"] == "Copied 4 of 4 znodes to /a on a private cluster."
+    assert job["message"] == "Copied 4 of 4 znodes to /a on a private cluster."
     row = await AuditEntry.objects.aget(cluster=HERE)
     assert "secret" not in row.parameters + row.response + json.dumps(job)
     assert await AuditEntry.objects.filter(cluster="secret", result="ok").acount() == 1

@@ -365,7 +365,7 @@ async def test_a_znode_is_read_without_anybodys_digest(viewer: Person, hub: Fake
     assert [entry["id"] for entry in read["acl"]] == ["anyone", "bob:•••"]
     acl = (await viewer.browser.get("/api/acl?path=%2Fa")).json()
     assert acl["aversion"] == 1 and acl["acl"] == read["acl"]
-    assert acl["acl"][1]["words"] == "User bob (digest) can read."
+    assert acl["acl"][1]["description"] == "User bob (digest) can read."
 
 
 async def test_what_is_not_there(viewer: Person, hub: FakeHub) -> None:

@@ -90,7 +90,7 @@ class HistoryCommand:
         first, last = (int(min(max(ms, 0.0), 1e15)) for ms in (wanted.since, wanted.until))
         question = Read(
             wanted.path,
-            wanted.below,
+            wanted.recursive,
             wanted.kind,
             wanted.text,
             first,

@@ -73,7 +73,7 @@ class IdentityCommand:
         if verdict == "right":
             may, perhaps = _ordered(may + perhaps), ""
         return Seen(
-            msgspec.structs.replace(found, acl_fixed=None, data_fixed=None, identities=None),
+            msgspec.structs.replace(found, acl_problem=None, data_problem=None, identities=None),
             _ordered(may + "r") if reads else may,
             perhaps.replace("r", "") if reads else perhaps,
             verdict,

@@ -12,7 +12,14 @@ from zkbridge.model.znode import join
 from zkbridge.protocol.base import Refused
 from zkbridge.protocol.history import MOST
 from zkbridge.protocol.sessions import Session
-from zkbridge.protocol.usage import Branch, Life, Lives, ReadLife, ReadLives, WholeLife
+from zkbridge.protocol.usage import (
+    ReadLife,
+    ReadLives,
+    SessionActivity,
+    SessionActivityDetail,
+    SessionActivityList,
+    SubtreeUsage,
+)
 from zkbridge.topics.sessions import SessionTopics
 
 WENT = 200
@@ -24,7 +31,7 @@ class LifeCommands:
         self._recorder, self._shown, self._hidden = recorder, shown, hidden
         self.calls: dict[str, Handler] = {"session.lives": self.lives, "session.life": self.life}
 
-    async def lives(self, params: Params) -> Lives:
+    async def lives(self, params: Params) -> SessionActivityList:
         wanted = read_params(params, ReadLives)
         check(wanted.path)
         if not 1 <= wanted.limit <= MOST:
@@ -38,9 +45,9 @@ class LifeCommands:
         )
         known = self._shown.known_sessions({one.session for one in found.sessions})
         lives = [self._life(one, known.get(one.session)) for one in found.sessions]
-        return Lives(float(found.since), found.writes, found.unknown, lives)
+        return SessionActivityList(float(found.since), found.writes, found.unknown, lives)
 
-    async def life(self, params: Params) -> WholeLife:
+    async def life(self, params: Params) -> SessionActivityDetail:
         session = session_of(read_params(params, ReadLife).id)
         found = await self._recorder.read_sessions(ReadSessions(session=session))
         known = self._shown.known_sessions({session}).get(session)
@@ -50,7 +57,7 @@ class LifeCommands:
         past = found.sessions[0] if found.sessions else PastSession(session, "", 0, 0, 0, 0, 0)
         added = await self._recorder.add_up(AddUp(session=session))
         places = [
-            Branch(place.path, writes=place.writes, created=place.created, deleted=place.deleted)
+            SubtreeUsage(place.path, writes=place.writes, created=place.created, deleted=place.deleted)
             for place in sorted(added.places, key=lambda place: -place.writes)
             if not self._hidden.hides(place.path)
         ]
@@ -59,12 +66,12 @@ class LifeCommands:
             its_end = Read("/", True, "deleted", after=(past.zxid - 1, END), before=(past.zxid + 1, 0), limit=WENT + 1)
             rows = (await self._recorder.read(its_end)).rows
             went = [path for row in rows if not self._hidden.hides(path := join(row.parent, row.name))]
-        return WholeLife(float(found.since), self._life(past, known), places, went[:WENT], len(went) > WENT)
+        return SessionActivityDetail(float(found.since), self._life(past, known), places, went[:WENT], len(went) > WENT)
 
-    def _life(self, past: PastSession, known: Session | None) -> Life:
+    def _life(self, past: PastSession, known: Session | None) -> SessionActivity:
         exists = True if known is not None else False if past.closed or self._shown.tells == "all" else None
         cause = "ended" if past.by else "expired" if past.expired else "closed"
-        return Life(
+        return SessionActivity(
             hexadecimal(past.session),
             (known.name if known is not None else "") or past.name,
             (known.client if known is not None else "") or past.client,

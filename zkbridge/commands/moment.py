@@ -82,10 +82,10 @@ class MomentCommand:
         (former, *_) = found.znodes
         zxid = unpack(former.packed).mzxid
         unseen = self._rights.unseen(path, zxid, found.closed, missing=former.missing, live=live)
-        return msgspec.structs.replace(value, data="", preview=0, unseen=unseen) if unseen else value
+        return msgspec.structs.replace(value, data="", preview=0, missing_reason=unseen) if unseen else value
 
     async def _changes(self, topic: Topic, at: int) -> Message:
-        question = ReadLog(topic.parameters.get("under", "/"), at, changes.limit(topic) + changes.FILLED)
+        question = ReadLog(topic.parameters.get("prefix", "/"), at, changes.limit(topic) + changes.FILLED)
         found = await self._recorder.read_log(question)
         rows = [one for one in found.log if one.row.kind != "gap" or one.row.since]
         heard = next((at for at, one in enumerate(rows) if not _is_found(one.row)), len(rows))

@@ -395,7 +395,7 @@ class _Player:
     def _tell_znode(self, path: Path) -> None:
         value = znode.value(path, None, self._tree, self._finder, self._holder)
         if value.exists and (missing := last_write(self._states[path]).missing):
-            value = msgspec.structs.replace(value, data="", preview=0, unseen=missing)
+            value = msgspec.structs.replace(value, data="", preview=0, missing_reason=missing)
         self._tell(spell("znode", path=path), msgspec.to_builtins(value))
 
     def _tell_children(self, path: Path, names: Collection[str]) -> None:

@@ -11,7 +11,7 @@ from zkbridge.commands.znodes import Handler, Params, read_params
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.znode import STAT, join, kind_shown, length_of, unpack
 from zkbridge.protocol.base import Refused
-from zkbridge.protocol.search import MOST, Finding, Findings, ReadSearch
+from zkbridge.protocol.search import MOST, ReadSearch, SearchResult, SearchResults
 from zkbridge.protocol.topics import BadTopic
 from zkbridge.protocol.znodes import ShownKind
 from zkbridge.topics.search import COUNTED, Found, Query, Scan, in_data
@@ -38,38 +38,38 @@ class SearchCommand:
         self._turn = asyncio.Lock()
         self.calls: dict[str, Handler] = {"search.read": self.read}
 
-    async def read(self, params: Params) -> Findings:
+    async def read(self, params: Params) -> SearchResults:
         asked = read_params(params, ReadSearch)
         if not 0 < asked.limit <= MOST:
             raise Refused("bad-request", f"The limit must be from 1 to {MOST:,}.")
         try:
-            names, data = Query(asked.q, "path", asked.how), Query(asked.q, "data", asked.how)
+            names, data = Query(asked.q, "path", asked.mode), Query(asked.q, "data", asked.mode)
         except BadTopic as bad:
             raise Refused("bad-request", bad.problem.message, bad.problem.hint) from None
         await self._catch_up()
         until = asyncio.get_running_loop().time() + ENOUGH
         enough = asked.limit + 1
         by_name = [
-            Finding(one.path, self._kind(one.path), "name", one.start, one.end)
+            SearchResult(one.path, self._kind(one.path), "name", one.start, one.end)
             for one in await self._scan(names, enough)
         ]
         likely = dict.fromkeys(one.path for one in await self._scan(data, enough))
         longer = await self._longer()
-        by_data: list[Finding] = []
-        for paths in self._parts(likely | longer if asked.whole else likely, whole=asked.whole):
+        by_data: list[SearchResult] = []
+        for paths in self._parts(likely | longer if asked.full_data else likely, whole=asked.full_data):
             late = paths[0] not in likely and asyncio.get_running_loop().time() > until
             if late or len(by_data) >= enough:
                 break
-            by_data += await self._read(data, paths, WHOLE if asked.whole else self._preview)
-            if asked.whole:
+            by_data += await self._read(data, paths, WHOLE if asked.full_data else self._preview)
+            if asked.full_data:
                 for path in paths:
                     longer.pop(path, None)
-        return Findings(
+        return SearchResults(
             [*by_name[: asked.limit], *by_data[: asked.limit]],
-            more=max(len(by_name), len(by_data)) > asked.limit,
+            truncated=max(len(by_name), len(by_data)) > asked.limit,
             preview=self._preview,
-            partly=len(longer),
-            left_out=len(list(islice(self._tree.locked, COUNTED))),
+            partial_count=len(longer),
+            omitted_count=len(list(islice(self._tree.locked, COUNTED))),
         )
 
     async def _scan(self, query: Query, enough: int) -> list[Found]:
@@ -110,7 +110,7 @@ class SearchCommand:
         if part:
             yield part
 
-    async def _read(self, query: Query, paths: Sequence[str], preview: int) -> list[Finding]:
+    async def _read(self, query: Query, paths: Sequence[str], preview: int) -> list[SearchResult]:
         """The matches in these znodes' data, as far as they may be read now."""
         absolute = self._asker.session.hosts.absolute
         (reply,) = await self._asker.read(MultiRead([absolute(path) for path in paths], preview=preview))
@@ -120,7 +120,7 @@ class SearchCommand:
         async with self._turn:
             found = await asyncio.to_thread(list, in_data(query, data))
         return [
-            Finding(paths[index], self._kind(paths[index]), "data", start, end, text)
+            SearchResult(paths[index], self._kind(paths[index]), "data", start, end, text)
             for index, start, end, text in found
         ]
 

@@ -22,7 +22,7 @@ from zkbridge.model.hidden import NOTHING, Hidden
 from zkbridge.model.observations import hexadecimal
 from zkbridge.model.znode import Znode, join, kind_of, next_number, unpack
 from zkbridge.protocol.base import Refused
-from zkbridge.protocol.editing import Ace, Count, Counted, Entry, Named, Names, Page, Paged
+from zkbridge.protocol.editing import Ace, Count, Entry, Named, Names, Page, Paged, SubtreeCount
 from zkbridge.zookeeper import errors
 from zkbridge.zookeeper.requests import NO_AUTH, NO_NODE, MultiRead, ReadAcl, ReadStat
 from zkbridge.zookeeper.session import ZooKeeperError
@@ -81,7 +81,7 @@ class Subtrees:
             "subtree.page": self.page,
         }
 
-    async def count(self, params: Params) -> Counted:
+    async def count(self, params: Params) -> SubtreeCount:
         """Count what the mirror has, in slices. It first checks whether the first znodes can be read."""
         top = read_params(params, Count).path
         check(top)
@@ -90,7 +90,7 @@ class Subtrees:
         tree, zxid = self._tree, hexadecimal(self._tree.zxid)
         znode = tree.get(top)
         if znode is None:
-            return Counted(top, False, zxid=zxid)
+            return SubtreeCount(top, False, zxid=zxid)
         totals = SubtreeTotals()
         totals.add(znode, 0)
         pending, seen = [(top, 1)], 0
@@ -105,7 +105,7 @@ class Subtrees:
                 if seen % SLICE == 0:
                     await asyncio.sleep(0)
         locked = [path for path in tree.locked if path == top or path.startswith(join(top, ""))]
-        return Counted(
+        return SubtreeCount(
             top,
             True,
             totals.znodes,

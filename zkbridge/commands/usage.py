@@ -20,7 +20,7 @@ from zkbridge.model.weights import SLICE, Weights
 from zkbridge.model.znode import Znode, join, length_of, next_number
 from zkbridge.protocol.base import Ms, Path, Refused
 from zkbridge.protocol.sessions import Session
-from zkbridge.protocol.usage import LONGEST, Branch, ReadUsage, Usage, Writer
+from zkbridge.protocol.usage import LONGEST, ReadUsage, SubtreeUsage, Usage, Writer
 
 RECORD = 76
 """Bytes of a znode in a snapshot besides its path and data: two lengths, the number of its ACL, and the stored stat."""
@@ -100,14 +100,14 @@ class UsageCommand:
         since = max(float(added.since), now - hours * HOUR if hours else 0.0) if added else None
         return Usage(now, self._place("/", sizes, added.whole if added else None, known), places, since, problem)
 
-    def _place(self, path: Path, sizes: Sizes, written: Written | None, known: Mapping[int, Session]) -> Branch:
+    def _place(self, path: Path, sizes: Sizes, written: Written | None, known: Mapping[int, Session]) -> SubtreeUsage:
         znode = self._tree.get(path)
-        place = Branch(path, exists=False)
+        place = SubtreeUsage(path, exists=False)
         if znode is not None:
             children = self._tree.count_children(path)
             made = next_number(znode.cversion, znode.num_children)
             told = path not in self._hidden.parents and made >= children
-            place = Branch(path, True, *sizes.of(path, znode), children, made if told else None)
+            place = SubtreeUsage(path, True, *sizes.of(path, znode), children, made if told else None)
         if written is None:
             return place
         by = [_writer(writes, known.get(writes.session)) for writes in written.by]
@@ -116,8 +116,8 @@ class UsageCommand:
             writes=written.writes,
             created=written.created,
             deleted=written.deleted,
-            grown=written.grown,
-            by=by,
+            growth_bytes=written.grown,
+            writers=by,
         )
 
 

@@ -206,11 +206,11 @@ class Chronicle:
         before = {path: self.groups.get(path) for path in groups}
         self._know(groups, before)
         if self._back is not None:
-            self._back.count += sum(change.found for change in changes)
+            self._back.count += sum(change.inferred for change in changes)
         together = Counter(change.owner for change in changes if change.kind == "deleted" and change.owner)
         for change in changes:
             self._change(change, before, together)
-        at = max((change.at for change in changes if not change.found), default=now)
+        at = max((change.at for change in changes if not change.inferred), default=now)
         for path, old in before.items():
             new = self.groups.get(path)
             if new is None and old is not None:
@@ -250,7 +250,7 @@ class Chronicle:
         elif kind == "created" and change.owner and self._known(path):
             cause = ("session", change.owner) if is_node(self.who(change.owner)) else None
             self._returns(self._see(ev.MemberJoined, change, cause, ("came", path)))
-        elif change.found or path in before:
+        elif change.inferred or path in before:
             return
         elif kind == "created":
             self._see(ev.ZnodeCreated, change, count=change.writes, modes={_create_mode(change): change.writes})
@@ -286,7 +286,7 @@ class Chronicle:
         ]
         before = [one for one in before if one.zxid == change.zxid != ""]
         unseen = self._deleted.get(session) == change.zxid != ""
-        all_at_once = together + len(before) + unseen > 1 and not change.found
+        all_at_once = together + len(before) + unseen > 1 and not change.inferred
         if together and not self.owned(session) and (all_at_once or trouble is not None or asked is not None):
             end = self._see(ev.SessionEnded, change, ("end", session) if is_node(who) else None, ("ended", session))
             if asked is not None:
@@ -797,7 +797,7 @@ class Chronicle:
         """Log an event that a znode change shows."""
         who = self.who(change.owner)
         return self._add(
-            event_type, change.at, who, change.path, cause, key, zxid=change.zxid, found=change.found, **fields
+            event_type, change.at, who, change.path, cause, key, zxid=change.zxid, found=change.inferred, **fields
         )
 
     def _keep(self, store: dict[str, str], key: str, value: str) -> None:

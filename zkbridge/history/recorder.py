@@ -348,7 +348,7 @@ class Recorder:
             version=-1 if change.version is None else change.version,
             writes=change.writes,
             session=signed(change.owner) if kind == "created" else 0,
-            sure=change.sure,
+            sure=change.certain,
             readable=readable,
             # Servers tell clients that containers and TTL znodes are persistent.
             znode_kind="ephemeral" if kind == "created" and signed(change.owner) else "",

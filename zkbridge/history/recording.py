@@ -150,7 +150,7 @@ class Recording:
         if self._kept:
             self._new_sources.update(parent_of(change.path) for change in changes)
         for change in changes:
-            if self._known and not change.found and change.kind not in ("gap", "children"):
+            if self._known and not change.inferred and change.kind not in ("gap", "children"):
                 second = int(change.at) // SECOND * SECOND
                 self._changes[second] = self._changes.get(second, 0) + change.writes
 

@@ -74,15 +74,15 @@ class ChangeLog:
             kind=entry.kind,
             path=entry.path,
             zxid=hexadecimal(entry.zxid) if entry.zxid else "",
-            sure=entry.sure,
+            certain=entry.sure,
             version=entry.version,
             writes=entry.writes,
             owner=hexadecimal(entry.owner) if entry.owner else "",
             delta=None if self._last_at is None else max(0.0, entry.at - self._last_at),
-            found=entry.found,
-            lost=entry.lost,
+            inferred=entry.found,
+            gap_ms=entry.lost,
             until=hexadecimal(entry.until) if entry.until else "",
-            held=entry.held,
+            overloaded=entry.held,
         )
         self._last_at = entry.at
         self._ring.append(change)

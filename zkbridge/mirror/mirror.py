@@ -601,7 +601,7 @@ class Mirror:
         # ip entry or a super user. That is not an ACL change, so observers refresh the znode but nothing is logged.
         readable = {difference.path for difference in differences if _is_readable_with_same_acl(difference)}
         changes = self._logged([entry for entry in entries if entry.kind != "acl" or entry.path not in readable])
-        changes += [Change(self._log.last, now, "acl", path, hexadecimal(zxid), found=True) for path in readable]
+        changes += [Change(self._log.last, now, "acl", path, hexadecimal(zxid), inferred=True) for path in readable]
         self._tell()
         if changes:
             self._complete = {path: packed for path, packed in batch.complete.items() if states.get(path) is not None}

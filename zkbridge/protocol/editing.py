@@ -93,7 +93,7 @@ class Done(Message, frozen=True):
     stat: Stat | None = None
     """The Stat after the change; none for a deleted znode."""
     zxid: Hex = ""
-    made: list[Path] = []
+    created_parents: list[Path] = []
     """Parents that were created too."""
 
 
@@ -119,9 +119,9 @@ class Whole(Message, frozen=True):
     """The last transaction that the server had seen when it answered."""
     redacted: bool = False
     """The configuration hides its data, so ``data`` is empty."""
-    acl_fixed: Problem | None = None
+    acl_problem: Problem | None = None
     """Why Zooscope cannot change the ACL, if that is known."""
-    data_fixed: Problem | None = None
+    data_problem: Problem | None = None
     """The same for the data."""
     identities: list[tuple[str, str]] | None = None
     """How the servers know Zooscope, each with scheme and name; None if they do not say."""
@@ -143,22 +143,22 @@ class Child(Message, frozen=True):
 
 
 class Seen(Message, frozen=True):
-    """What another identity sees of a znode. ``may`` has the letters of an ACL that it certainly has, and ``perhaps``
-    those that it has if the password is right, which the servers do not show."""
+    """What another identity can access. ``permissions`` has the ACL letters that it is known to have.
+    ``unverified_permissions`` also apply if the password is correct, which ZooKeeper does not report."""
 
     znode: Whole
-    may: str
-    perhaps: str = ""
+    permissions: str
+    unverified_permissions: str = ""
     password: Literal["right", "wrong", ""] = ""
     """Whether the ACL shows that the password is right, or that it is wrong. '' if it shows neither."""
-    judged: bool = True
+    acl_known: bool = True
     """False if neither the identity nor Zooscope may see the ACL. Then it may have more permissions."""
-    not_named: bool = False
+    no_acl_entry: bool = False
     """The ACL does not name it. It could read the data only because of the address or the certificate of Zooscope, or
     because the servers ignore ACLs."""
     children: list[Child] | None = None
     """The first ones by name; None if it may not list them."""
-    more: int = 0
+    omitted_count: int = 0
     """The number of further children."""
 
 
@@ -209,7 +209,7 @@ class Count(Request, frozen=True):
     path: Path
 
 
-class Counted(Message, frozen=True):
+class SubtreeCount(Message, frozen=True):
     """``sessions``: the number of ephemeral znodes by session. Containers and TTL znodes are not included, because
     ZooKeeper shows them as persistent."""
 

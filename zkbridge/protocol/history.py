@@ -14,12 +14,12 @@ MOST = 1_000
 
 
 class ReadHistory(Request, frozen=True):
-    """Changes of ``path``, and with ``below`` of everything below it, in a span of time. ``after`` and ``before`` are
+    """Changes of ``path``, and with ``recursive`` of its descendants, in a span of time. ``after`` and ``before`` are
     ids of changes, or zxids, and only changes beyond them are wanted. If there are more than ``limit``, the first ones
     are given, or with ``latest`` the last ones."""
 
     path: Path
-    below: bool = False
+    recursive: bool = False
     kind: Literal["", "created", "data", "deleted", "acl"] = ""
     """Only changes of this kind."""
     text: str = ""
@@ -49,17 +49,17 @@ class PastChange(Message, frozen=True):
     path: Path = ""
     session: Hex = ""
     """Whose request it was; '' if that is not known."""
-    who: str = ""
+    author: str = ""
     """The person who made the change through Zooscope, or else what the session is called; '' if that is not known."""
     version: int | None = None
     """Of the data, or with 'acl' of the ACL, after the change."""
     writes: int = 1
     """How many writes this one stands for. Only the last one's data are known."""
-    sure: bool = True
+    certain: bool = True
     """False if ``zxid`` is only the highest possible one."""
     data: bytes | None = None
-    """After the change. If they are missing, ``unseen`` says why; otherwise they are null."""
-    unseen: Unseen = ""
+    """After the change. If they are missing, ``missing_reason`` says why; otherwise they are null."""
+    missing_reason: Unseen = ""
     acl: list[Ace] | None = None
     since: Ms | None = None
     """The beginning of a gap; 0 if nothing was recorded before it. Of a change that was found after a gap, and of which

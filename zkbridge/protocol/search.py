@@ -22,7 +22,7 @@ class Hit(Message, frozen=True):
 class Search(Message, frozen=True):
     """What was found so far. It stays live: znodes that come, change and go are added and removed.
 
-    Parameters: ``q``; ``in`` (``path``, ``data``), ``how`` (``substring``, ``glob``, ``regex``), ``limit`` (200, at
+    Parameters: ``q``; ``in`` (``path``, ``data``), ``mode`` (``substring``, ``glob``, ``regex``), ``limit`` (200, at
     most 1,000).
     """
 
@@ -31,15 +31,15 @@ class Search(Message, frozen=True):
     disappears."""
     searched: int = 0
     """How many znodes have been searched."""
-    of: int = 0
+    total: int = 0
     """How many znodes there are to search."""
     done: bool = False
     """Whether every znode was searched, or there are more hits than ``limit``."""
-    more: bool = False
+    truncated: bool = False
     """Whether there are more hits than ``limit``."""
     preview: int = 0
     """With ``in=data``: only this many bytes at the beginning of each znode's data are searched."""
-    left_out: int = 0
+    omitted_count: int = 0
     """When it is done: znodes whose data Zooscope may not read or, with ``in=path``, whose children it may not list; at
     most 1,000."""
 
@@ -52,34 +52,34 @@ class ReadSearch(Request, frozen=True):
     """``search.read``. ``limit`` is for names, and again for data."""
 
     q: str
-    how: Literal["substring", "glob", "regex"] = "substring"
+    mode: Literal["substring", "glob", "regex"] = "substring"
     limit: int = 200
-    whole: bool = False
+    full_data: bool = False
     """Read and search all data, not only their first bytes."""
 
 
-class Finding(Message, frozen=True):
-    """The first match in the ``name`` (its whole path) or the ``data`` of a znode: characters ``start`` up to, not
-    with, ``end`` of ``text``, or of ``path``."""
+class SearchResult(Message, frozen=True):
+    """The first match in a znode's path (``name``) or ``data``. ``start`` and ``end`` (exclusive) index ``path`` or
+    ``text``."""
 
     path: Path
     kind: ShownKind
-    found: Literal["name", "data"]
+    matched_in: Literal["name", "data"]
     start: int
     end: int
     text: str = ""
     """The part of the data with the match."""
 
 
-class Findings(Message, frozen=True):
-    """A znode that is found by its name and in its data is listed twice."""
+class SearchResults(Message, frozen=True):
+    """A znode that matches in both its path and its data is listed twice."""
 
-    hits: list[Finding]
+    hits: list[SearchResult]
     """By name first."""
-    more: bool
+    truncated: bool
     """Whether there are more than ``limit``."""
     preview: int
-    partly: int
+    partial_count: int
     """Znodes of whose data only the first ``preview`` bytes were searched."""
-    left_out: int
+    omitted_count: int
     """Znodes whose data Zooscope may not read; at most 1,000."""

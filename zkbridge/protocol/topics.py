@@ -20,14 +20,14 @@ PARAMETERS: dict[str, frozenset[str]] = {
     "timeline": frozenset({"group"}),
     "workload": frozenset(),
     "classroom": frozenset(),
-    "changes": frozenset({"limit", "under"}),
+    "changes": frozenset({"limit", "prefix"}),
     "children": frozenset({"path", "offset", "limit", "order", "filter"}),
     "znode": frozenset({"path"}),
     "plots": frozenset({"span"}),
     "alerts": frozenset(),
     "sessions": frozenset({"offset", "limit", "order", "reverse", "filter", "show"}),
     "session": frozenset({"id"}),
-    "search": frozenset({"q", "in", "how", "limit"}),
+    "search": frozenset({"q", "in", "mode", "limit"}),
     "scenario": frozenset(),
     "tracing": frozenset(),
 }
@@ -83,7 +83,7 @@ def parse(key: str) -> Topic:
     for unknown in parameters.keys() - PARAMETERS[name]:
         allowed = ", ".join(sorted(PARAMETERS[name])) or "none"
         raise _bad("bad-topic", f"Topic {name!r} has no parameter {unknown[:80]!r}.", f"Allowed: {allowed}.")
-    for field in ("path", "group", "under"):
+    for field in ("path", "group", "prefix"):
         if field in parameters:
             check_path(parameters[field])
     if "path" in PARAMETERS[name] and "path" not in parameters:

@@ -18,7 +18,7 @@ class ReadUsage(Request, frozen=True):
 
 
 class Writer(Message, frozen=True):
-    """What one session wrote."""
+    """The writes of one session."""
 
     session: Hex
     """'' if it is not known whose writes these are."""
@@ -28,8 +28,8 @@ class Writer(Message, frozen=True):
     """Its address, if the session is still there."""
 
 
-class Branch(Message, frozen=True):
-    """A znode together with all below it. Numbers that are not known are absent."""
+class SubtreeUsage(Message, frozen=True):
+    """The size and write activity of a subtree. Unknown values are omitted."""
 
     path: Path
     exists: bool = True
@@ -38,26 +38,26 @@ class Branch(Message, frozen=True):
     znodes: int = 0
     children: int = 0
     """Directly below it."""
-    made: int | None = None
+    children_created: int | None = None
     """How many children were ever created directly below it."""
     writes: int | None = None
     created: int | None = None
     deleted: int | None = None
     """Znodes, in the time that was asked for."""
-    grown: int | None = None
+    growth_bytes: int | None = None
     """By how many ``bytes`` it has grown in this time; less than 0 if it takes less now."""
-    by: list[Writer] = []
+    writers: list[Writer] = []
     """Who wrote most in this time, up to five."""
 
 
 class Usage(Message, frozen=True):
-    """The places that hold most, have most children, are written most, or grow most, each with all its numbers. A place
-    is there if it has at least 1% of everything, besides the other places below it; see `zkbridge.model.weights`."""
+    """The top subtrees by size, children, writes and growth. A subtree is listed if it accounts for at least 1% of
+    the total, not counting the listed subtrees inside it."""
 
     at: Ms
-    whole: Branch
+    root: SubtreeUsage
     """The root."""
-    places: list[Branch]
+    subtrees: list[SubtreeUsage]
     since: Ms | None = None
     """From when on the changes are added up. Absent if there is no history."""
     problem: Problem | None = None
@@ -76,9 +76,9 @@ class ReadLives(Request, frozen=True):
     limit: int = 100
 
 
-class Life(Message, frozen=True):
-    """What is recorded of one session. What is not known is absent. Without the leader's transactions, only who created
-    ephemeral znodes is known."""
+class SessionActivity(Message, frozen=True):
+    """The recorded activity of a session. Unknown values are omitted. Without the transaction stream, only the
+    creation of ephemeral znodes can be attributed."""
 
     id: Hex
     name: str = ""
@@ -88,28 +88,28 @@ class Life(Message, frozen=True):
     """Without the deletion of its ephemeral znodes at its end."""
     created: int = 0
     deleted: int = 0
-    first: Ms | None = None
-    last: Ms | None = None
+    first_write_at: Ms | None = None
+    last_write_at: Ms | None = None
     """Its first and its last write of those that were asked for."""
-    opened: Ms | None = None
+    started_at: Ms | None = None
     timeout: int = 0
     """ms."""
-    closed: Ms | None = None
+    ended_at: Ms | None = None
     cause: Literal["", "closed", "expired", "ended"] = ""
     """``closed``: by its client; ``expired``; ``ended``: by a person, with Zooscope."""
-    by: str = ""
+    user: str = ""
     """Who ended it."""
     exists: bool | None = None
 
 
-class Lives(Message, frozen=True):
+class SessionActivityList(Message, frozen=True):
     since: Ms
     """From when on changes are recorded, of the time that was asked for."""
     writes: int
     """Of everybody."""
     unknown: int
     """Writes of which it is not known who made them."""
-    lives: list[Life]
+    sessions: list[SessionActivity]
 
 
 class ReadLife(Request, frozen=True):
@@ -118,12 +118,12 @@ class ReadLife(Request, frozen=True):
     id: Hex
 
 
-class WholeLife(Message, frozen=True):
+class SessionActivityDetail(Message, frozen=True):
     since: Ms
-    life: Life
-    places: list[Branch]
+    session: SessionActivity
+    subtrees: list[SubtreeUsage]
     """Where it wrote most."""
-    went: list[Path]
+    deleted_ephemerals: list[Path]
     """The first ephemeral znodes that were deleted at its end."""
-    more: bool = False
+    truncated: bool = False
     """Whether there were more."""

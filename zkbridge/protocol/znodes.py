@@ -35,10 +35,10 @@ class Row(Message, frozen=True):
     sequential: bool = False
     """Whether its name ends with ten digits."""
     owner: Hex = ""
-    holder: str = ""
+    owner_name: str = ""
     """The name of the node that owns it."""
-    leads: bool = False
-    changed: Ms | None = None
+    is_leader: bool = False
+    changed_at: Ms | None = None
     """When Zooscope last saw it change."""
     change: Literal["", "created", "data", "children"] = ""
     locked: bool = False
@@ -47,13 +47,13 @@ class Row(Message, frozen=True):
     """Whether its data are hidden on this cluster."""
 
 
-class Ghost(Message, frozen=True):
+class DeletedChild(Message, frozen=True):
     """A child that was deleted within the last 10 s, still shown struck through."""
 
     name: str
     kind: ShownKind
     at: Ms
-    holder: str = ""
+    owner_name: str = ""
 
 
 class Children(Message, frozen=True):
@@ -70,7 +70,7 @@ class Children(Message, frozen=True):
     offset: int
     order: list[str]
     rows: dict[str, Row]
-    ghosts: dict[str, Ghost] = {}
+    deleted: dict[str, DeletedChild] = {}
     unlisted: int = 0
     """The number of children that Zooscope may not list. Such a child appears when somebody has opened its path."""
 
@@ -91,12 +91,12 @@ class Stat(Message, frozen=True):
     children: int
 
 
-class Explained(Message, frozen=True):
+class StatField(Message, frozen=True):
     """A field of the stat, in words: what it is here, not what it is in general."""
 
     field: str
     value: str
-    words: str
+    description: str
 
 
 class Znode(Message, frozen=True):
@@ -113,13 +113,13 @@ class Znode(Message, frozen=True):
     """The first ``preview`` bytes of its data in base64; at most 65,536. The cached bytes (``--preview-bytes``,
     1,024) come at once, and the others when they have been read."""
     preview: int = 0
-    unseen: Unseen = ""
+    missing_reason: Unseen = ""
     """Only at a past point in time: why the value is missing."""
     stat: Stat | None = None
-    explained: list[Explained] = []
-    holder: str = ""
+    stat_fields: list[StatField] = []
+    owner_name: str = ""
     group: Path = ""
-    leads: bool = False
+    is_leader: bool = False
     summary: str = ""
     """What it is for, if the tree shows that."""
 
@@ -133,35 +133,35 @@ class Change(Message, frozen=True):
     kind: Literal["created", "data", "deleted", "children", "acl", "gap"]
     path: Path
     zxid: Hex = ""
-    sure: bool = True
+    certain: bool = True
     """False if ``zxid`` is only the highest possible one."""
     version: int | None = None
     writes: int = 1
     """The number of writes in this row. Only the last value is shown."""
     owner: Hex = ""
-    holder: str = ""
+    owner_name: str = ""
     """What the owner is called, where that is known."""
     session: Hex = ""
     """Who made the change. Only the leader tells this (``learner`` in the configuration)."""
-    by: str = ""
+    session_name: str = ""
     """What this session is called, where that is known."""
     delta: float | None = None
     """ms since the change before it."""
-    found: bool = False
+    inferred: bool = False
     """Zooscope found the difference later and did not see the change itself: after a gap, or because the server sends
     no event."""
-    lost: float | None = None
+    gap_ms: float | None = None
     """For a gap: how long it lasted, in ms. For a deletion that was found after it: it happened in this time before
     ``at``."""
     until: Hex = ""
     """For a gap: everything up to ``zxid`` is listed before it, and everything after ``until`` is listed after it."""
-    held: bool = False
+    overloaded: bool = False
     """For a gap: there was a connection, but so much changed at once that Zooscope read the tree again. Some changes
     are missing."""
 
 
 class Changes(Message, frozen=True):
-    """The newest ``limit`` (200, at most 1,000) changes by id. Parameter: ``under``, a path prefix."""
+    """The newest ``limit`` (200, at most 1,000) changes by id. Parameter: ``prefix``, a path prefix."""
 
     changes: dict[str, Change]
     last: int

@@ -66,14 +66,14 @@ class Authors:
             return change
         made = [*self._old.get(change.path, ()), *self._new.get(change.path, ())]
         exact = [one for one in made if one[0] == zxid]
-        if not exact and not change.sure:
+        if not exact and not change.certain:
             exact = [one for one in made if self._since < one[0] < zxid and one[1] == change.kind]
         if not exact:
             return change
         found, _, session = exact[-1]
         # Servers themselves delete containers and znodes whose TTL is over.
         author = hexadecimal(session) if session else ""
-        return msgspec.structs.replace(change, zxid=hexadecimal(found), sure=True, session=author)
+        return msgspec.structs.replace(change, zxid=hexadecimal(found), certain=True, session=author)
 
 
 def limit(topic: Topic) -> int:
@@ -83,12 +83,14 @@ def limit(topic: Topic) -> int:
 
 def value(topic: Topic, log: LogReader, tree: TreeReader, authors: Authors, holder: Callable[[int], str]) -> Changes:
     """``holder`` names the owner of a session, '' where that is not known. Raises `BadTopic`."""
-    most, under = limit(topic), topic.parameters.get("under", "/")
+    most, under = limit(topic), topic.parameters.get("prefix", "/")
     latest = log.latest(most, under)
     missing = min(most, FILLED) - len(latest)
     earlier = _earlier(tree, under, {change.path for change in latest}, missing) if missing > 0 else []
     named = (
-        msgspec.structs.replace(change, holder=holder(signed(change.owner)), by=holder(signed(change.session)))
+        msgspec.structs.replace(
+            change, owner_name=holder(signed(change.owner)), session_name=holder(signed(change.session))
+        )
         if change.owner or change.session
         else change
         for change in map(authors.sign, latest)

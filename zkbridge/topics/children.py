@@ -15,7 +15,7 @@ from zkbridge.model.znode import Packed, czxid_of, join, kind_shown, length_of, 
 from zkbridge.protocol import topics
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.topics import Topic
-from zkbridge.protocol.znodes import Change, Children, Ghost, Row
+from zkbridge.protocol.znodes import Change, Children, DeletedChild, Row
 from zkbridge.systems.finder import Finder
 
 FADE = 10_000
@@ -27,10 +27,10 @@ class RecentlyDeleted:
     """Children that were deleted within the last ten seconds. They are shown struck through."""
 
     def __init__(self) -> None:
-        self._by_parent: dict[str, dict[str, Ghost]] = {}
+        self._by_parent: dict[str, dict[str, DeletedChild]] = {}
         self._queue: deque[tuple[Ms, str, str]] = deque()
 
-    def add(self, parent: str, ghost: Ghost) -> None:
+    def add(self, parent: str, ghost: DeletedChild) -> None:
         kept = self._by_parent.setdefault(parent, {})
         if len(self._queue) >= _MOST or len(kept) >= _MOST_OF_ONE:
             return
@@ -54,7 +54,7 @@ class RecentlyDeleted:
                 self._by_parent.pop(parent, None)
         return faded
 
-    def of(self, parent: str) -> dict[str, Ghost]:
+    def of(self, parent: str) -> dict[str, DeletedChild]:
         return dict(self._by_parent.get(parent, {}))
 
 
@@ -203,10 +203,10 @@ class ChildrenTopic:
         self._sorted.touch(parent, name)
         if change.kind == "created":
             self._ghosts.drop(parent, name)
-        elif change.kind == "deleted" and self._tree.get(path) is None and not change.found:
+        elif change.kind == "deleted" and self._tree.get(path) is None and not change.inferred:
             kind = "ephemeral" if change.owner else "unknown"
             owner = signed(change.owner)
-            ghost = Ghost(name, kind, change.at, self._holder(owner) if owner else "")  # type: ignore[arg-type]
+            ghost = DeletedChild(name, kind, change.at, self._holder(owner) if owner else "")  # type: ignore[arg-type]
             self._ghosts.add(parent, ghost)
 
     def forget(self) -> None:
@@ -254,9 +254,9 @@ class ChildrenTopic:
                 czxid=hexadecimal(znode.czxid),
                 sequential=sequence_of(name) is not None,
                 owner=hexadecimal(znode.owner) if ephemeral else "",
-                holder=self._holder(znode.owner) if ephemeral else "",
-                leads=child == leader,
-                changed=changed[0] if changed else None,
+                owner_name=self._holder(znode.owner) if ephemeral else "",
+                is_leader=child == leader,
+                changed_at=changed[0] if changed else None,
                 change=changed[1] if changed else "",  # type: ignore[arg-type]
                 locked=znode.locked,
             )

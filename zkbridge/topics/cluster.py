@@ -146,9 +146,9 @@ class ClusterState:
         their time is not known."""
         self._finder.note(changes)
         self._workload.note(changes)
-        seen = (change for change in changes if not change.found and change.kind not in ("gap", "children"))
+        seen = (change for change in changes if not change.inferred and change.kind not in ("gap", "children"))
         self._rates.add(sum(change.writes for change in seen), now)
-        held = any(change.held for change in changes)
+        held = any(change.overloaded for change in changes)
         if held:
             self._reread(now)
             self._story.note_skipped_changes(now - max(change.lost or 0 for change in changes), now)
@@ -157,7 +157,9 @@ class ClusterState:
                 continue
             self._touch(change)
         told = [
-            one for one in changes if not (one.held or self._workload.owns(one) or f"{one.path}/".startswith(_SYSTEM))
+            one
+            for one in changes
+            if not (one.overloaded or self._workload.owns(one) or f"{one.path}/".startswith(_SYSTEM))
         ]
         groups = self._stages.refresh(now)
         self._chronicle.tree(self._ready([] if held else told), groups, now)

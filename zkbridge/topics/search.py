@@ -344,7 +344,7 @@ class _Results:
 
     def __init__(self, topic: Topic, tree: TreeReader, preview: int, stamps: Iterator[int], log: _Log) -> None:
         where = topics.choice(topic, "in", ("path", "data"))
-        how = topics.choice(topic, "how", ("substring", "glob", "regex"))
+        how = topics.choice(topic, "mode", ("substring", "glob", "regex"))
         self._limit = topics.number(topic, "limit", 200, 1, 1_000)
         self._preview = preview if where == "data" else 0
         self._tree, self._stamps, self._log = tree, stamps, log

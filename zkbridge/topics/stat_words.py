@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from zkbridge.model.observations import hexadecimal
 from zkbridge.model.text import count
 from zkbridge.model.znode import Znode, sequence_of
-from zkbridge.protocol.znodes import Explained, ShownKind
+from zkbridge.protocol.znodes import ShownKind, StatField
 from zkbridge.zookeeper.requests import CONFIG
 
 _TTL_BITS = (1 << 40) - 1
@@ -17,23 +17,23 @@ _TTL_BITS = (1 << 40) - 1
 OVERFLOWED = "This 32-bit counter has overflowed."
 
 
-def explain(path: str, znode: Znode, holder: str, kind: ShownKind) -> list[Explained]:
+def explain(path: str, znode: Znode, holder: str, kind: ShownKind) -> list[StatField]:
     """``holder`` is the name of the node that owns it, or ''."""
     explanations = [
-        Explained("czxid", hexadecimal(znode.czxid), _transaction(znode.czxid, "created this znode")),
-        Explained("ctime", _moment(znode.ctime), "Creation time, by the leader's clock."),
-        Explained("mzxid", hexadecimal(znode.mzxid), _modified(znode)),
-        Explained("mtime", _moment(znode.mtime), _written(znode)),
-        Explained("pzxid", hexadecimal(znode.pzxid), _parented(znode)),
-        Explained("version", str(znode.version), _version(znode)),
-        Explained("cversion", str(znode.cversion), _children_version(znode)),
-        Explained("aversion", str(znode.aversion), _acl_version(znode)),
-        Explained("ephemeralOwner", hexadecimal(znode.owner), _owner(znode, holder, kind)),
-        Explained("dataLength", f"{znode.data_length:,}", _length(znode)),
-        Explained("numChildren", f"{znode.num_children:,}", _children(path, znode)),
+        StatField("czxid", hexadecimal(znode.czxid), _transaction(znode.czxid, "created this znode")),
+        StatField("ctime", _moment(znode.ctime), "Creation time, by the leader's clock."),
+        StatField("mzxid", hexadecimal(znode.mzxid), _modified(znode)),
+        StatField("mtime", _moment(znode.mtime), _written(znode)),
+        StatField("pzxid", hexadecimal(znode.pzxid), _parented(znode)),
+        StatField("version", str(znode.version), _version(znode)),
+        StatField("cversion", str(znode.cversion), _children_version(znode)),
+        StatField("aversion", str(znode.aversion), _acl_version(znode)),
+        StatField("ephemeralOwner", hexadecimal(znode.owner), _owner(znode, holder, kind)),
+        StatField("dataLength", f"{znode.data_length:,}", _length(znode)),
+        StatField("numChildren", f"{znode.num_children:,}", _children(path, znode)),
     ]
     overrides = _explain_builtin(path, znode)
-    return [replace(entry, words=overrides.get(entry.field, entry.words)) for entry in explanations]
+    return [replace(entry, description=overrides.get(entry.field, entry.description)) for entry in explanations]
 
 
 def _explain_builtin(path: str, znode: Znode) -> dict[str, str]:

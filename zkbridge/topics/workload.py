@@ -157,7 +157,7 @@ class WorkloadView:
 
     def _result(self, change: Change) -> None:
         found, number = self._tree.get(change.path), number_of(change.path.rpartition("/")[2])
-        if number is None or change.found or number < self._order.first:
+        if number is None or change.inferred or number < self._order.first:
             return
         self._results.add(1, change.at)
         self._latest = change.at
@@ -170,7 +170,7 @@ class WorkloadView:
 
     def _note_order(self, change: Change, before: Order, after: Order) -> None:
         """/tasks was created, or its data changed."""
-        if change.found or change.kind not in ("created", "data") or before == after:
+        if change.inferred or change.kind not in ("created", "data") or before == after:
             return
         if after.run and after.run != before.run:
             kind: WorkloadPhase = "ordered"

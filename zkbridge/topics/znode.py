@@ -51,10 +51,10 @@ def value(path: str, data: bytes | None, tree: TreeReader, finder: Finder, holde
         data=b64encode(shown).decode(),
         preview=len(shown),
         stat=told(znode),
-        explained=explain(path, znode, name, kind_shown(znode, tree.kinds)),
-        holder=name,
+        stat_fields=explain(path, znode, name, kind_shown(znode, tree.kinds)),
+        owner_name=name,
         group=inside.path if inside is not None and member else path if itself is not None else "",
-        leads=inside is not None and inside.leader == path,
+        is_leader=inside is not None and inside.leader == path,
         summary=_summary(path, znode, name, inside if member else None, itself),
     )
 

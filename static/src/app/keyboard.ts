@@ -33,14 +33,14 @@ const ON_SHOWN: readonly Key[] = [
   { keys: ["e"], words: "Edit its data", needs: "edit" },
   { keys: ["m"], words: "Move it" },
   { keys: ["F2"], words: "Rename it" },
-  { keys: ["Del"], words: "Delete it, or all picked znodes" },
+  { keys: ["Del"], words: "Delete it, or all selected znodes" },
 ];
 
 const IN_TREE: readonly Key[] = [
   { keys: ["a…z"], words: "Type the beginning of a name to find it" },
   { keys: ["Insert"], words: "Create a child" },
   { keys: ["F2"], words: "Rename it" },
-  { keys: ["Del"], words: "Delete it, or all picked znodes" },
+  { keys: ["Del"], words: "Delete it, or all selected znodes" },
   { keys: ["Space"], words: "Pick it, to change several together (or Ctrl and click)" },
   { keys: ["Shift", "↑", "↓"], words: "Pick a range (or Shift and click)" },
   { keys: ["Shift", "F10"], words: "Open its menu (or right-click, or a long press)" },

@@ -27,13 +27,13 @@ const SIGNS: Record<Change["kind"], string> = { created: "+", deleted: "−", da
 export function changeWords(change: Change): { sign: string; what: string; path: string; more: string } {
   const path = visible(change.path);
   const sign = SIGNS[change.kind];
-  if (change.kind === "gap" && change.held)
+  if (change.kind === "gap" && change.overloaded)
     return { sign, what: "The tree was reloaded", path: "", more: "there were too many changes to list each one" };
-  if (change.kind === "gap") return { sign, what: `Zooscope was disconnected ${change.lost === undefined ? "" : duration(change.lost)}`.trim(), path: "", more: "changes during this time are not listed" };
+  if (change.kind === "gap") return { sign, what: `Zooscope was disconnected ${change.gap_ms === undefined ? "" : duration(change.gap_ms)}`.trim(), path: "", more: "changes during this time are not listed" };
   const more: string[] = [];
-  if (change.holder) more.push(`${change.kind === "deleted" ? "was " : ""}owned by ${visible(change.holder)}`);
-  if (change.session && !(change.holder && change.session === change.owner)) more.push(`by ${visible(change.by || `session ${change.session}`)}`);
-  if (change.found || change.lost) more.push(change.lost ? `between ${timeOfDay(change.at - change.lost)} and ${timeOfDay(change.at)}` : "detected when the tree was reloaded");
+  if (change.owner_name) more.push(`${change.kind === "deleted" ? "was " : ""}owned by ${visible(change.owner_name)}`);
+  if (change.session && !(change.owner_name && change.session === change.owner)) more.push(`by ${visible(change.session_name || `session ${change.session}`)}`);
+  if (change.inferred || change.gap_ms) more.push(change.gap_ms ? `between ${timeOfDay(change.at - change.gap_ms)} and ${timeOfDay(change.at)}` : "detected when the tree was reloaded");
   if ((change.writes ?? 1) > 1) more.push(`${change.writes} writes, the last shown`);
   const what = { created: "created", deleted: "deleted", data: "data set", children: "children changed", acl: "ACL set" }[change.kind];
   return { sign, what: change.kind === "data" && change.version !== undefined ? `${what}, version ${change.version}` : what, path, more: more.join("; ") };
@@ -86,9 +86,9 @@ export class LogState {
 }
 
 /** A change of the history, as the topic has others. `id`: any that no other row has. */
-function recorded({ at, kind, path, zxid, sure, version, writes, session, who, from }: PastChange, id: number): Change {
+function recorded({ at, kind, path, zxid, certain: sure, version, writes, session, author: who, from }: PastChange, id: number): Change {
   const lost = from ? { lost: at - from } : {};
-  return { id, at, kind, path, zxid, sure, writes, session, by: who, ...(version === null ? {} : { version }), ...lost };
+  return { id, at, kind, path, zxid, certain: sure, writes, session, session_name: who, ...(version === null ? {} : { version }), ...lost };
 }
 
 export function drawLog(view: View, state: LogState, height: number): TemplateResult {
@@ -130,7 +130,7 @@ function row(view: View, change: Change, paths: readonly string[], index: number
   return html`<tr class="is-${change.kind}" aria-rowindex=${index}>
     <td class="log-time">${momentLink(view, change.at, change.id > 0 ? timeOfDay(change.at, 3) : moment(change.at, view.now), true)}</td>
     <td class="log-delta">${change.delta === undefined ? "" : `+${duration(change.delta)}`}</td>
-    <td class="log-zxid" title=${change.zxid ? `${change.zxid}${change.sure === false ? ", at most" : ""}` : nothing}>${change.zxid ? `${change.sure === false ? "≤ " : ""}${zxidWords(change.zxid)}` : ""}</td>
+    <td class="log-zxid" title=${change.zxid ? `${change.zxid}${change.certain === false ? ", at most" : ""}` : nothing}>${change.zxid ? `${change.certain === false ? "≤ " : ""}${zxidWords(change.zxid)}` : ""}</td>
     <td><div class="log-what"><b aria-hidden="true">${words.sign}</b>${words.path ? html`<button @click=${open}>${narrow(change.path, paths)}</button> ` : nothing}<span>${words.what}</span>${words.more ? html` <i>${words.more}</i>` : nothing}</div></td>
   </tr>`;
 }

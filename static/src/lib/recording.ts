@@ -131,11 +131,11 @@ export interface PastChange {
   /** '' for a gap. */
   path: string;
   session: string;
-  who: string;
+  author: string;
   version: number | null;
   /** The writes that this one stands for. */
   writes: number;
-  sure: boolean;
+  certain: boolean;
   /** The beginning of a gap; 0 if nothing was recorded before it. Another change that has it was made between `from` and `at`. */
   from: number | null;
 }
@@ -166,7 +166,7 @@ export class Recording {
 
   /** The last changes before a transaction, or before now if it is '', oldest first. Without data. */
   async changes(before: string, limit: number): Promise<Answer<readonly PastChange[]>> {
-    const query = { path: ROOT, below: true, latest: true, gaps: true, data: false, limit, before: before || undefined };
+    const query = { path: ROOT, recursive: true, latest: true, gaps: true, data: false, limit, before: before || undefined };
     const { ok, value, problem } = await this.actions.request("GET", withQuery("/api/history", query));
     return ok || !problem ? { value: listOf(value) as PastChange[], problem: null } : { value: null, problem };
   }

@@ -93,13 +93,13 @@ export class RecordingFile {
     return Response.json({ value: windowOf(whole ?? { path, exists: false, total: 0, rows: {} }, order, asked.get("filter") ?? "", Number(asked.get("offset") ?? 0), Number(asked.get("limit") ?? 200)) });
   }
 
-  private history({ path = "", below, kind = "", q = "", before, from = "0", to = "Infinity", limit = "1000", latest, gaps }: Record<string, string>): PastChange[] {
+  private history({ path = "", recursive, kind = "", q = "", before, from = "0", to = "Infinity", limit = "1000", latest, gaps }: Record<string, string>): PastChange[] {
     const text = q.toLowerCase();
     const found = this.head.changes.filter((change) => {
       if (change.at < Number(from) || (change.from ?? change.at) > Number(to)) return false;
       if (before && BigInt(change.zxid) >= BigInt(before)) return false;
       if (change.kind === "gap") return gaps === "true";
-      return (change.path === path || (below === "true" && isUnder(change.path, path))) && (!kind || change.kind === kind) && change.path.toLowerCase().includes(text);
+      return (change.path === path || (recursive === "true" && isUnder(change.path, path))) && (!kind || change.kind === kind) && change.path.toLowerCase().includes(text);
     });
     return latest === "true" ? found.slice(-Number(limit)) : found.slice(0, Number(limit));
   }
@@ -126,6 +126,6 @@ function windowOf(whole: Omit<Children, "order" | "offset">, order: ChildOrder, 
   const rows = Object.values(whole.rows).filter(({ name }) => name.includes(filter));
   const sorted = rows.map((row) => ({ row, key: by(row) })).sort((a, b) => (a.key < b.key ? -1 : a.key > b.key ? 1 : a.row.name < b.row.name ? -1 : 1));
   const shown = sorted.slice(offset, offset + limit).map(({ row }) => row);
-  const ghosts = Object.fromEntries(Object.entries(whole.ghosts ?? {}).filter(([name]) => name.includes(filter)));
-  return { ...whole, total: rows.length, offset, order: shown.map(({ name }) => name), rows: Object.fromEntries(shown.map((row) => [row.name, row])), ghosts };
+  const ghosts = Object.fromEntries(Object.entries(whole.deleted ?? {}).filter(([name]) => name.includes(filter)));
+  return { ...whole, total: rows.length, offset, order: shown.map(({ name }) => name), rows: Object.fromEntries(shown.map((row) => [row.name, row])), deleted: ghosts };
 }

@@ -21,7 +21,7 @@ export function znodeTopic(path: string): string {
 }
 
 export function searchTopic(text: string, where: In, how: How, limit: number): string {
-  return `search?q=${encode(text)}&in=${where}&how=${how}&limit=${limit}`;
+  return `search?q=${encode(text)}&in=${where}&mode=${how}&limit=${limit}`;
 }
 
 /** Percent-encodes like Python's quote(…, safe=''). encodeURIComponent leaves !'()* unchanged. */

@@ -23,13 +23,13 @@ export interface Life {
   writes?: number;
   created?: number;
   deleted?: number;
-  first?: number;
-  last?: number;
-  opened?: number;
+  first_write_at?: number;
+  last_write_at?: number;
+  started_at?: number;
   timeout?: number;
-  closed?: number;
+  ended_at?: number;
   cause?: "closed" | "expired" | "ended";
-  by?: string;
+  user?: string;
   exists?: boolean;
 }
 
@@ -38,14 +38,14 @@ export interface Lives {
   writes: number;
   /** Writes of which it is not known who made them. */
   unknown: number;
-  lives: readonly Life[];
+  sessions: readonly Life[];
 }
 
-interface WholeLife {
-  life: Life;
-  places: readonly { path: string; writes?: number; created?: number; deleted?: number }[];
-  went: readonly string[];
-  more?: boolean;
+interface SessionActivityDetail {
+  session: Life;
+  subtrees: readonly { path: string; writes?: number; created?: number; deleted?: number }[];
+  deleted_ephemerals: readonly string[];
+  truncated?: boolean;
 }
 
 const HOUR = 3_600_000;
@@ -65,7 +65,7 @@ export class LifeList {
   value: Lives | null = null;
   problem: Problem | null = null;
   open = "";
-  whole: WholeLife | null = null;
+  whole: SessionActivityDetail | null = null;
   changes: readonly Change[] = [];
   private asked = "";
   private timer: ReturnType<typeof setTimeout> | undefined;
@@ -122,10 +122,10 @@ export class LifeList {
     const { actions } = view.znodes;
     const [whole, last] = await Promise.all([
       actions.request("GET", `/api/history/sessions/${id}`, undefined, { deadline: PATIENCE }),
-      actions.request("GET", withQuery("/api/history", { path: "/", below: true, session: id, latest: true, limit: SOME })),
+      actions.request("GET", withQuery("/api/history", { path: "/", recursive: true, session: id, latest: true, limit: SOME })),
     ]);
     if (this.open !== id) return;
-    if (whole.ok) this.whole = whole.value as unknown as WholeLife;
+    if (whole.ok) this.whole = whole.value as unknown as SessionActivityDetail;
     else this.problem = whole.problem;
     this.changes = listOf(last.value).filter(isChange).reverse();
     this.redraw();
@@ -148,11 +148,11 @@ export function livesView(view: FullView, list: LifeList): TemplateResult {
 }
 
 /** Without the leader's transactions, nobody knows who wrote. */
-function unknown({ writes, unknown, lives }: Lives): TemplateResult | typeof nothing {
+function unknown({ writes, unknown, sessions: lives }: Lives): TemplateResult | typeof nothing {
   if (!unknown) return nothing;
   const which = unknown === writes ? plural(writes, "write") : `${count(unknown)} of ${plural(writes, "write")}`;
   // Only the leader tells when sessions begin.
-  const told = lives.some(({ opened }) => opened);
+  const told = lives.some(({ started_at: opened }) => opened);
   return html`<div class="ss-missing">${icon("i-info")}
     <p>The session is unknown for ${which} in this time range. <small>${told
       ? "Zooscope missed these transactions and detected the changes later."
@@ -160,7 +160,7 @@ function unknown({ writes, unknown, lives }: Lives): TemplateResult | typeof not
   </div>`;
 }
 
-function table(view: FullView, list: LifeList, { lives, since }: Lives): TemplateResult {
+function table(view: FullView, list: LifeList, { sessions: lives, since }: Lives): TemplateResult {
   if (!lives.length) return html`<p class="ss-none">${list.text ? "No session matches." : "No writes are attributed to a session in this time range."}</p>`;
   return html`<table class="ss-table lf-table">
     <caption class="sr">Sessions by number of writes</caption>
@@ -170,10 +170,10 @@ function table(view: FullView, list: LifeList, { lives, since }: Lives): Templat
 }
 
 function row(view: FullView, list: LifeList, life: Life, since: number): TemplateResult {
-  const { id, name, client, writes = 0, created = 0, deleted = 0, last } = life;
+  const { id, name, client, writes = 0, created = 0, deleted = 0, last_write_at: last } = life;
   const open = list.open === id;
   // Of the time in which it could write.
-  const span = Math.max(1_000, (life.closed ?? (life.exists === false ? last : undefined) ?? view.clock) - Math.max(since, life.opened ?? life.first ?? since));
+  const span = Math.max(1_000, (life.ended_at ?? (life.exists === false ? last : undefined) ?? view.clock) - Math.max(since, life.started_at ?? life.first_write_at ?? since));
   return html`<tr class="ss-row" data-open=${open}>
       <th scope="row" class="ss-who">
         <button type="button" class="ss-fold" aria-expanded=${open} @click=${() => list.unfold(view, id)}>
@@ -191,7 +191,7 @@ function row(view: FullView, list: LifeList, life: Life, since: number): Templat
 }
 
 /** 'active', 'expired, 10:42:11' */
-export function stateWords({ exists, closed, cause, by }: Life, now: number): string {
+export function stateWords({ exists, ended_at: closed, cause, user: by }: Life, now: number): string {
   if (exists) return "active";
   if (!closed) return exists === false ? "ended" : "unknown";
   const how = cause === "ended" ? `expired by ${visible(by ?? "")}` : cause === "expired" ? "expired" : "closed by its client";
@@ -201,23 +201,23 @@ export function stateWords({ exists, closed, cause, by }: Life, now: number): st
 function detail(view: FullView, list: LifeList): TemplateResult {
   const { whole, changes } = list;
   if (!whole) return html`<p class="ss-note">Loading…</p>`;
-  const { opened, closed, timeout } = whole.life;
+  const { started_at: opened, ended_at: closed, timeout } = whole.session;
   return html`<div class="ss-full">
     <section>
       <h3>Lifetime</h3>
       <p>${opened ? `Started ${moment(opened, view.clock)}.` : "Start time unknown."} ${opened && closed ? `Duration: ${duration(closed - opened)}.` : nothing} ${timeout ? `Timeout: ${duration(timeout)}.` : nothing}</p>
-      <p>${ending(whole.life, view.clock)}</p>
-      <p>${clientWords(whole.life.client)}</p>
+      <p>${ending(whole.session, view.clock)}</p>
+      <p>${clientWords(whole.session.client)}</p>
     </section>
     <section>
       <h3>Top paths</h3>
-      ${whole.places.length ? html`<ul class="lf-places">${whole.places.map(({ path, writes = 0 }) => html`<li>${link(view, path)} <small>${plural(writes, "write")}</small></li>`)}</ul>` : html`<p class="ss-note">No writes recorded.</p>`}
+      ${whole.subtrees.length ? html`<ul class="lf-places">${whole.subtrees.map(({ path, writes = 0 }) => html`<li>${link(view, path)} <small>${plural(writes, "write")}</small></li>`)}</ul>` : html`<p class="ss-note">No writes recorded.</p>`}
     </section>
     ${closed
       ? html`<section>
           <h3>Ephemeral znodes deleted</h3>
-          ${whole.went.length ? html`<ul class="lf-places">${whole.went.map((path) => html`<li>${link(view, path)}</li>`)}</ul>` : html`<p class="ss-note">It owned no ephemeral znodes.</p>`}
-          ${whole.more ? html`<small class="ss-more">and more</small>` : nothing}
+          ${whole.deleted_ephemerals.length ? html`<ul class="lf-places">${whole.deleted_ephemerals.map((path) => html`<li>${link(view, path)}</li>`)}</ul>` : html`<p class="ss-note">It owned no ephemeral znodes.</p>`}
+          ${whole.truncated ? html`<small class="ss-more">and more</small>` : nothing}
         </section>`
       : nothing}
     <section>
@@ -231,7 +231,7 @@ const WORDS: Record<Change["kind"], string> = { created: "created", data: "updat
 
 function ending(life: Life, now: number): string {
   if (life.exists) return "The session is active.";
-  if (!life.closed) return life.exists === false ? "The session has ended. The time and cause are unknown." : "The session’s state is unknown.";
+  if (!life.ended_at) return life.exists === false ? "The session has ended. The time and cause are unknown." : "The session’s state is unknown.";
   return `${capital(stateWords(life, now))}.`;
 }
 

@@ -37,7 +37,7 @@ const crown = html`<svg class="crown" aria-hidden="true"><use href="#i-crown"></
 
 /** '+', '~' or '±' while a change is fresh, '' after. Children that change are seen themselves in an expanded parent. */
 function mark(row: Row, now: number, expanded: boolean): "" | "+" | "~" | "±" {
-  if (row.changed == null || now - row.changed >= MARKED) return "";
+  if (row.changed_at == null || now - row.changed_at >= MARKED) return "";
   if (row.change === "created") return "+";
   if (row.change === "data") return "~";
   return row.change === "children" && !expanded ? "±" : "";
@@ -111,7 +111,7 @@ function znodeLooking(row: Row, path: string, line: Extract<Line, { kind: "znode
     `,
   });
   const of = ["znode", row, path, line.depth, open, changed, numerals?.join()];
-  const since = changed ? age(row.changed ?? 0, looks.now) : null;
+  const since = changed ? age(row.changed_at ?? 0, looks.now) : null;
   return { ...item({ of, face, classes, path, among: line, open: children > 0 ? open : undefined }, at, line.depth, looks), age: since };
 }
 
@@ -192,7 +192,7 @@ const BARE = Object.fromEntries(ATTRIBUTES.map((name) => [name, null])) as Attri
 function right(row: Row) {
   const children = row.children ?? 0;
   if (row.locked) return "locked";
-  if (row.leads || row.holder) return html`${row.leads ? crown : nothing}${row.holder ? html`<bdi>${visible(row.holder)}</bdi>` : nothing}`;
+  if (row.is_leader || row.owner_name) return html`${row.is_leader ? crown : nothing}${row.owner_name ? html`<bdi>${visible(row.owner_name)}</bdi>` : nothing}`;
   if (children >= 1000) return html`<b class="bigcount">${count(children)}</b> <span>children</span>`;
   if (children > 0) return String(children);
   if (!row.size) return "";
@@ -201,7 +201,7 @@ function right(row: Row) {
 
 /** Its size would be of what is not shown. */
 function redacted(row: Row) {
-  const before = row.children || row.leads || row.holder ? right(row) : "";
+  const before = row.children || row.is_leader || row.owner_name ? right(row) : "";
   return before ? html`${before} <span class="unseen">data hidden</span>` : html`<span class="unseen">data hidden</span>`;
 }
 
@@ -214,8 +214,8 @@ function words(row: Row, path: string, changed: keyof typeof MARK_WORDS, numeral
   const parts = [visible(path.slice(path.lastIndexOf("/") + 1)), row.locked ? "locked" : kindWords(row.kind, row.sequential)].filter(Boolean);
   if (row.redacted) parts.push("data redacted");
   if (children) parts.push(children === 1 ? "1 child" : `${count(children)} children`);
-  if (row.holder) parts.push(`owned by ${visible(row.holder)}`);
-  if (row.leads) parts.push("leads");
+  if (row.owner_name) parts.push(`owned by ${visible(row.owner_name)}`);
+  if (row.is_leader) parts.push("leads");
   if (changed) parts.push(MARK_WORDS[changed]);
   return parts.join(", ") + stepWords(numerals);
 }

@@ -41,7 +41,7 @@ const PLACES: readonly Place[] = ["name", "data"];
 const TOPICS: Record<Place, In> = { name: "path", data: "data" };
 
 export interface Found extends Hit {
-  found: Place;
+  matched_in: Place;
 }
 
 /** A search in all data, for which the bridge reads them. It is done once, and does not stay live. */
@@ -103,14 +103,14 @@ export class Seek {
   }
 
   in(place: Place): Found[] {
-    const hits = Object.values(this.values[place]?.hits ?? {}).map((hit) => ({ ...hit, found: place }));
+    const hits = Object.values(this.values[place]?.hits ?? {}).map((hit) => ({ ...hit, matched_in: place }));
     const listed = new Set(hits.map(({ path }) => path));
     return [...hits, ...(place === "data" ? (this.whole?.hits ?? []) : []).filter(({ path }) => !listed.has(path))];
   }
 
   /** There is more than is listed. */
   get more(): boolean {
-    return this.places.some((place) => this.values[place]?.more);
+    return this.places.some((place) => this.values[place]?.truncated);
   }
 
   type(text: string): void {
@@ -140,11 +140,11 @@ export class Seek {
   async further(actions: Actions): Promise<void> {
     const asked: Whole = (this.whole = { hits: [], partly: 0, busy: true, problem: null });
     this.changed();
-    const query = { q: this.text, how: this.how, limit: this.limit, whole: true };
+    const query = { q: this.text, mode: this.how, limit: this.limit, full_data: true };
     const { ok, value, problem } = await actions.request("GET", withQuery("/api/search", query), undefined, { deadline: PATIENCE });
     if (this.whole !== asked) return;
-    const hits = ((value["hits"] ?? []) as Found[]).filter(({ found }) => found === "data");
-    this.whole = { hits: ok ? hits : [], partly: Number(value["partly"] ?? 0), busy: false, problem };
+    const hits = ((value["hits"] ?? []) as Found[]).filter(({ matched_in: found }) => found === "data");
+    this.whole = { hits: ok ? hits : [], partly: Number(value["partial_count"] ?? 0), busy: false, problem };
     this.changed();
   }
 
@@ -221,7 +221,7 @@ export class Seek {
     this.values = Object.fromEntries(places.flatMap((place, at) => (values[at] ? [[place, values[at]]] : [])));
     this.problem = problem;
     // Hits come and go: the keyboard stays on the one that it was on.
-    if (on) this.active = this.hits.findIndex(({ path, found }) => path === on.path && found === on.found);
+    if (on) this.active = this.hits.findIndex(({ path, matched_in: found }) => path === on.path && found === on.matched_in);
     this.changed();
   }
 
@@ -253,7 +253,7 @@ class Deleted {
   }
 
   private async read(view: FullView, text: string): Promise<void> {
-    const query = { path: "/", below: true, kind: "deleted", q: text, latest: true, limit: RECORDED, data: false };
+    const query = { path: "/", recursive: true, kind: "deleted", q: text, latest: true, limit: RECORDED, data: false };
     const { value, problem } = await view.znodes.actions.request("GET", withQuery("/api/history", query));
     if (text !== this.text) return;
     const found: Change[] = [];
@@ -324,7 +324,7 @@ function results(tree: Tree): TemplateResult {
   const hits = seek.hits;
   return html`<div class="seek-told" aria-live=${seek.busy ? "off" : "polite"} @mousedown=${(event: Event) => event.preventDefault()}>${told(tree)}</div>
     <ol class="hits" id="hits" role="listbox" aria-label="Search results" ?hidden=${hits.length === 0}>
-      ${guard([seek.values, seek.whole, seek.only, seek.active], () => repeat(hits, ({ found, path }) => found + path, (hit, at) => hitView(hit, at, tree, hits)))}
+      ${guard([seek.values, seek.whole, seek.only, seek.active], () => repeat(hits, ({ matched_in: found, path }) => found + path, (hit, at) => hitView(hit, at, tree, hits)))}
     </ol>
     ${deletedView(tree)}
     <h2 class="seek-rest">All znodes</h2>`;
@@ -345,7 +345,7 @@ function deletedView({ view, seek, finder }: Tree): TemplateResult | typeof noth
   return html`<h2 class="found-in">Deleted</h2>
   <ul class="seek-deleted" aria-label="Deleted znodes">
     ${found.map(
-      ({ path, at, who, ...change }) => html`<li>
+      ({ path, at, author: who, ...change }) => html`<li>
         <button type="button" @click=${open(path)}><bdi>${escaped(path)}</bdi><small>deleted ${change.from ? changeTime({ at, ...change }, view.clock) : ago(Math.max(0, view.clock - at))}${who ? html`, by ${escaped(who)}` : nothing}</small></button>
       </li>`,
     )}
@@ -358,23 +358,23 @@ function told(tree: Tree): TemplateResult {
   if (problem) return html`<span class="failed">${visible(problem.message)} ${problem.hint ?? ""}</span>`;
   // The one that is behind says how far it is.
   const slowest = places.map((place) => values[place]).reduce((one, other) => (one && other && (other.searched ?? 0) < (one.searched ?? 0) ? other : one));
-  const far = slowest ? `searched ${count(slowest.searched ?? 0)} of ${count(slowest.of ?? 0)}` : "asking";
+  const far = slowest ? `searched ${count(slowest.searched ?? 0)} of ${count(slowest.total ?? 0)}` : "asking";
   const { whole } = seek;
   const first = values.data?.preview;
   const where = (place: Place): string => (place === "data" && first && (!whole || whole.busy || whole.problem) ? `the first ${count(first)} bytes of data` : NAMES[place]);
   const found = places.map((place) => {
     const { length } = seek.in(place);
-    return `${values[place]?.more ? "first " : ""}${length ? count(length) : "none"} in ${where(place)}`;
+    return `${values[place]?.truncated ? "first " : ""}${length ? count(length) : "none"} in ${where(place)}`;
   });
   const words = seek.hits.length || seek.only ? found.join(", ") : `no matches in ${places.map(where).join(" or ")}`;
   if (seek.busy)
     return html`<span>${seek.hits.length ? `${capital(words)}, ${far}` : capital(far)}</span>
-      <progress max=${slowest?.of || 1} value=${slowest?.searched ?? 0} aria-label="Search progress"></progress>
+      <progress max=${slowest?.total || 1} value=${slowest?.searched ?? 0} aria-label="Search progress"></progress>
       <button type="button" class="seek-do" @click=${() => seek.cancel()}>Cancel</button>`;
   return html`<span>${capital(words)}${seek.cancelled ? `, canceled: ${far}` : ""}.</span>
     ${seek.more && seek.hits.length < MANY ? html`<button type="button" class="seek-do" @click=${() => seek.showMore()}>Show ${count(MANY)}</button>` : nothing}
     ${seek.cancelled ? html`<button type="button" class="seek-do" @click=${() => seek.begin()}>Search again</button>` : nothing} ${beyond(tree)}
-    ${places.map((place) => (values[place]?.left_out ? html`<span>${leftOut(place, values[place].left_out)}</span>` : nothing))}`;
+    ${places.map((place) => (values[place]?.omitted_count ? html`<span>${leftOut(place, values[place].omitted_count)}</span>` : nothing))}`;
 }
 
 /** The bridge keeps the beginning of data. What is after it is searched when somebody asks for it. */
@@ -401,12 +401,12 @@ function hitId(at: number): string {
 function hitView(hit: Found, at: number, tree: Tree, hits: readonly Found[]): TemplateResult {
   const sequential = sequence(nameOf(hit.path)) !== null;
   const active = tree.seek.active === at;
-  return html`${hit.found === hits[at - 1]?.found ? nothing : html`<li class="found-in" role="presentation">In ${NAMES[hit.found]}</li>`}<li
+  return html`${hit.matched_in === hits[at - 1]?.matched_in ? nothing : html`<li class="found-in" role="presentation">In ${NAMES[hit.matched_in]}</li>`}<li
     id=${hitId(at)}
     class=${active ? "found active" : "found"}
     role="option"
     aria-selected=${active}
-    aria-label="In ${NAMES[hit.found]}: ${[visible(hit.path), kindWords(hit.kind, sequential)].filter(Boolean).join(", ")}${hit.text ? `: ${visible(hit.text)}` : ""}"
+    aria-label="In ${NAMES[hit.matched_in]}: ${[visible(hit.path), kindWords(hit.kind, sequential)].filter(Boolean).join(", ")}${hit.text ? `: ${visible(hit.text)}` : ""}"
     @mousedown=${(event: Event) => event.preventDefault()}
     @click=${() => go(tree, at)}
   >

@@ -22,13 +22,13 @@ export interface Branch {
   znodes?: number;
   children?: number;
   /** Children that were ever created. */
-  made?: number;
+  children_created?: number;
   writes?: number;
   created?: number;
   deleted?: number;
   /** Bytes. */
-  grown?: number;
-  by?: readonly Writer[];
+  growth_bytes?: number;
+  writers?: readonly Writer[];
 }
 
 interface Writer {
@@ -41,8 +41,8 @@ interface Writer {
 
 export interface Usage {
   at: number;
-  whole: Branch;
-  places: readonly Branch[];
+  root: Branch;
+  subtrees: readonly Branch[];
   /** From when on changes are added up. */
   since?: number;
   /** Why there is no history. */
@@ -54,7 +54,7 @@ type Order = "size" | "children" | "growth" | "writes";
 const ORDERS: readonly { order: Order; words: string; column: string; of: (branch: Branch) => number }[] = [
   { order: "size", words: "Largest", column: "Snapshot size", of: ({ bytes = 0 }) => bytes },
   { order: "children", words: "Most children", column: "Children", of: ({ children = 0 }) => children },
-  { order: "growth", words: "Fastest growing", column: "Growth", of: ({ grown = 0 }) => grown },
+  { order: "growth", words: "Fastest growing", column: "Growth", of: ({ growth_bytes: grown = 0 }) => grown },
   { order: "writes", words: "Most writes", column: "Writes", of: ({ writes = 0 }) => writes },
 ];
 
@@ -128,7 +128,7 @@ export function usagePage(view: FullView): TemplateResult {
   </div>`;
 }
 
-function summary({ whole, since, at }: Usage): TemplateResult {
+function summary({ root: whole, since, at }: Usage): TemplateResult {
   const { znodes = 0, bytes = 0, writes = 0, created = 0, deleted = 0 } = whole;
   return html`${plural(znodes, "znode")}, ${size(bytes)} in a snapshot. ${since === undefined ? nothing : html`Since ${moment(since, at)}: ${plural(writes, "write")} (${rate(writes, at - since)}), ${plural(created, "znode")} created, ${count(deleted)} deleted.`}`;
 }
@@ -154,7 +154,7 @@ function places(view: FullView, reading: Reading, value: Usage): TemplateResult 
   const { order, all } = reading;
   const { of } = ORDERS.find((one) => one.order === order)!;
   if (value.problem && (order === "growth" || order === "writes")) return nothing;
-  const found = value.places.filter((branch) => of(branch) > 0).sort((a, b) => of(b) - of(a) || (a.path < b.path ? -1 : 1));
+  const found = value.subtrees.filter((branch) => of(branch) > 0).sort((a, b) => of(b) - of(a) || (a.path < b.path ? -1 : 1));
   const shown = all ? found : found.slice(0, SOME);
   if (!found.length) return html`<p class="us-none">${order === "growth" ? "No growth was recorded in this time range." : "No writes were recorded in this time range."}</p>`;
   const most = of(found[0]!);
@@ -171,8 +171,8 @@ function places(view: FullView, reading: Reading, value: Usage): TemplateResult 
     ${found.length > shown.length ? html`<button type="button" class="btn-quiet" @click=${() => reading.choose({ all: true })}>Show ${count(found.length - shown.length)} more</button>` : nothing}`;
 }
 
-function row(view: View, { whole, since, at }: Usage, branch: Branch, part: number): TemplateResult {
-  const { path, exists, bytes = 0, znodes = 0, children = 0, made, writes, created = 0, deleted = 0, grown = 0 } = branch;
+function row(view: View, { root: whole, since, at }: Usage, branch: Branch, part: number): TemplateResult {
+  const { path, exists, bytes = 0, znodes = 0, children = 0, children_created: made, writes, created = 0, deleted = 0, growth_bytes: grown = 0 } = branch;
   const there = exists !== false;
   const known = writes !== undefined && since !== undefined;
   const show = (): void => {
@@ -201,7 +201,7 @@ function partOf(part: number, whole = 0): string {
 const signed = (bytes: number): string => (bytes > 0 ? `+${size(bytes)}` : bytes < 0 ? `−${size(-bytes)}` : "0");
 
 /** The first that wrote there, and how much of it. */
-function writers({ by = [], writes = 0 }: Branch): TemplateResult | string {
+function writers({ writers: by = [], writes = 0 }: Branch): TemplateResult | string {
   const [first, second] = by;
   if (!first || !writes) return "—";
   const called = first.session ? visible(first.name || first.client || `session ${first.session}`) : "unknown";

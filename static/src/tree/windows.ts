@@ -139,7 +139,7 @@ export class ParentShelf implements Shelf {
       gone.set(name, { name, at, kind, faded: true, ...(holder ? { holder } : {}) });
     }
     // All windows tell of all of them.
-    for (const ghost of Object.values(this.values[0]?.ghosts ?? {})) {
+    for (const ghost of Object.values(this.values[0]?.deleted ?? {})) {
       gone.set(ghost.name, ghost);
       this.seen.set(ghost.name, ghost);
     }

@@ -174,7 +174,7 @@ export async function readAcl(actions: Actions, path: string): Promise<{ acl: Ac
 
 /** An ACL in an answer, or in what a refusal says is there now. */
 export function aclIn(value: Record<string, unknown>): Acl | null {
-  const { acl, aversion, fixed, data_fixed: dataFixed, identities } = value;
+  const { acl, aversion, acl_problem: fixed, data_problem: dataFixed, identities } = value;
   if (!Array.isArray(acl) || typeof aversion !== "number") return null;
   return {
     entries: acl.filter(isAce),

@@ -59,7 +59,7 @@ export class Backup {
       if (!end || !(file instanceof Blob) || !(headers instanceof Headers)) return this.set({ state: "offered", problem: problem ?? CUT });
       names.push(save(file, headers));
       znodes += end.znodes;
-      locked += end.left_out ?? 0;
+      locked += end.omitted_count ?? 0;
     }
     this.set({ state: "saved", words: `Exported ${plural(znodes, "znode")} to ${names.join(", ")}.${locked ? ` ${count(locked)} could not be read.` : ""}` });
   }
@@ -71,8 +71,8 @@ export class Backup {
 }
 
 /** The last line, which says how much there is; null if the file was cut off. */
-async function lastLine(file: Blob): Promise<{ znodes: number; left_out?: number } | null> {
+async function lastLine(file: Blob): Promise<{ znodes: number; omitted_count?: number } | null> {
   const text = (await file.slice(-END).text()).trimEnd();
   const line = text.slice(text.lastIndexOf("\n") + 1);
-  return line.startsWith('{"end":true') ? (JSON.parse(line) as { znodes: number; left_out?: number }) : null;
+  return line.startsWith('{"end":true') ? (JSON.parse(line) as { znodes: number; omitted_count?: number }) : null;
 }

@@ -13,7 +13,7 @@ import { TransferForm } from "./transfer_form";
 const LEFT_OUT: Record<string, string> = { ephemeral: "ephemeral", locked: "unreadable", ...MISSING_VALUE_LABELS };
 
 export class BringBackDialog extends TransferForm {
-  readonly kind = "bring-back";
+  readonly kind = "restore";
   /** It may be gone too. */
   private readonly parent: Gaze;
   /** What a dry run has found; null while that is not known. */
@@ -64,7 +64,7 @@ export class BringBackDialog extends TransferForm {
 
   private told({ counts, differences }: Report): TemplateResult {
     const { create = 0, overwrite = 0, same = 0, skip = 0, conflict = 0 } = counts;
-    const why = new Set(differences.filter(({ what }) => what === "skip").flatMap(({ differs }) => LEFT_OUT[differs[0] ?? ""] ?? (differs.length ? "exists with different content" : "parent skipped")));
+    const why = new Set(differences.filter(({ status: what }) => what === "skip").flatMap(({ differs }) => LEFT_OUT[differs[0] ?? ""] ?? (differs.length ? "exists with different content" : "parent skipped")));
     return html`<p><b>${plural(create, "znode")}</b> will be restored to the state before the deletion. ${same ? `${plural(same, "znode")} ${same === 1 ? "is" : "are"} already identical.` : nothing} ${overwrite ? `${plural(overwrite, "znode")} will be overwritten.` : nothing} ${skip ? `${plural(skip, "znode")} will be skipped: ${listed([...why])}.` : nothing}</p>
       ${conflict ? note("problem", `${plural(conflict, "znode")} already ${conflict === 1 ? "exists" : "exist"} with different content. Choose how to handle existing znodes.`) : nothing}
       ${this.rules.acl ? nothing : note("unknown", "ACLs will not be restored. Any client can modify these znodes until you set their ACLs.")}`;
@@ -99,7 +99,7 @@ export class BringBackDialog extends TransferForm {
 
   private ask(dry: boolean): Promise<Outcome> {
     const { path, before, rules } = this;
-    if (before) return this.begin("/api/jobs/bring-back", {}, { path, before, ...rules, dry_run: dry });
+    if (before) return this.begin("/api/jobs/restore", {}, { path, before, ...rules, dry_run: dry });
     const problem = { code: "not-recorded", message: "This deletion is not in the history.", hint: "It may not have been recorded yet. Try again in a few seconds." };
     return Promise.resolve({ ok: false, problem, value: {}, row: null });
   }

@@ -242,9 +242,9 @@ export class DeleteManyDialog extends BatchForm {
       if (version === ANY) return { ok: false, problem: UNGUARDED, value: {}, row: null };
       return actions.request("DELETE", withQuery("/api/znodes", { path, version, czxid }));
     }
-    const outcome = await jobs.begin("/api/jobs/delete", {}, { path, confirm: path, znodes, cap: znodes });
+    const outcome = await jobs.begin("/api/jobs/delete", {}, { path, confirm: path, znodes, max_znodes: znodes });
     if (!outcome.ok) return outcome;
-    const { state, problem, words } = await jobs.settled(jobId(outcome.value));
+    const { state, problem, message: words } = await jobs.settled(jobId(outcome.value));
     if (state === "done") return outcome;
     return { ok: false, problem: problem ?? { code: state, message: words, hint: "" }, value: {}, row: null };
   }

@@ -69,8 +69,8 @@ export class CompareDialog extends JobForm {
 
   protected send(): Promise<Outcome> {
     const { path, right, file, span } = this;
-    if (this.way === "past") return this.begin("/api/jobs/compare-moments", {}, { path, ...span });
-    return this.way === "path" ? this.begin("/api/jobs/compare", {}, { left: path, right }) : this.context.jobs.upload("/api/jobs/compare-file", { path }, file!);
+    if (this.way === "past") return this.begin("/api/jobs/diff-history", {}, { path, ...span });
+    return this.way === "path" ? this.begin("/api/jobs/diff", {}, { left: path, right }) : this.context.jobs.upload("/api/jobs/diff-file", { path }, file!);
   }
 
   /** After a comparison of two moments: each change between them, and the same as a file, with the data. Of two subtrees: all that differs at once. */
@@ -80,7 +80,7 @@ export class CompareDialog extends JobForm {
       return [...this.copyAll("left", right, left, differs + onRight), ...this.copyAll("right", left, right, differs + onLeft)];
     }
     if (state !== "done" || typeof from !== "number" || typeof to !== "number") return [];
-    const save = { label: "Download diff", look: "quiet" as const, act: () => location.assign(at(withQuery("/api/history/differences", { path, from, to }))) };
+    const save = { label: "Download diff", look: "quiet" as const, act: () => location.assign(at(withQuery("/api/history/diff", { path, from, to }))) };
     return [...(this.context.permits.may("subtree.export", path) ? [save] : []), { label: "View history", look: "quiet", act: () => this.single({ from, to }) }];
   }
 

@@ -229,7 +229,7 @@ export class ZnodeController implements DialogContext {
   private tell(job: Job): void {
     if (this.dialog instanceof JobDialog && this.dialog.id === job.id) return this.dialog.ended(job);
     const tone = { done: "done", unknown: "unknown", failed: "problem", cancelled: "problem", running: "done" } as const;
-    this.toasts.add(tone[job.state], `${titleOf(job)}: ${job.state}.`, job.words);
+    this.toasts.add(tone[job.state], `${titleOf(job)}: ${job.state}.`, job.message);
   }
 
   /** Why it cannot be done to these now; '' where it can. */

@@ -52,7 +52,7 @@ export class Count {
   /** Once: ZooKeeper is asked for each ACL. */
   private async readAcls(): Promise<void> {
     const { ok, value } = await this.context.actions.request("GET", withQuery("/api/subtree/acls", { path: this.path }));
-    if (ok) this.acls = { hidden: Number(value["hidden"] ?? 0), more: value["more"] === true };
+    if (ok) this.acls = { hidden: Number(value["hidden"] ?? 0), more: value["truncated"] === true };
     this.context.redraw();
   }
 

@@ -34,7 +34,7 @@ export function dataTab(view: FullView, state: ZnodeState): TemplateResult {
   const { preview = 0, stat } = state.last ?? {};
   const length = stat?.data_length ?? preview;
   if (state.last?.redacted) return html`${named(state)}${warned(REDACTED, "i-unseen")}`;
-  if (state.last?.unseen) return html`${named(state)}${warned(MISSING_VALUE_MESSAGES[state.last.unseen], "i-unseen")}`;
+  if (state.last?.missing_reason) return html`${named(state)}${warned(MISSING_VALUE_MESSAGES[state.last.missing_reason], "i-unseen")}`;
   return html`${named(state)} ${length === 0 ? html`<div class="zn-meta"><span class="zn-empty">No data.</span>${editButton(view, state)}</div>` : data(view, state, preview, length)}`;
 }
 

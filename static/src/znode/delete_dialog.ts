@@ -67,7 +67,7 @@ export class DeleteSubtreeDialog extends JobForm {
   }
 
   protected async send(): Promise<Outcome> {
-    const outcome = await this.begin("/api/jobs/delete", {}, { path: this.path, confirm: this.confirm, znodes: this.count.value?.znodes, cap: this.most });
+    const outcome = await this.begin("/api/jobs/delete", {}, { path: this.path, confirm: this.confirm, znodes: this.count.value?.znodes, max_znodes: this.most });
     // It may be another number by now.
     if (!outcome.ok) void this.count.load();
     return outcome;

@@ -20,7 +20,7 @@ import type { ZnodeState } from "./pane_state";
 export interface Change extends PastChange {
   /** Base64. Null for null data, and if `unseen` says why they are missing. */
   data: string | null;
-  unseen: "" | MissingReason;
+  missing_reason: "" | MissingReason;
   acl: readonly Ace[] | null;
   /** The address of the session's client; '' if it is not known. */
   client: string;
@@ -117,7 +117,7 @@ export class HistoryReading {
     const changes: Change[] = [];
     let more = true;
     for (let pageIndex = 0; more && pageIndex < pageCount; pageIndex += 1) {
-      const query = { path, below: below || undefined, latest: true, limit: PART, gaps: true, before: changes.at(-1)?.id, ...span };
+      const query = { path, recursive: below || undefined, latest: true, limit: PART, gaps: true, before: changes.at(-1)?.id, ...span };
       const { ok, value, problem } = await view.znodes.actions.request("GET", withQuery("/api/history", query));
       if (!ok) return { changes: null, more: false, problem };
       const page = listOf(value).filter(isChange).reverse();
@@ -129,7 +129,7 @@ export class HistoryReading {
 
   private take(changes: readonly Change[]): void {
     // A diff is reused unless its value has arrived since, or it was the oldest row and had nothing to compare with.
-    const key = ({ id, unseen }: Change): string => `${id} ${unseen}`;
+    const key = ({ id, missing_reason: unseen }: Change): string => `${id} ${unseen}`;
     const known = new Map(this.rows?.slice(0, -1).map((row) => [key(row.change), row.lines]));
     this.rows = changes.map((change, at) => ({ change, lines: known.get(key(change)) ?? linesOf(change, replacedBy(changes, at)) }));
   }
@@ -138,7 +138,7 @@ export class HistoryReading {
 /** Whether the server may have ended this page at one of its limits. Withheld values count toward the byte limit too. */
 export function mayBeTruncated(page: readonly Change[]): boolean {
   const dataBytes = page.reduce((total, { data }) => total + (data?.length ?? 0) * 0.75, 0);
-  const hasWithheldValues = page.some(({ unseen }) => unseen === "acl-denied" || unseen === "not-live");
+  const hasWithheldValues = page.some(({ missing_reason: unseen }) => unseen === "acl-denied" || unseen === "not-live");
   return page.length >= PART || dataBytes >= PAGE_DATA_BYTES || hasWithheldValues;
 }
 
@@ -179,9 +179,9 @@ type Some = [Row, ...Row[]];
 function together(rows: readonly Row[]): Some[] {
   const found: Some[] = [];
   for (const row of rows) {
-    const [last, { kind, session, who }] = [found.at(-1), row.change];
+    const [last, { kind, session, author: who }] = [found.at(-1), row.change];
     const before = last?.[0].change;
-    if (last && kind === "deleted" && before?.kind === kind && before.session === session && before.who === who) last.push(row);
+    if (last && kind === "deleted" && before?.kind === kind && before.session === session && before.author === who) last.push(row);
     else found.push([row]);
   }
   return found;
@@ -230,7 +230,7 @@ function gapView(view: FullView, { from, at }: Change): string {
 /** The change whose value a write replaced, or a deletion took away. A znode that is created again replaces nothing. */
 function replacedBy(changes: readonly Change[], at: number): Change | null {
   const earlier = changes.slice(at + 1).find(({ kind, path }) => kind !== "acl" && kind !== "gap" && path === changes[at]?.path);
-  return changes[at]?.kind !== "created" && earlier && earlier.kind !== "deleted" && !earlier.unseen ? earlier : null;
+  return changes[at]?.kind !== "created" && earlier && earlier.kind !== "deleted" && !earlier.missing_reason ? earlier : null;
 }
 
 const pathLink = (view: FullView, path: string) =>
@@ -240,7 +240,7 @@ const timeView = (view: FullView, change: Change) =>
   html`<time datetime=${new Date(change.at).toISOString()} title=${`${formatTimestamp(change.at)}, zxid ${zxidWords(change.zxid)}`}>${momentLink(view, change.at, changeTime(change, view.clock), true)}</time>`;
 
 function rowView(view: FullView, state: ZnodeState, { change, lines }: Row) {
-  const { kind, version, zxid, unseen, acl, path } = change;
+  const { kind, version, zxid, missing_reason: unseen, acl, path } = change;
   if (kind === "gap") return gapView(view, change);
   const itself = path === state.path;
   const title = { created: "Created", data: version === null ? "Changed" : `Version ${version}`, deleted: "Deleted", acl: "ACL changed" }[kind];
@@ -263,7 +263,7 @@ function aclView(acl: readonly Ace[], kind: Change["kind"]) {
 export const UNKNOWN = "The author is unknown.";
 
 /** The person, the process or the session; null if none is known. People use Zooscope's own session, so its id says nothing more. */
-export function whoWords(view: FullView, { who, session, client }: Change) {
+export function whoWords(view: FullView, { author: who, session, client }: Change) {
   if (who && session === view.status?.session) return html`<b>${escaped(who)}</b>, via Zooscope`;
   const life = (): void => {
     view.znodes.session = { id: session, life: true };
@@ -275,7 +275,7 @@ export function whoWords(view: FullView, { who, session, client }: Change) {
 }
 
 function valueView(state: ZnodeState, change: Change, lines: readonly Line[]) {
-  if (change.unseen) return html`<p class="history-note">${MISSING_VALUE_MESSAGES[change.unseen]}</p>`;
+  if (change.missing_reason) return html`<p class="history-note">${MISSING_VALUE_MESSAGES[change.missing_reason]}</p>`;
   if (!lines.length) return html`<p class="history-note">${change.data ? "Data unchanged." : "No data."}</p>`;
   return linesView(state, change, lines);
 }
@@ -297,7 +297,7 @@ export interface Line {
 }
 
 /** What a write changed, or all of the data if it replaced nothing that is known. Of a deletion: all that was there. */
-function linesOf({ kind, unseen, data }: Change, replaced: Change | null): Line[] {
+function linesOf({ kind, missing_reason: unseen, data }: Change, replaced: Change | null): Line[] {
   if (kind === "deleted") return replaced ? differences(null, replaced.data ?? "") : [];
   if (unseen || (kind !== "created" && kind !== "data")) return [];
   return differences(replaced ? (replaced.data ?? "") : null, data ?? "");

@@ -23,13 +23,13 @@ export const NOBODY: OtherIdentity = { user: "", password: "", ticket: "" };
 /** The answer of `/api/identity`. */
 interface Seen {
   znode: { exists: boolean; locked?: boolean; redacted?: boolean; data?: string; length?: number; acl?: Ace[] };
-  may: string;
-  perhaps: string;
+  permissions: string;
+  unverified_permissions: string;
   password: "right" | "wrong" | "";
-  judged: boolean;
-  not_named: boolean;
+  acl_known: boolean;
+  no_acl_entry: boolean;
   children: { name: string; locked: boolean }[] | null;
-  more: number;
+  omitted_count: number;
   ticket: string;
 }
 
@@ -94,7 +94,7 @@ export class IdentityDialog implements Dialog {
     if (!znode.exists) return html`<p>There is no znode at this path.</p>`;
     return html`<p class="as-may" role="status">${verdict(found, user)}</p>
       ${found.password === "right" ? nothing : found.password ? note("problem", `The ACL has an entry for ${user} with a different password.`) : html`<p>The password cannot be verified against this ACL.</p>`}
-      ${found.not_named ? note("unknown", `The ACL has no entry for ${user}. Access comes from Zooscope’s IP address or certificate, or the servers skip ACL checks.`) : nothing}
+      ${found.no_acl_entry ? note("unknown", `The ACL has no entry for ${user}. Access comes from Zooscope’s IP address or certificate, or the servers skip ACL checks.`) : nothing}
       <h3>Data</h3>
       ${znode.redacted ? html`<p>${REDACTED}</p>` : znode.locked ? html`<p class="as-shut">${icon("i-unseen")}${user} cannot read the data.</p>` : data(znode.data ?? "", znode.length ?? 0)}
       <h3>Children</h3>
@@ -102,7 +102,7 @@ export class IdentityDialog implements Dialog {
       ${znode.acl ? html`<details><summary>ACL</summary>${aclList(znode.acl)}</details>` : nothing}`;
   }
 
-  private children({ children, more }: Seen, user: string): TemplateResult {
+  private children({ children, omitted_count: more }: Seen, user: string): TemplateResult {
     if (!children) return html`<p class="as-shut">${icon("i-unseen")}${user} cannot list the children.</p>`;
     if (!children.length) return html`<p>None.</p>`;
     return html`<ul class="as-children">
@@ -141,7 +141,7 @@ export class IdentityDialog implements Dialog {
 }
 
 /** 'eve may read its data and list its children. …' */
-export function verdict({ may, perhaps, judged }: Pick<Seen, "may" | "perhaps" | "judged">, user: string): string {
+export function verdict({ permissions: may, unverified_permissions: perhaps, acl_known: judged }: Pick<Seen, "permissions" | "unverified_permissions" | "acl_known">, user: string): string {
   const sure = may || judged ? `${user} ${permWords(may)}.` : `${user} cannot read this znode.`;
   if (!judged) return `${sure} Other permissions are unknown because Zooscope cannot read the ACL.`;
   return perhaps ? `${sure} If the password is correct, ${user} ${permWords(perhaps).replace(/^can /, "can also ")}.` : sure;

@@ -12,7 +12,7 @@ const VERBS: Record<string, string> = {
   "subtree.move": "Move",
   "subtree.acl": "Set ACLs under",
   "subtree.import": "Import into",
-  "subtree.compare": "Diff",
+  "subtree.diff": "Diff",
 };
 
 export function verbOf(job: Job): string {

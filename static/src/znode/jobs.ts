@@ -23,20 +23,20 @@ export interface Job {
   /** 'subtree.delete', 'subtree.copy' … */
   kind: string;
   path: string;
-  who: string;
+  user: string;
   state: "running" | "done" | "failed" | "cancelled" | "unknown";
   done: number;
   /** How many there will be; null where nobody knows yet. */
   total: number | null;
   /** What it is doing, then what it did: 'Removed 412 of 500 znodes.' */
-  words: string;
+  message: string;
   problem: Problem | null;
   /** What it was asked to do. */
   parameters: Record<string, unknown>;
   report: Record<string, unknown> | null;
   cancelling: boolean;
   /** ms since 1970; null while it runs. */
-  ended: number | null;
+  ended_at: number | null;
 }
 
 type Query = Record<string, string | number | boolean | undefined>;
@@ -104,7 +104,7 @@ export class Jobs {
   async finish(address: string, body: object): Promise<Problem | null> {
     const { ok, value, problem } = await this.begin(address, {}, body);
     if (!ok) return problem;
-    const { state, words, problem: why } = await this.settled(jobId(value));
+    const { state, message: words, problem: why } = await this.settled(jobId(value));
     return state === "done" ? null : (why ?? { code: "failed", message: words, hint: "" });
   }
 
@@ -119,7 +119,7 @@ export class Jobs {
     clearTimeout(this.timer);
     const { ok, value } = await this.actions.request("GET", "/api/jobs");
     const listed: unknown = value["jobs"];
-    if (ok && Array.isArray(listed)) this.take(listed.map(read).filter((job) => job !== null && (this.who === "" || job.who === this.who)) as Job[]);
+    if (ok && Array.isArray(listed)) this.take(listed.map(read).filter((job) => job !== null && (this.who === "" || job.user === this.who)) as Job[]);
     else this.wait(this.running.length ? PATIENCE : null);
   }
 
@@ -151,13 +151,13 @@ export class Jobs {
 const STATES: ReadonlySet<unknown> = new Set(["running", "done", "failed", "cancelled", "unknown"]);
 
 function read(value: unknown): Job | null {
-  const { id, kind, path, who, state, done, total, words, problem, parameters, report, cancelling, ended } = (value ?? {}) as Record<string, unknown>;
+  const { id, kind, path, user, state, done, total, message, problem, parameters, report, cancelling, ended_at: ended } = (value ?? {}) as Record<string, unknown>;
   if (typeof id !== "string" || typeof kind !== "string" || !STATES.has(state)) return null;
   return {
-    id, kind, state: state as Job["state"], path: text(path), who: text(who), words: text(words),
+    id, kind, state: state as Job["state"], path: text(path), user: text(user), message: text(message),
     done: typeof done === "number" ? done : 0, total: typeof total === "number" ? total : null,
     problem: (problem as Problem | null) ?? null, parameters: (parameters as Job["parameters"]) ?? {}, report: (report as Job["report"]) ?? null, cancelling: cancelling === true,
-    ended: typeof ended === "number" ? ended : null,
+    ended_at: typeof ended === "number" ? ended : null,
   };
 }
 
@@ -170,7 +170,7 @@ function text(value: unknown): string {
 export interface Difference {
   /** Below the top of the subtree; '' for the top itself. */
   path: string;
-  what: string;
+  status: string;
   differs: readonly string[];
 }
 
@@ -178,7 +178,7 @@ export interface Report {
   counts: Record<string, number>;
   differences: readonly Difference[];
   /** There are more differences than are listed. */
-  more: boolean;
+  truncated: boolean;
   /** The first of the `counterResetCount` parents whose sequence counter is not preserved. */
   counterResets: readonly CounterReset[];
   counterResetCount: number;
@@ -309,23 +309,23 @@ export class Reading {
     const report = reportIn(job.report);
     if (!report) return nothing;
     const kinds = Object.keys(KINDS).filter((kind) => report.counts[kind] !== undefined);
-    const found = report.differences.filter(({ what }) => this.only === "" || what === this.only);
+    const found = report.differences.filter(({ status: what }) => this.only === "" || what === this.only);
     const shown = this.all ? found : found.slice(0, SOME);
     return html`<div class="report">
       <div class="report-counts" role="group" aria-label="Filter by status">${kinds.map((kind) => this.kind(kind, report, wasDone(job)))}</div>
       ${this.receipts.map(({ words, undo }) => html`<p class="said" role="status">${words} ${undo ? html`<button type="button" class="link" @click=${undo}>Undo…</button>` : nothing}</p>`)}
       ${shown.length
         ? html`<ul>
-            ${repeat(asTree(shown), ({ one, path }) => `${one?.what} ${path}`, (line) => this.line(job, line))}
+            ${repeat(asTree(shown), ({ one, path }) => `${one?.status} ${path}`, (line) => this.line(job, line))}
           </ul>`
         : nothing}
       ${found.length > shown.length ? html`<button type="button" class="zn-quiet" @click=${() => this.set({ all: true })}>Show ${count(found.length - shown.length)} more</button>` : nothing}
-      ${report.more ? html`<p class="said">Only the first ${count(report.differences.length)} differences are listed.</p>` : nothing}
+      ${report.truncated ? html`<p class="said">Only the first ${count(report.differences.length)} differences are listed.</p>` : nothing}
     </div>`;
   }
 
   private kind(kind: string, { counts, differences }: Report, done: boolean): TemplateResult {
-    const listed = differences.some(({ what }) => what === kind);
+    const listed = differences.some(({ status: what }) => what === kind);
     const words = html`<b>${count(counts[kind] ?? 0)}</b> ${differenceWords(kind, done)}`;
     if (!listed) return html`<span>${words}</span>`;
     return html`<button type="button" aria-pressed=${this.only === kind} @click=${() => this.set({ only: this.only === kind ? "" : kind })}>${words}</button>`;
@@ -334,7 +334,7 @@ export class Reading {
   private line(job: Job, { one, path, depth, name }: TreeLine): TemplateResult {
     const indent = styles({ "padding-left": `${Math.min(depth, DEEPEST) * 20}px` });
     if (!one) return html`<li style=${indent}><span class="report-sign"></span>${znodePath(depth ? `/${name}` : `${job.path === ROOT ? "" : job.path}/${path}`)}</li>`;
-    const { what, differs } = one;
+    const { status: what, differs } = one;
     const sign = KINDS[what]?.sign ?? "?";
     const words = differenceWords(what, wasDone(job));
     const where = placeOf(job, path, what);
@@ -392,10 +392,10 @@ export function placeOf(job: Job, path: string, what: string): string | null {
 }
 
 export function reportIn(value: Record<string, unknown> | null): Report | null {
-  const { counts, differences, more, counter_resets: resets, counter_reset_count: resetCount } = value ?? {};
+  const { counts, differences, truncated, counter_resets: resets, counter_reset_count: resetCount } = value ?? {};
   if (typeof counts !== "object" || counts === null || !Array.isArray(differences)) return null;
-  const found = differences.map((one: Partial<Difference>) => ({ path: String(one.path), what: String(one.what), differs: Array.isArray(one.differs) ? one.differs.map(String) : [] }));
-  return { counts: counts as Report["counts"], differences: found, more: more === true, counterResets: Array.isArray(resets) ? resets : [], counterResetCount: Number(resetCount ?? 0) };
+  const found = differences.map((one: Partial<Difference>) => ({ path: String(one.path), status: String(one.status), differs: Array.isArray(one.differs) ? one.differs.map(String) : [] }));
+  return { counts: counts as Report["counts"], differences: found, truncated: truncated === true, counterResets: Array.isArray(resets) ? resets : [], counterResetCount: Number(resetCount ?? 0) };
 }
 
 // One job: its progress, the button that cancels it, and its result.
@@ -436,7 +436,7 @@ export class JobDialog implements Dialog {
     return html`<div class="dialog-form">
       ${heading(job)}
       ${progress(job)}
-      <p class="job-words" aria-live="polite" data-state=${job.state}><b>${stateWords(job)}</b> ${job.words}</p>
+      <p class="job-words" aria-live="polite" data-state=${job.state}><b>${stateWords(job)}</b> ${job.message}</p>
       ${problemNote(job.problem)} ${counterWarning(reportIn(job.report))}
       ${this.reading.view(job)}
       <div class="answers">
@@ -452,7 +452,7 @@ export class JobDialog implements Dialog {
   private async anew({ id: old, path, parameters: { left, right } }: Job): Promise<void> {
     const { actions, toasts, jobs } = this.context;
     const file = jobs.files.get(old);
-    const outcome = await (file ? jobs.upload("/api/jobs/compare-file", { path }, file) : jobs.begin("/api/jobs/compare", {}, { left, right }));
+    const outcome = await (file ? jobs.upload("/api/jobs/diff-file", { path }, file) : jobs.begin("/api/jobs/diff", {}, { left, right }));
     if (!outcome.ok) return void tellFailure(actions, toasts, "Rerun diff", outcome);
     const id = (this.newest = jobId(outcome.value));
     await jobs.settled(id);
@@ -528,7 +528,7 @@ const RECENT = 24 * 3_600_000;
 function recent({ znodes, clock }: FullView): readonly Job[] {
   // The dialog that brings something back looks ahead by itself.
   const begun = znodes.jobs.all.filter(({ parameters }) => !(parameters["before"] && parameters["dry_run"]));
-  return begun.filter(({ ended }) => ended === null || ended > clock - RECENT).slice(0, LISTED);
+  return begun.filter(({ ended_at: ended }) => ended === null || ended > clock - RECENT).slice(0, LISTED);
 }
 
 export function trayButton(view: FullView): TemplateResult | typeof nothing {
@@ -574,8 +574,8 @@ function line(view: FullView, job: Job): TemplateResult {
     <button class="tray-title" @click=${() => znodes.openJob(job.id)}>${titleOf(job)}</button>
     ${job.state === "running"
       ? html`<button class="btn-quiet" ?disabled=${job.cancelling} aria-label="Stop: ${titleOf(job)}" @click=${() => void znodes.jobs.cancel(job.id)}>Stop</button>`
-      : job.ended === null ? nothing : html`<time title="Finish time">${momentWords(job.ended, view.clock)}</time>`}
+      : job.ended_at === null ? nothing : html`<time title="Finish time">${momentWords(job.ended_at, view.clock)}</time>`}
     ${job.state === "running" ? progress(job) : nothing}
-    <p class="job-words" data-state=${job.state}><b>${stateWords(job)}</b> ${job.words}</p>
+    <p class="job-words" data-state=${job.state}><b>${stateWords(job)}</b> ${job.message}</p>
   </li>`;
 }

@@ -65,7 +65,7 @@ export function nodeOfSession(view: View, session: string): string {
 }
 
 /** What deleting an ephemeral znode means for the session that owns it. */
-export function holderWords(view: View, { stat, holder, leads }: Znode): string {
+export function holderWords(view: View, { stat, owner_name: holder, is_leader: leads }: Znode): string {
   const session = stat?.owner ?? "";
   if (session && session === view.status?.session) return "It is owned by Zooscope’s session.";
   const name = visible(holder || nodeOfSession(view, session));

@@ -2,7 +2,7 @@
 import { REDACTED } from "../lib/format";
 import type { Znode } from "../protocol";
 
-export type MissingReason = Exclude<Znode["unseen"], "" | undefined>;
+export type MissingReason = Exclude<Znode["missing_reason"], "" | undefined>;
 
 export const MISSING_VALUE_MESSAGES: Record<MissingReason, string> = {
   pending: "Zooscope has not fetched this value yet.",

@@ -61,7 +61,7 @@ export class Pair {
 
   /** Whether both sides can be read again: an export, as long as this page has it. */
   static shows({ id, kind, parameters: { right, from } }: Job, { files }: Jobs): boolean {
-    return kind === "subtree.compare" && (typeof right === "string" || typeof from === "number" || files.has(id));
+    return kind === "subtree.diff" && (typeof right === "string" || typeof from === "number" || files.has(id));
   }
 
   end(): void {
@@ -170,7 +170,7 @@ export class Pair {
 
   private async past(path: string, at: number): Promise<Side> {
     const { value, problem } = await this.context.actions.request("GET", withQuery("/api/recording/topic", { topic: znodeTopic(path), at }));
-    const { preview = 0, unseen, ...found } = (value["value"] ?? {}) as Partial<Znode>;
+    const { preview = 0, missing_reason: unseen, ...found } = (value["value"] ?? {}) as Partial<Znode>;
     const cut = (found.stat?.data_length ?? 0) > preview;
     const side = sideOf(found as Partial<Read>, path, problem?.message ?? (unseen ? MISSING_VALUE_MESSAGES[unseen] : cut ? "This value is too large to compare here. See the History tab." : ""), "past");
     return { ...side, of: `${moment(at, Date.now())}: ${side.of}` };

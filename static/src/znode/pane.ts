@@ -192,22 +192,22 @@ function holder(view: FullView, state: ZnodeState) {
     view.send({ want: "close-inspector" });
   };
   const session = id && html`<button type="button" class="link" @click=${show}>session ${id}</button>`;
-  const name = state.last?.holder;
+  const name = state.last?.owner_name;
   if (!name) return id ? html`<p class="zn-held">${gone ? "Was owned by" : "Owned by"} ${session}</p>` : nothing;
   const node = Object.values(view.stage?.nodes ?? {}).find((one) => one.name === name);
   const shown = node
     ? html`<button type="button" class="link" @click=${() => view.send({ want: "select", what: { kind: "node", id: node.id } })}>${visible(name)}</button>`
     : html`<b>${visible(name)}</b>`;
-  return html`<p class="zn-held">${state.goneAt === null ? "Owned by" : "Was owned by"} ${shown}${state.last?.leads && state.goneAt === null
+  return html`<p class="zn-held">${state.goneAt === null ? "Owned by" : "Was owned by"} ${shown}${state.last?.is_leader && state.goneAt === null
       ? html`<svg class="crown" aria-hidden="true"><use href="#i-crown"></use></svg>the leader`
       : nothing}${session ? html`<span>in ${session}</span>` : nothing}</p>`;
 }
 
 function statTab(state: ZnodeState): TemplateResult {
-  const { explained = [] } = state.last ?? {};
+  const { stat_fields: explained = [] } = state.last ?? {};
   const rows = state.goneAt === null ? explained : explained.filter(({ field }) => !OF_CHILDREN.has(field));
   return html`<dl class="zn-stat">
-    ${rows.map(({ field, value, words }) => html`<div><dt>${field}</dt><dd>${escaped(statTime(state, field) ?? value)}</dd>${words ? html`<dd class="in-words">${escaped(words)}</dd>` : nothing}</div>`)}
+    ${rows.map(({ field, value, description: words }) => html`<div><dt>${field}</dt><dd>${escaped(statTime(state, field) ?? value)}</dd>${words ? html`<dd class="in-words">${escaped(words)}</dd>` : nothing}</div>`)}
   </dl>`;
 }
 

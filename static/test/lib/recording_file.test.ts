@@ -27,7 +27,7 @@ async function ask(address: string): Promise<any> {
 
 test("the page makes the same windows of children as the server", async () => {
   for (const [topic, value] of Object.entries(windows.windows)) {
-    expect((await ask(`/api/recording/topic?at=15&topic=${encodeURIComponent(topic)}`)).value, topic).toEqual({ ghosts: {}, ...value });
+    expect((await ask(`/api/recording/topic?at=15&topic=${encodeURIComponent(topic)}`)).value, topic).toEqual({ deleted: {}, ...value });
   }
   const later = (await ask(`/api/recording/topic?at=20&topic=${encodeURIComponent("children?path=%2Fapp&order=name")}`)).value;
   expect([later.order.includes("a"), later.total]).toEqual([false, windows.whole.total - 1]);

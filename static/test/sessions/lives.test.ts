@@ -7,9 +7,9 @@ import { Toasts } from "../../src/lib/toasts";
 import { type Life, LifeList, type Lives, livesView, stateWords } from "../../src/sessions/lives";
 import type { FullView } from "../../src/znode/dialog";
 
-const ENDED: Life = { id: "0x7", name: "worker-3", client: "10.0.0.7:1", writes: 7_200, created: 3, last: NOW - 60_000, opened: NOW - 3_600_000, closed: NOW - 50_000, cause: "expired", exists: false };
-const LIVES: Lives = { since: NOW - 3_600_000, writes: 9_000, unknown: 0, lives: [ENDED, { id: "0x8", writes: 1_800, exists: true }] };
-const WHOLE = { since: 0, life: ENDED, places: [{ path: "/jobs", writes: 7_100 }], went: ["/members/worker-3"] };
+const ENDED: Life = { id: "0x7", name: "worker-3", client: "10.0.0.7:1", writes: 7_200, created: 3, last_write_at: NOW - 60_000, started_at: NOW - 3_600_000, ended_at: NOW - 50_000, cause: "expired", exists: false };
+const LIVES: Lives = { since: NOW - 3_600_000, writes: 9_000, unknown: 0, sessions: [ENDED, { id: "0x8", writes: 1_800, exists: true }] };
+const WHOLE = { since: 0, session: ENDED, subtrees: [{ path: "/jobs", writes: 7_100 }], deleted_ephemerals: ["/members/worker-3"] };
 const LAST = [{ id: "5-0", zxid: "0x5", at: NOW - 60_000, kind: "data", path: "/jobs/9" }];
 
 async function drawn(value: Lives, ...pressed: string[]): Promise<{ text: string; office: Office }> {
@@ -59,12 +59,12 @@ describe("who writes", () => {
     expect(text).toContain("The session is unknown for 8,000 of 9,000 writes");
     expect(text).toContain("detected the changes later");
     // Nobody tells when sessions begin.
-    expect((await drawn({ ...LIVES, unknown: 8_000, lives: LIVES.lives.slice(1) })).text).toContain("--learner");
+    expect((await drawn({ ...LIVES, unknown: 8_000, sessions: LIVES.sessions.slice(1) })).text).toContain("--learner");
   });
 
   it("never claims an end that nobody heard of", () => {
     expect(stateWords({ id: "0x1" }, NOW)).toBe("unknown");
     expect(stateWords({ id: "0x1", exists: false }, NOW)).toBe("ended");
-    expect(stateWords({ id: "0x1", closed: NOW, cause: "ended", by: "ann" }, NOW)).toMatch(/^expired by ann, /);
+    expect(stateWords({ id: "0x1", ended_at: NOW, cause: "ended", user: "ann" }, NOW)).toMatch(/^expired by ann, /);
   });
 });

@@ -17,7 +17,7 @@ beforeEach(() => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval", "requestAnimationFrame", "performance", "Date"] });
   forest = new Forest(Date.now, 1);
   forest.add("/election");
-  for (let at = 0; at < 3; at += 1) forest.add(`/election/c_${digits(at)}`, { kind: "ephemeral", holder: `node-${at + 1}`, leads: at === 0 });
+  for (let at = 0; at < 3; at += 1) forest.add(`/election/c_${digits(at)}`, { kind: "ephemeral", owner_name: `node-${at + 1}`, is_leader: at === 0 });
   forest.add("/wide");
   for (let at = 0; at < 1000; at += 1) forest.add(`/wide/n-${digits(at)}`);
   forest.add("/config", {}, '{"a":1}');

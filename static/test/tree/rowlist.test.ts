@@ -52,7 +52,7 @@ test("nothing is written into a row of which nothing changed", async () => {
   draw(names(0, 40));
   records += observer.takeRecords().length;
   expect(records).toBe(0);
-  kept.set("n7", { name: "n7", kind: "persistent", size: 5, version: 3, changed: 9_500, change: "data" });
+  kept.set("n7", { name: "n7", kind: "persistent", size: 5, version: 3, changed_at: 9_500, change: "data" });
   draw(names(0, 40));
   const changed = observer.takeRecords();
   expect(changed.length).toBeGreaterThan(0);

@@ -197,8 +197,8 @@ test("what is in data is text", () => {
 
 test("the rest of long data is searched when somebody asks for it, and what still is not is said", async () => {
   const office = new Office();
-  const hit = (path: string, found: string): object => ({ path, found, start: 0, end: 5, text: found === "data" ? "never ends" : "" });
-  office.answers.push(({ address, query }) => (address === "/api/search" && query.get("q") === "never" && query.get("whole") === "true" ? { hits: [hit("/never", "name"), hit("/config", "data"), hit("/long", "data")], partly: 2 } : undefined));
+  const hit = (path: string, found: string): object => ({ path, matched_in: found, start: 0, end: 5, text: found === "data" ? "never ends" : "" });
+  office.answers.push(({ address, query }) => (address === "/api/search" && query.get("q") === "never" && query.get("full_data") === "true" ? { hits: [hit("/never", "name"), hit("/config", "data"), hit("/long", "data")], partial_count: 2 } : undefined));
   view = { ...view, znodes: znodeActionsOf(forest.store, () => {}, office) };
   type("never");
   pass(800);
@@ -241,7 +241,7 @@ test.each([
   ["its whole path", "/app/orders"],
 ])("what was deleted is found by %s: the top of it, when, and by whom", async (_, text) => {
   const office = new Office();
-  const deleted = (path: string, who: string): object => ({ id: path, zxid: "0x1", at: view.clock - 600_000, kind: "deleted", path, session: "", who, writes: 1, unseen: "" });
+  const deleted = (path: string, who: string): object => ({ id: path, zxid: "0x1", at: view.clock - 600_000, kind: "deleted", path, session: "", author: who, writes: 1, missing_reason: "" });
   office.answers.push(({ address, query }) => (address === "/api/history" && query.get("q") === text ? [200, [deleted("/app/orders/1", ""), deleted("/app/orders", "anna")]] : undefined));
   view = { ...view, znodes: znodeActionsOf(forest.store, () => {}, office) };
   type(text);
@@ -267,7 +267,7 @@ test("the history is asked again by each search, and until it answers, the page 
   expect(root.textContent).toContain("Searching deleted znodes…");
   type("");
   pass(800);
-  deleted.push({ id: "1", zxid: "0x1", at: view.clock, kind: "deleted", path: "/orders/order-0042", session: "", who: "", writes: 1, unseen: "" });
+  deleted.push({ id: "1", zxid: "0x1", at: view.clock, kind: "deleted", path: "/orders/order-0042", session: "", author: "", writes: 1, missing_reason: "" });
   type("order-0042");
   pass(800);
   vi.useRealTimers();

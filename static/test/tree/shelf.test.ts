@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { Children, Ghost } from "../../src/protocol";
+import type { Children, DeletedChild } from "../../src/protocol";
 import { ParentShelf, windowFor, windowsFor } from "../../src/tree/windows";
 import { CHILD_ROWS } from "../../src/lib/topics";
 
@@ -8,11 +8,11 @@ const NONE = new Map<string, number>();
 /** The names of a parent at one moment. */
 const moment = (count: number, more: string[] = []): string[] => [...Array.from({ length: count }, (_, at) => `n${String(at).padStart(6, "0")}`), ...more].sort();
 
-function open(shelf: ParentShelf, offset: number, names: string[], ghosts: Ghost[] = []): void {
+function open(shelf: ParentShelf, offset: number, names: string[], ghosts: DeletedChild[] = []): void {
   const order = names.slice(offset, offset + CHILD_ROWS);
   const value: Children = {
     path: shelf.path, exists: true, total: names.length, offset, order, rows: Object.fromEntries(order.map((name) => [name, { name, kind: "persistent" }])),
-    ghosts: Object.fromEntries(ghosts.map((ghost) => [ghost.name, ghost])),
+    deleted: Object.fromEntries(ghosts.map((ghost) => [ghost.name, ghost])),
   };
   shelf.windows.set(offset, { value, stop: () => undefined, needed: 0 });
 }
@@ -78,7 +78,7 @@ test("a window of another moment lends nothing, one that fits does", () => {
 });
 
 test("a child that is gone stands where it stood, among those of the leading window", () => {
-  const gone = (name: string): Ghost => ({ name, at: 1, kind: "persistent" });
+  const gone = (name: string): DeletedChild => ({ name, at: 1, kind: "persistent" });
   const shelf = new ParentShelf("/wide", "name", "");
   const names = moment(1000);
   const ghosts = [gone("n000150-x"), gone("n000150-a"), gone("n000000"), gone("n000950-x"), gone("n000120")];

@@ -156,7 +156,7 @@ describe("Delete", () => {
 
   it("says whose an ephemeral is", async () => {
     const bench = await Bench.operator(deleted);
-    bench.forest.add("/e", { kind: "ephemeral", holder: "node-5", leads: true });
+    bench.forest.add("/e", { kind: "ephemeral", owner_name: "node-5", is_leader: true });
     await bench.open("delete", "/e");
     expect(bench.text()).toContain("It is owned by node-5, the leader.");
   });
@@ -175,7 +175,7 @@ const subtree = ({ address }: { address: string }) =>
   address === "/api/subtree" ? { exists: true, znodes: 431, bytes: 68_412, ephemerals: 3, locked: 0, sessions: { "0x20003a7c5e0015": 2, "0xbeef": 1 } } : undefined;
 
 describe("Delete recursively", () => {
-  const job = { id: "j1", kind: "subtree.delete", path: "/app", who: "ann", state: "running", done: 0, total: 431, words: "", problem: null, parameters: {}, report: null, cancelling: false };
+  const job = { id: "j1", kind: "subtree.delete", path: "/app", user: "ann", state: "running", done: 0, total: 431, message: "", problem: null, parameters: {}, report: null, cancelling: false };
 
   it("counts, names the holders, asks for the path and keeps to a cap", async () => {
     const bench = await Bench.operator(subtree, ({ address }) => (address === "/api/jobs/delete" ? [202, { job }] : undefined));
@@ -195,7 +195,7 @@ describe("Delete recursively", () => {
     expect(bench.sent).toEqual([]);
     await bench.type("Maximum znodes to delete", "");
     await bench.press("Delete 431 znodes");
-    expect(bench.office.asked.find(({ verb }) => verb === "POST")?.body).toEqual({ path: "/app", confirm: "/app", znodes: 431, cap: 475 });
+    expect(bench.office.asked.find(({ verb }) => verb === "POST")?.body).toEqual({ path: "/app", confirm: "/app", znodes: 431, max_znodes: 475 });
     expect(bench.znodes.dialog?.kind).toBe("job");
   });
 
@@ -239,7 +239,7 @@ describe("Delete recursively", () => {
 });
 
 it.each(["export", "delete", "clear", "copy"] as const)("says before %s which ACLs cannot be made again", async (id) => {
-  const bench = await Bench.operator(({ address }) => (address === "/api/subtree/acls" ? { hidden: 3, more: true } : undefined), subtree);
+  const bench = await Bench.operator(({ address }) => (address === "/api/subtree/acls" ? { hidden: 3, truncated: true } : undefined), subtree);
   bench.forest.add("/app");
   await bench.open(id, target("/app", { children: id === "clear" ? 2 : 0 }));
   await vi.waitFor(() => (bench.draw(), expect(bench.text()).toContain("Among the first 2,000 znodes, the ACLs of 3 znodes cannot be restored")));
@@ -337,7 +337,7 @@ describe("Edit ACL", () => {
 
   it("offers no form where Zooscope cannot change the ACL, and says why", async () => {
     const fixed = { code: "acl-denied", message: "The ACL does not grant Zooscope the 'admin' permission.", hint: "" };
-    const bench = await Bench.operator(({ address }) => (address === "/api/acl" ? { acl, aversion: 3, fixed } : undefined));
+    const bench = await Bench.operator(({ address }) => (address === "/api/acl" ? { acl, aversion: 3, acl_problem: fixed } : undefined));
     await bench.open("acl", "/app");
     expect(bench.text()).toContain("Zooscope cannot change this ACL.");
     expect(bench.text()).toContain(fixed.message);
@@ -444,7 +444,7 @@ describe("The ready-made ACLs of a new znode", () => {
 
 describe("Import", () => {
   const done = (report: object) => ({
-    id: "j1", kind: "subtree.import", path: "/app", who: "ann", state: "done", done: 4, total: 4, words: "Nothing was changed.", parameters: { dry_run: true }, report, cancelling: false, ended: 1,
+    id: "j1", kind: "subtree.import", path: "/app", user: "ann", state: "done", done: 4, total: 4, message: "Nothing was changed.", parameters: { dry_run: true }, report, cancelling: false, ended_at: 1,
   });
   const choose = async (bench: Bench, text = "{}\n"): Promise<void> => {
     const control = bench.control("Export file to import");
@@ -454,7 +454,7 @@ describe("Import", () => {
   };
 
   it("runs dry first, and is applied only as it was looked at", async () => {
-    const report = { counts: { create: 3, overwrite: 1, same: 0, skip: 0, conflict: 0 }, differences: [{ path: "x", what: "create" }], more: false };
+    const report = { counts: { create: 3, overwrite: 1, same: 0, skip: 0, conflict: 0 }, differences: [{ path: "x", status: "create" }], truncated: false };
     const bench = await Bench.operator(({ address }) => (address === "/api/jobs/import" ? [202, { job: done(report) }] : undefined));
     await bench.open("import", "/app");
     expect(bench.button("Dry run").disabled).toBe(true);
@@ -472,7 +472,7 @@ describe("Import", () => {
   });
 
   it("shows the parents whose sequence counter is reset", async () => {
-    const report = { counts: { create: 4 }, differences: [], more: false, counter_resets: [{ path: "/app/q", next: 3, highest: 49, breaks_order: true }], counter_reset_count: 3 };
+    const report = { counts: { create: 4 }, differences: [], truncated: false, counter_resets: [{ path: "/app/q", next: 3, highest: 49, breaks_order: true }], counter_reset_count: 3 };
     const bench = await Bench.operator(({ address }) => (address === "/api/jobs/import" ? [202, { job: done(report) }] : undefined));
     await bench.open("import", "/app");
     await choose(bench);
@@ -496,7 +496,7 @@ describe("Import", () => {
   });
 
   it("cannot be applied while something is in the way", async () => {
-    const report = { counts: { create: 3, overwrite: 0, same: 0, skip: 0, conflict: 1 }, differences: [], more: false };
+    const report = { counts: { create: 3, overwrite: 0, same: 0, skip: 0, conflict: 1 }, differences: [], truncated: false };
     const bench = await Bench.operator(({ address }) => (address === "/api/jobs/import" ? [202, { job: done(report) }] : undefined));
     await bench.open("import", "/app");
     await choose(bench);
@@ -507,7 +507,7 @@ describe("Import", () => {
 });
 
 describe("An export before a deletion", () => {
-  const files: Answer = ({ address }) => (address === "/api/export" ? { end: true, znodes: 9, left_out: 1 } : undefined);
+  const files: Answer = ({ address }) => (address === "/api/export" ? { end: true, znodes: 9, omitted_count: 1 } : undefined);
 
   // A document of happy-dom goes to what it should save, and other files share it.
   beforeEach(() => void vi.spyOn(HTMLAnchorElement.prototype, "click").mockImplementation(() => {}));

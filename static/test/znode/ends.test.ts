@@ -8,7 +8,7 @@ const subtree = ({ address }: { address: string }) =>
 
 describe("What a job has made", () => {
   const job = (kind: string, more: object) => ({
-    id: "j1", kind: `subtree.${kind}`, path: "/app/old", who: "ann", state: "done", done: 1, total: 1, words: "Done with it.", problem: null, parameters: {}, report: null, cancelling: false, ended: 1, ...more,
+    id: "j1", kind: `subtree.${kind}`, path: "/app/old", user: "ann", state: "done", done: 1, total: 1, message: "Done with it.", problem: null, parameters: {}, report: null, cancelling: false, ended_at: 1, ...more,
   });
 
   it.each(["done", "running", "failed"])("is shown after a rename that is %s once it is done, and no other", async (state) => {

@@ -26,7 +26,7 @@ it("is read from the beginning of a packed file, too", async () => {
   expect(await originOf(await new Response(packed).blob())).toEqual({ top: "/app/jobs", first: "/app/jobs", cluster: "prod", at: Date.UTC(2026, 10, 26, 10) });
 });
 
-it.each(["", "{", "hello", '{"zooscope":"differences","path":"/a"}', '[{"h":{"path":3}}]'])("is not known of %j", (text) => {
+it.each(["", "{", "hello", '{"zooscope":"diff","path":"/a"}', '[{"h":{"path":3}}]'])("is not known of %j", (text) => {
   expect(originIn(text)).toBeNull();
 });
 

@@ -24,7 +24,7 @@ test("text, bytes, no data, and the same once more", () => {
 
 test("each change is told with who made it, and an earlier value can be put back", async () => {
   const change = (over: Partial<Change>): Change => ({
-    id: over.zxid ?? "0x1", zxid: "0x1", at: 1_700_000_000_000, kind: "data", path: "/config", session: "", who: "", client: "", version: 1, writes: 1, sure: true, data: btoa("one"), unseen: "", acl: null, from: null,
+    id: over.zxid ?? "0x1", zxid: "0x1", at: 1_700_000_000_000, kind: "data", path: "/config", session: "", author: "", client: "", version: 1, writes: 1, certain: true, data: btoa("one"), missing_reason: "", acl: null, from: null,
     ...over,
   });
   const bench = await Bench.operator(({ address }) =>
@@ -33,8 +33,8 @@ test("each change is told with who made it, and an earlier value can be put back
           200,
           [
             change({ kind: "created", version: 0 }),
-            change({ zxid: "0x2", who: "anna", data: btoa("two") }),
-            change({ zxid: "0x3", session: "0x100000000000001", version: 2, data: null, unseen: "expired" }),
+            change({ zxid: "0x2", author: "anna", data: btoa("two") }),
+            change({ zxid: "0x3", session: "0x100000000000001", version: 2, data: null, missing_reason: "expired" }),
           ],
         ]
       : undefined,
@@ -62,7 +62,7 @@ test("each change is told with who made it, and an earlier value can be put back
 });
 
 test("of a deleted znode its last content is shown whole, and between which moments it went", async () => {
-  const row = { session: "", who: "", writes: 1, unseen: "", path: "/gone", acl: null, version: 1, from: null };
+  const row = { session: "", author: "", writes: 1, missing_reason: "", path: "/gone", acl: null, version: 1, from: null };
   const at = new Date(2026, 2, 3, 3, 12).getTime();
   const bench = await Bench.operator(({ address }) =>
     address === "/api/history"
@@ -80,9 +80,9 @@ test("of a deleted znode its last content is shown whole, and between which mome
 });
 
 test("the changes of all below it can be shown, each with its path", async () => {
-  const row = { zxid: "0x1", at: 1_700_000_000_000, kind: "created", session: "", who: "", writes: 1, unseen: "", acl: null, version: 0, from: null, data: null };
+  const row = { zxid: "0x1", at: 1_700_000_000_000, kind: "created", session: "", author: "", writes: 1, missing_reason: "", acl: null, version: 0, from: null, data: null };
   const bench = await Bench.operator(({ address, query }) =>
-    address === "/api/history" ? [200, [{ ...row, id: "1-0", path: "/app" }, ...(query.get("below") ? [{ ...row, id: "1-1", path: "/app/one" }] : [])]] : undefined,
+    address === "/api/history" ? [200, [{ ...row, id: "1-0", path: "/app" }, ...(query.get("recursive") ? [{ ...row, id: "1-1", path: "/app/one" }] : [])]] : undefined,
   );
   const shows = (words: RegExp): Promise<void> =>
     vi.waitFor(() => {
@@ -95,7 +95,7 @@ test("the changes of all below it can be shown, each with its path", async () =>
 });
 
 test("deletions in a row by one session are one entry, which unfolds", async () => {
-  const row = (n: number, kind: string, path: string, session: string) => ({ id: `${n}-0`, zxid: `0x${n}`, at: 1_700_000_000_000 + n, kind, path, session, who: "", client: "", version: 0, writes: 1, unseen: "", acl: null, from: null, data: null });
+  const row = (n: number, kind: string, path: string, session: string) => ({ id: `${n}-0`, zxid: `0x${n}`, at: 1_700_000_000_000 + n, kind, path, session, author: "", client: "", version: 0, writes: 1, missing_reason: "", acl: null, from: null, data: null });
   const orders = Array.from({ length: 40 }, (_, n) => row(n + 2, "deleted", `/orders/${n}`, "0x7"));
   const older = [row(0, "created", "/orders", "0x5"), row(1, "deleted", "/orders/other", "0x6")];
   let all = [...older, ...orders, row(42, "deleted", "/orders", "0x7")];
@@ -116,17 +116,17 @@ test("deletions in a row by one session are one entry, which unfolds", async () 
 });
 
 test("a deleted znode is brought back from its history with one button, which says how many come", async () => {
-  const deletion = { id: "9-2", zxid: "0x9", at: 1_700_000_000_000, kind: "deleted", path: "/gone/below", session: "", who: "anna", writes: 1, unseen: "" };
+  const deletion = { id: "9-2", zxid: "0x9", at: 1_700_000_000_000, kind: "deleted", path: "/gone/below", session: "", author: "anna", writes: 1, missing_reason: "" };
   const wanted: Record<string, unknown>[] = [];
   // The history has no ACLs, so they are left out.
   const job = ({ body }: { body: unknown }) => {
     wanted.push(body as Record<string, unknown>);
     const { acl, dry_run } = wanted.at(-1)!;
-    return { id: `j${wanted.length}`, kind: "subtree.import", path: "/gone/below", who: "ann", state: "done", parameters: { before: "9-2", dry_run }, report: { counts: acl ? { "no-acl": 3 } : { create: 3 }, differences: [] } };
+    return { id: `j${wanted.length}`, kind: "subtree.import", path: "/gone/below", user: "ann", state: "done", parameters: { before: "9-2", dry_run }, report: { counts: acl ? { "no-acl": 3 } : { create: 3 }, differences: [] } };
   };
   const bench = await Bench.operator(
     ({ address }) => (address === "/api/history" ? [200, [deletion]] : undefined),
-    (request) => (request.address === "/api/jobs/bring-back" ? [202, { job: job(request) }] : undefined),
+    (request) => (request.address === "/api/jobs/restore" ? [202, { job: job(request) }] : undefined),
   );
   const draw = (): void => void render(html`${znodePane(bench.view, "/gone/below")}`, bench.root);
   await vi.waitFor(() => {
@@ -154,11 +154,11 @@ test("a deleted znode is brought back from its history with one button, which sa
 });
 
 test("the session that made a change is told, also after its end", async () => {
-  const ended = { id: "0x7", writes: 3, exists: false, opened: 1_700_000_000_000, closed: 1_700_000_060_000, cause: "expired" };
+  const ended = { id: "0x7", writes: 3, exists: false, started_at: 1_700_000_000_000, ended_at: 1_700_000_060_000, cause: "expired" };
   const answers: Record<string, unknown> = {
-    "/api/history": [200, [{ id: "5-0", zxid: "0x5", at: 1_700_000_000_000, kind: "created", path: "/gone", session: "0x7", who: "", version: 0, writes: 1, unseen: "", data: null, acl: null, from: null, client: "10.0.0.7:50122" }]],
-    "/api/history/sessions": { since: 0, writes: 3, unknown: 0, lives: [ended] },
-    "/api/history/sessions/0x7": { since: 0, life: ended, places: [{ path: "/gone", writes: 3 }], went: ["/gone/member"] },
+    "/api/history": [200, [{ id: "5-0", zxid: "0x5", at: 1_700_000_000_000, kind: "created", path: "/gone", session: "0x7", author: "", version: 0, writes: 1, missing_reason: "", data: null, acl: null, from: null, client: "10.0.0.7:50122" }]],
+    "/api/history/sessions": { since: 0, writes: 3, unknown: 0, sessions: [ended] },
+    "/api/history/sessions/0x7": { since: 0, session: ended, subtrees: [{ path: "/gone", writes: 3 }], deleted_ephemerals: ["/gone/member"] },
   };
   const bench = await Bench.operator(({ address }) => answers[address] as never);
   bench.forest.add("/gone", {}, "");
@@ -181,7 +181,7 @@ test("the session that made a change is told, also after its end", async () => {
 });
 
 test("a short page of large values can be followed by older changes", () => {
-  const page = (valueBytes: number): Change[] => Array.from({ length: 5 }, () => ({ data: btoa("x".repeat(valueBytes)), unseen: "" }) as Change);
+  const page = (valueBytes: number): Change[] => Array.from({ length: 5 }, () => ({ data: btoa("x".repeat(valueBytes)), missing_reason: "" }) as Change);
   expect(mayBeTruncated(page(900_000))).toBe(true);
   expect(mayBeTruncated(page(42_000))).toBe(false);
 });

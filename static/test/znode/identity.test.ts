@@ -4,12 +4,12 @@ import { verdict } from "../../src/znode/identity_dialog";
 import { znodePane } from "../../src/znode/pane";
 import { Bench, problem, target } from "./support";
 
-const seen = (more: object) => ({ password: "", znode: { exists: true, data: btoa("hello"), length: 5 }, may: "r", perhaps: "", judged: true, not_named: false, children: [], more: 0, ticket: "t1", ...more });
+const seen = (more: object) => ({ password: "", znode: { exists: true, data: btoa("hello"), length: 5 }, permissions: "r", unverified_permissions: "", acl_known: true, no_acl_entry: false, children: [], omitted_count: 0, ticket: "t1", ...more });
 
 describe("looking as somebody else", () => {
   it("shows what the user sees, and asks for the password once a page", async () => {
     const children = [{ name: "open", locked: false }, { name: "shut", locked: true }];
-    const answers = [seen({ children }), { ...seen({ may: "", password: "wrong", children: null }), znode: { exists: true, locked: true } }, seen({ password: "right" })];
+    const answers = [seen({ children }), { ...seen({ permissions: "", password: "wrong", children: null }), znode: { exists: true, locked: true } }, seen({ password: "right" })];
     const bench = await Bench.operator(({ address }) => (address === "/api/identity" ? answers.shift() : undefined));
     await bench.open("identity", "/app");
     await bench.type("Username", "eve");
@@ -46,9 +46,9 @@ describe("looking as somebody else", () => {
   });
 
   it.each([
-    [{ may: "r", perhaps: "w", judged: true }, "eve can read its data and list its children. If the password is correct, eve can also write its data."],
-    [{ may: "", perhaps: "", judged: true }, "eve has no permissions."],
-    [{ may: "", perhaps: "", judged: false }, "eve cannot read this znode. Other permissions are unknown because Zooscope cannot read the ACL."],
+    [{ permissions: "r", unverified_permissions: "w", acl_known: true }, "eve can read its data and list its children. If the password is correct, eve can also write its data."],
+    [{ permissions: "", unverified_permissions: "", acl_known: true }, "eve has no permissions."],
+    [{ permissions: "", unverified_permissions: "", acl_known: false }, "eve cannot read this znode. Other permissions are unknown because Zooscope cannot read the ACL."],
   ])("says of %j no more than is known", (found, words) => {
     expect(verdict(found, "eve")).toBe(words);
   });
@@ -57,7 +57,7 @@ describe("looking as somebody else", () => {
 it("data that Zooscope may not write have no button that edits them, but the reason", async () => {
   const fixed = problem("acl-denied", "The ACL does not let Zooscope write.") as { problem: object };
   let may = false;
-  const bench = await Bench.operator(({ address }) => (address === "/api/acl" ? { acl: [], aversion: 0, ...(may ? {} : { data_fixed: fixed.problem }) } : undefined));
+  const bench = await Bench.operator(({ address }) => (address === "/api/acl" ? { acl: [], aversion: 0, ...(may ? {} : { data_problem: fixed.problem }) } : undefined));
   const edited: string[] = [];
   bench.znodes.edit = (path) => void edited.push(path);
   bench.forest.add("/app", {}, "hello");

@@ -5,7 +5,7 @@ import { progress, titleOf } from "../../src/znode/job_view";
 import { Actions } from "../../src/lib/api";
 
 const job = (id: string, more: Partial<Job> = {}): Job => ({
-  id, kind: "subtree.delete", path: "/app", who: "ann", state: "running", done: 0, total: 500, words: "", problem: null, parameters: {}, report: null, cancelling: false, ended: null, ...more,
+  id, kind: "subtree.delete", path: "/app", user: "ann", state: "running", done: 0, total: 500, message: "", problem: null, parameters: {}, report: null, cancelling: false, ended_at: null, ...more,
 });
 
 let listed: Job[];
@@ -34,7 +34,7 @@ describe("Jobs", () => {
     await vi.advanceTimersByTimeAsync(6_000);
     expect(asked()).toBeGreaterThan(5);
     expect(asked()).toBeLessThanOrEqual(12);
-    listed = [job("a", { state: "done", done: 500, words: "Deleted all 500 znodes." })];
+    listed = [job("a", { state: "done", done: 500, message: "Deleted all 500 znodes." })];
     await vi.advanceTimersByTimeAsync(1_000);
     const before = asked();
     await vi.advanceTimersByTimeAsync(60_000);
@@ -90,16 +90,16 @@ describe("A report", () => {
   });
 
   it("of a move leads to what stayed where it was", () => {
-    const moved = job("m", { path: "/a", parameters: { to: "/b" }, report: { counts: { moved: 3, skip: 1 }, differences: [], more: false } });
+    const moved = job("m", { path: "/a", parameters: { to: "/b" }, report: { counts: { moved: 3, skip: 1 }, differences: [], truncated: false } });
     expect(placeOf(moved, "x", "skip")).toBe("/a/x");
-    expect(placeOf({ ...moved, report: { counts: { skip: 1 }, differences: [], more: false } }, "x", "skip")).toBe("/b/x");
+    expect(placeOf({ ...moved, report: { counts: { skip: 1 }, differences: [], truncated: false } }, "x", "skip")).toBe("/b/x");
   });
 
   it("is only one that has the shape of one", () => {
     expect(reportIn(null)).toBeNull();
     expect(reportIn({ counts: { same: 1 } })).toBeNull();
-    expect(reportIn({ counts: { same: 1 }, differences: [{ path: "x", what: "create" }], more: false })).toEqual({
-      counts: { same: 1 }, differences: [{ path: "x", what: "create", differs: [] }], more: false, counterResets: [], counterResetCount: 0,
+    expect(reportIn({ counts: { same: 1 }, differences: [{ path: "x", status: "create" }], truncated: false })).toEqual({
+      counts: { same: 1 }, differences: [{ path: "x", status: "create", differs: [] }], truncated: false, counterResets: [], counterResetCount: 0,
     });
   });
 
@@ -129,7 +129,7 @@ describe("A job", () => {
 });
 
 describe("a report as a tree", () => {
-  const tree = (...paths: string[]) => asTree(paths.map((path) => ({ path, what: "changed", differs: [] }))).map(({ one, depth, name }) => `${"  ".repeat(depth)}${one ? "~ " : ""}${name}`);
+  const tree = (...paths: string[]) => asTree(paths.map((path) => ({ path, status: "changed", differs: [] }))).map(({ one, depth, name }) => `${"  ".repeat(depth)}${one ? "~ " : ""}${name}`);
 
   it("puts what is below a difference under it, and several of one parent under that", () => {
     expect(tree("", "a", "a/x", "b/c/1", "b/c/2", "b/d")).toEqual(["~ ", "  ~ a", "    ~ x", "  b/c", "    ~ 1", "    ~ 2", "  ~ b/d"]);

@@ -66,7 +66,7 @@ describe("Several without children", () => {
 });
 
 describe("Several with children", () => {
-  const job = (path: string) => ({ id: `j${path}`, kind: "subtree.delete", path, who: "ann", state: "done", done: 1, total: 1, words: "Removed.", problem: null, parameters: {}, report: null, cancelling: false, ended: 1 });
+  const job = (path: string) => ({ id: `j${path}`, kind: "subtree.delete", path, user: "ann", state: "done", done: 1, total: 1, message: "Removed.", problem: null, parameters: {}, report: null, cancelling: false, ended_at: 1 });
 
   it("are counted first: how many go, how much, and whose; that number is typed, and is the cap of each", async () => {
     let a = 4;
@@ -91,8 +91,8 @@ describe("Several with children", () => {
     await bench.press("Delete 456 znodes");
     await bench.pass();
     expect(changes(bench).map(({ verb, path, body }) => [verb, path, body])).toEqual([
-      ["POST", "", { path: "/a", confirm: "/a", znodes: 4, cap: 4 }],
-      ["POST", "", { path: "/b", confirm: "/b", znodes: 451, cap: 451 }],
+      ["POST", "", { path: "/a", confirm: "/a", znodes: 4, max_znodes: 4 }],
+      ["POST", "", { path: "/b", confirm: "/b", znodes: 451, max_znodes: 451 }],
       ["DELETE", "/c", undefined],
     ]);
     expect(bench.text()).toContain("3 of 3 done.");

@@ -11,10 +11,10 @@ let znodes: Record<string, { data: string; version: number; acl?: object[] }>;
 /** As the web process compares /a with /b. */
 function compared(id: string): Job {
   const both = ["x", "new"].map((path) => ({ path, left: znodes[`/a/${path}`]!, right: znodes[`/b/${path}`] }));
-  const differences = both.flatMap(({ path, left, right }) => (!right ? [{ path, what: "only-left", differs: [] }] : left.data !== right.data ? [{ path, what: "differs", differs: ["data"] }] : []));
-  const counted = (kind: string): number => differences.filter(({ what }) => what === kind).length;
-  const report = { counts: { differs: counted("differs"), "only-left": counted("only-left"), same: 2 - differences.length }, differences, more: false };
-  return { id, kind: "subtree.compare", path: "/a", state: "done", words: "", parameters: { left: "/a", right: "/b" }, report, problem: null, done: 2, total: 2 } as Partial<Job> as Job;
+  const differences = both.flatMap(({ path, left, right }) => (!right ? [{ path, status: "only-left", differs: [] }] : left.data !== right.data ? [{ path, status: "differs", differs: ["data"] }] : []));
+  const counted = (kind: string): number => differences.filter(({ status }) => status === kind).length;
+  const report = { counts: { differs: counted("differs"), "only-left": counted("only-left"), same: 2 - differences.length }, differences, truncated: false };
+  return { id, kind: "subtree.diff", path: "/a", state: "done", message: "", parameters: { left: "/a", right: "/b" }, report, problem: null, done: 2, total: 2 } as Partial<Job> as Job;
 }
 
 beforeEach(async () => {
@@ -26,7 +26,7 @@ beforeEach(async () => {
       znodes[to] = znodes[path]!;
       return { job: { id: "copy", kind: "subtree.copy", state: "done" } };
     }
-    if (address === "/api/jobs/compare") return { job: compared("again") };
+    if (address === "/api/jobs/diff") return { job: compared("again") };
     if (address === "/api/acl") return (znode!.acl = (body as { acl: object[] }).acl), { result: "ok" };
     if (address !== "/api/znodes") return undefined;
     if (verb === "GET") return znode ? { exists: true, data: btoa(znode.data), acl: znode.acl ?? OPEN, stat: { version: znode.version, mzxid: "0x9", aversion: 0 } } : { exists: false };
@@ -96,7 +96,7 @@ it("copies what is only on one side, with all below it", async () => {
   expect(bench.text(".pair-sides")).toContain("/b/new does not exist");
   await bench.press("Copy recursively to /b/new");
   await bench.pass();
-  expect(bench.sent).toEqual(["POST /api/jobs/copy", "POST /api/jobs/compare"]);
+  expect(bench.sent).toEqual(["POST /api/jobs/copy", "POST /api/jobs/diff"]);
   expect(bench.text(".report")).toContain("0 only on the left");
 });
 
@@ -126,7 +126,7 @@ it("shows what an export has beside what is there now, as long as the page has t
   const line = (path: string, text: string) => `${JSON.stringify({ path, text })}\n`;
   const file = new File(['{"zooscope":"export","format":2,"path":"/old"}\n', line("", '{"path":"x"}'), line("x", "exported"), '{"end":true,"znodes":2}\n'], "a.ndjson");
   const job = (id: string) => ({ ...compared(id), parameters: { left: "/a" } });
-  bench.office.answers.unshift(({ address }) => (address === "/api/jobs/compare-file" ? { job: job("anew") } : undefined));
+  bench.office.answers.unshift(({ address }) => (address === "/api/jobs/diff-file" ? { job: job("anew") } : undefined));
   bench.znodes.jobs.all = [job("f")];
   bench.znodes.openJob("f");
   bench.draw();
@@ -139,7 +139,7 @@ it("shows what an export has beside what is there now, as long as the page has t
   await bench.press("Write to /a/x");
   await bench.pass();
   expect(znodes["/a/x"]).toMatchObject({ data: "exported", version: 4 });
-  expect(bench.sent).toEqual(["PUT /api/znodes", "POST /api/jobs/compare-file"]);
+  expect(bench.sent).toEqual(["PUT /api/znodes", "POST /api/jobs/diff-file"]);
 });
 
 it("puts an earlier value back into a znode that exists, and brings back one that does not", async () => {
@@ -150,7 +150,7 @@ it("puts an earlier value back into a znode that exists, and brings back one tha
     return undefined;
   });
   const job = { ...compared("p"), parameters: { left: "/a", from: 1, to: 2 } };
-  (job.report as { differences: object[] }).differences = ["x", "old"].map((path) => ({ path, what: "deleted", differs: [] }));
+  (job.report as { differences: object[] }).differences = ["x", "old"].map((path) => ({ path, status: "deleted", differs: [] }));
   bench.znodes.edit = () => {};
   bench.znodes.jobs.all = [job];
   bench.znodes.openJob("p");

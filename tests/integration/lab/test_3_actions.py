@@ -100,7 +100,7 @@ async def test_the_list_of_changes_names_the_node_that_made_them(
 
         def made() -> list[tuple[str, str]]:
             changes = page.values["changes"]["changes"].values()
-            return [(one["kind"], one["path"]) for one in changes if one.get("by") == answer["id"]]
+            return [(one["kind"], one["path"]) for one in changes if one.get("session_name") == answer["id"]]
 
         await page.until("it has joined the election", lambda: any("/election/" in path for _, path in made()))
         assert (await post(operator, f"/api/nodes/{answer['id']}/stop"))[0] == 200

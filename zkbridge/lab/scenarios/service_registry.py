@@ -96,7 +96,7 @@ def _both(world: World, old: str, new: str) -> str:
 
 def _deleted(world: World, entry: str) -> float:
     children: Children = world.children(CHAIN.registry)
-    ghost = children.ghosts.get(entry)
+    ghost = children.deleted.get(entry)
     if ghost is None:
         raise NotSo(f"The deletion time of {entry} is unknown.")
     return ghost.at
