@@ -281,7 +281,7 @@ async def test_what_a_killed_bridge_left_is_put_back_by_the_next(demo: Command, 
     """Where there is no quorum: the bridge that comes next cannot even connect until it has started the servers."""
     before = await asyncio.to_thread(standing, demo)
     with pytest.raises(CannotPlay, match="The lab is reset when the bridge restarts"):
-        tell = at("Start 2 servers again", lambda _: os.kill(demo.running()["bridge"], signal.SIGKILL))
+        tell = at("Restart 2 servers", lambda _: os.kill(demo.running()["bridge"], signal.SIGKILL))
         ended = await player.play("quorum", tell)
         pytest.fail(f"it ended by itself: {ended.message}")
     ended = await past_run(demo)
@@ -427,7 +427,8 @@ def test_the_command_plays_on_the_demo_that_runs(demo: Command, player: Player) 
     assert command.process.wait(60 * SCALE) == 0
     command._reader.join()
     assert "a temporary lab" not in command.said, command.said
-    assert "1. Create /scenario" in command.said and "✓ Owner of a persistent znode: 0x0" in command.said
+    assert "1. Create the persistent znode /scenario" in command.said
+    assert "✓ Owner of a persistent znode: 0x0" in command.said
     assert "PASSED" in command.said
 
 
