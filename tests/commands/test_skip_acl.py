@@ -40,4 +40,4 @@ async def test_concurrent_reads_send_one_probe_and_none_in_read_only_mode(allow_
     znodes = Znodes(client, allow_changes=allow_changes)
     results = await asyncio.gather(*(znodes.read({"path": "/a"}) for _ in range(10)))
     assert client.write_count == int(allow_changes)
-    assert {result.data_fixed is None for result in results} == {allow_changes}
+    assert {result.data_problem is None for result in results} == {allow_changes}
