@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from typing import Literal
+from unittest import mock
 
 import msgspec
 import pytest
 
 from tests.topics.world import World
 from zkbridge.events import story
+from zkbridge.events.chronicle import Chronicle
 from zkbridge.mirror.change_log import Entry
 from zkbridge.model.observations import SessionFacts, hexadecimal, signed
 from zkbridge.model.text import clean, count, duration, ordinal, short_name
@@ -306,3 +308,14 @@ def test_burst_of_locks_renders_only_the_chapters_that_are_kept(monkeypatch: pyt
     world.tell([world.put(f"/locks/{number}/lock-0000000001", owner=0x77, tell=False) for number in range(300)])
     world.wait(1_000)
     assert 0 < len(rendered) <= story.MOST + 1
+
+
+def test_burst_of_writes_does_not_scan_all_groups_for_each_write() -> None:
+    world = World(lab=False)
+    world.wait(60_000)
+    world.tell([world.put(f"/g/{index}/m{owner}", owner=owner, tell=False) for index in range(100) for owner in (1, 2)])
+    world.wait(5_000)
+    with mock.patch.object(Chronicle, "system", autospec=True, side_effect=Chronicle.system) as system:
+        world.tell([world.put(f"/w/{number}", tell=False) for number in range(100)])
+        world.wait(1_000)
+    assert system.call_count < 2_000

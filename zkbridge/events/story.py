@@ -214,6 +214,7 @@ class Storyteller:
         self._drafts = [self._first]
         self._of: dict[int, Draft] = {}
         self._settled = False
+        self._has_applications = False
         self._skipped_range: tuple[Ms, Ms] = (0.0, 0.0)
         self._played: deque[tuple[Ms, str]] = deque([(0, "")], maxlen=20)
         """The states of scenarios, and since when. While one is running or putting everything back, events begin no
@@ -290,6 +291,9 @@ class Storyteller:
     def refresh(self, now: Ms) -> None:
         """Take in what is new, and tell again what is not over. To be called a few times a second."""
         log, waiting = self._chronicle.log, []
+        if log.new:  # Once per batch, because there can be thousands of both events and groups.
+            applications = filter(None, map(self._chronicle.system, self._chronicle.groups))
+            self._has_applications = any(application.layout != ZOOSCOPE.title for application in applications)
         for event in sorted(log.new, key=when):
             if log.is_aside(event):
                 continue
@@ -357,10 +361,7 @@ class Storyteller:
         return self._drafts[place]
 
     def _is_left_out(self, event: Event) -> bool:
-        chronicle = self._chronicle
-        if isinstance(event, ev.ZnodeEvent) and any(
-            system.layout != ZOOSCOPE.title for path in chronicle.groups if (system := chronicle.system(path))
-        ):
+        if isinstance(event, ev.ZnodeEvent) and self._has_applications:
             return True  # where systems run, what is written is for the change table
         state = next((state for since, state in reversed(self._played) if since <= event.at), "")
         return state == "running" or (state == "resetting" and not isinstance(event, ev.QuorumLost))
