@@ -81,7 +81,7 @@ def test_a_znode_is_created_and_deleted_by_keyboard(operator: Page, demo: Demo) 
     tab.keyboard.press("n")
     tab.keyboard.type("c_")
     sheet(operator).get_by_label("sequential", exact=False).check()
-    expect(sheet(operator)).to_contain_text("Probably c_0000000000.")
+    expect(sheet(operator)).to_contain_text("Expected name: c_0000000000.")
     sheet(operator).get_by_label("Data", exact=True).fill('{"made": "by hand"}')
     sheet(operator).get_by_label("Name", exact=True).press("Enter")
     expect(operator.find(".insp .zn-name")).to_contain_text("c_0000000000")
@@ -148,10 +148,10 @@ def test_an_acl_is_shown_in_words_and_changed(operator: Page, demo: Demo) -> Non
         menu(operator, "Edit ACL")
         form = sheet(operator)
         form.get_by_role("button", name="Add entry").click()
-        form.get_by_label("User of entry 2").fill("bob")
+        form.get_by_label("Username of entry 2").fill("bob")
         form.get_by_label("Password of entry 2").fill("secret")
         form.get_by_role("button", name="Save ACL").click()
-        expect(operator.find(".acl")).to_contain_text("User bob may read its data and list its children.")
+        expect(operator.find(".acl")).to_contain_text("User bob can read its data and list its children.")
         expect(operator.find(".acl")).to_contain_text("digest:bob:•••")
         acl, _ = client.get_acls(f"{TOP}/acl")
         assert [(one.id.scheme, one.id.id.partition(":")[0], one.perms) for one in acl] == [
@@ -169,10 +169,10 @@ def test_several_are_picked_and_deleted(operator: Page, demo: Demo) -> None:
         operator.row(TOP).locator("[data-twist]").click()
         operator.row("0-a").click()
         operator.row("0-b").click(modifiers=["Control"])  # what is merely shown is not picked along
-        expect(operator.find(".bulk")).to_contain_text("1 picked")
+        expect(operator.find(".bulk")).to_contain_text("1 selected")
         operator.row("0-a").click()
         operator.row("0-c").click(modifiers=["Shift"])
-        expect(operator.find(".bulk")).to_contain_text("3 picked")
+        expect(operator.find(".bulk")).to_contain_text("3 selected")
         operator.row("0-b").click(modifiers=["Control"])
         operator.row("0-a").click(button="right")
         expect(operator.find(".menu .menu-title")).to_have_text("2 znodes")
@@ -204,7 +204,7 @@ def test_picked_subtrees_are_counted_and_no_more_than_that_goes(operator: Page, 
         sheet(operator).get_by_label("Confirmation").fill("delete 54")
         client.create(f"{TOP}/1-b/late")  # after it was agreed to: the count no longer moves, and the cap holds
         gone.click()
-        expect(sheet(operator)).to_contain_text("2 of 3 done; 1 not done.")
+        expect(sheet(operator)).to_contain_text("2 of 3 done; 1 failed.")
         names = set(client.get_children(TOP))
         assert "1-b" in names and not {"1-a", "1-c"} & names
 
@@ -363,6 +363,6 @@ def test_a_finger_opens_the_menu(open_page: Opener, operator_state: StorageState
     box = page.row(TOP).locator(".pk").bounding_box()
     assert box is not None and box["width"] >= 24
     page.row(TOP).locator(".pk").tap()
-    expect(page.find(".bulk")).to_contain_text("1 picked")
+    expect(page.find(".bulk")).to_contain_text("1 selected")
     page.find(".root-bar button").tap()
     expect(page.find(".menu")).to_be_visible()

@@ -160,8 +160,8 @@ def test_what_was_exported_and_deleted_comes_back_to_its_place(
     operator.tab.get_by_label("Export file to import").set_input_files(tmp_path / name)
     expect(sheet.get_by_label("To", exact=True)).to_have_value(jobs)
     hands.click(operator.button("Dry run"))
-    expect(sheet).to_contain_text(f"Missing parents would be created too: {TOP}/app.")
-    expect(sheet).to_contain_text(f"The first new znodes: {jobs}, {jobs}/000, {jobs}/001.")
+    expect(sheet).to_contain_text(f"Missing parents would also be created: {TOP}/app.")
+    expect(sheet).to_contain_text(f"First new znodes: {jobs}, {jobs}/000, {jobs}/001.")
     hands.click(operator.button("Create 301 znodes"))
     expect(sheet).to_contain_text(f"Imported 301 of 301 znodes to {jobs}.")
     assert len(top.get_children(jobs)) == 300
@@ -251,7 +251,7 @@ def test_an_acl_is_checked_as_the_user_whom_it_is_for(operator: Page, guarded: N
     expect(dialog.get_by_role("button", name="View", exact=True)).to_be_enabled()
     hands.press("Enter")
     expect(dialog.get_by_role("heading", level=2)).to_have_text("Viewing as eve")
-    expect(dialog).to_contain_text("eve may read its data, list its children and write its data.")
+    expect(dialog).to_contain_text("eve can read its data, list its children and write its data.")
     assert hands.steps == 6
     assert faults(operator, "dialog[open]") == []
     hands.click(dialog.get_by_role("button", name="eve", exact=True))
