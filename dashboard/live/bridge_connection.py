@@ -26,9 +26,10 @@ from zkbridge.protocol.frames import (
     MAX_SILENCE,
     NO_PLACES,
     PROTOCOL,
-    Beat,
     Call,
     Delta,
+    ErrorFrame,
+    Heartbeat,
     Hello,
     HubSubscribe,
     Limits,
@@ -36,7 +37,6 @@ from zkbridge.protocol.frames import (
     Present,
     Result,
     Snapshot,
-    Trouble,
     Unsubscribe,
 )
 
@@ -64,8 +64,8 @@ REMIND = 600.0
 
 logger = logging.getLogger(__name__)
 
-State = Literal["up", "silent", "gone"]
-BridgeFrame = Hello | Beat | Limits | Snapshot | Delta | Trouble | Result
+State = Literal["up", "unresponsive", "down"]
+BridgeFrame = Hello | Heartbeat | Limits | Snapshot | Delta | ErrorFrame | Result
 
 _decoder: msgspec.json.Decoder[BridgeFrame] = msgspec.json.Decoder(BridgeFrame)
 _encoder = msgspec.json.Encoder()
@@ -85,12 +85,12 @@ class BridgeConnection:
     pages see what only a bridge knows, such as its scenario and its story.
 
     ``on_frame(frame, text)`` gets every frame except results, as a value and as text. ``on_state(state)`` gets each
-    change of 'up', 'silent' and 'gone'. Both are called in the event loop of `run`, and must not wait."""
+    change of 'up', 'unresponsive' and 'down'. Both are called in the event loop of `run`, and must not wait."""
 
     def __init__(
         self, cluster: Cluster, on_frame: Callable[[BridgeFrame, str], None], on_state: Callable[[str], None]
     ) -> None:
-        self.state: State = "gone"
+        self.state: State = "down"
         self._known = asyncio.Event()
         bridges = cluster.bridges if cluster.bridges is not None and cluster.bridges.addresses else None
         addresses = bridges.addresses if bridges is not None else [cluster.socket]
@@ -179,7 +179,7 @@ class BridgeConnection:
         if not all_tried and not self.known:
             return  # an older bridge may answer in a moment
         self._known.set()
-        answering = [line for line in self._lines if line.state != "gone"]
+        answering = [line for line in self._lines if line.state != "down"]
         if answering:
             line = min(answering, key=lambda line: line.rank)
             self._use(line)
@@ -189,7 +189,7 @@ class BridgeConnection:
             for line in self._lines:  # one may have begun since the last attempt; then pages need not know
                 line.hurry()
         elif all_tried:
-            self._set_state("gone")
+            self._set_state("down")
 
     def _use(self, line: _Line | None) -> None:
         if line is self._used:
@@ -257,7 +257,7 @@ class _Line:
         self._cluster = cluster
         self.tried = False
         """Whether the bridge has answered, or could not be reached."""
-        self.state: State = "gone"
+        self.state: State = "down"
         self.rank: tuple[bool, Ms] = False, 0
         """Whether the bridge is `YOUNG`, and since when it has answered without a pause, both by its own clock. All web
         processes know the same, and use the bridge with the lowest."""
@@ -282,7 +282,7 @@ class _Line:
                 await self._step()
             except Exception:
                 logger.exception("Unexpected error on the connection to the bridge at %s", self.address)
-            self._become("gone")
+            self._become("down")
             if time.monotonic() - began > LASTING:
                 retry = FIRST_RETRY
             self._hurried.clear()
@@ -341,7 +341,7 @@ class _Line:
                 writer.cancel()
                 for number in self._calls:
                     self._answer(Result(number, problem=_unknown("The connection to the bridge was lost")))
-            self._become("gone")  # before the connection is closed, which can take long
+            self._become("down")  # before the connection is closed, which can take long
 
     async def _open(self) -> ClientConnection:
         usual: dict[str, Any] = {
@@ -362,9 +362,9 @@ class _Line:
                 message = await _next(socket)
                 frame = _decoder.decode(message)
             except TimeoutError:
-                if not self._alone or self.state == "gone":
+                if not self._alone or self.state == "down":
                     return "no response"
-                self._become("silent")
+                self._become("unresponsive")
                 continue
             except ConnectionClosed:
                 return "connection closed"
@@ -380,10 +380,10 @@ class _Line:
             if isinstance(frame, Result):
                 self._answer(frame)
                 continue
-            if isinstance(frame, Hello | Beat | Limits):
+            if isinstance(frame, Hello | Heartbeat | Limits):
                 self.said[type(frame)] = frame, str(message)
             self._on_frame(self, frame, str(message))
-            if isinstance(frame, Beat):
+            if isinstance(frame, Heartbeat):
                 since = frame.since or 0
                 self._become("up", (frame.at - since < YOUNG, since))
 

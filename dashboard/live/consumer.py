@@ -22,7 +22,7 @@ from dashboard.live.hub import CROWDED, Hub
 from dashboard.live.open_page import OpenPage
 from dashboard.sharing import Full
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.frames import MAX_FRAME, Ack, ClientFrame, Subscribe, Trouble
+from zkbridge.protocol.frames import MAX_FRAME, Ack, ClientFrame, ErrorFrame, Subscribe
 from zkbridge.protocol.topics import BadTopic
 
 
@@ -121,7 +121,7 @@ class PageConsumer(AsyncWebsocketConsumer):  # type: ignore[misc]
 
     async def turn_away(self, problem: Problem, code: int) -> None:
         logger.info("Rejected a WebSocket from %s: %s", self.address(), problem.code)
-        await self.send(_encoder.encode(Trouble(problem)).decode())
+        await self.send(_encoder.encode(ErrorFrame(problem)).decode())
         await self.close(code)
 
     async def disconnect(self, code: int) -> None:
@@ -251,7 +251,7 @@ class OwnPages:
         )
         await receive()
         await send({"type": "websocket.accept"})
-        await send({"type": "websocket.send", "text": msgspec.json.encode(Trouble(errors.OTHER_ADDRESS)).decode()})
+        await send({"type": "websocket.send", "text": msgspec.json.encode(ErrorFrame(errors.OTHER_ADDRESS)).decode()})
         await send({"type": "websocket.close", "code": OTHER_ORIGIN})
 
 

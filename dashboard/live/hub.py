@@ -21,15 +21,15 @@ from zkbridge.protocol.calls import ALLOWED, READS
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.frames import (
     MOST_PLACES,
-    Beat,
     ClusterCondition,
     ClusterTitle,
     Delta,
+    ErrorFrame,
+    Heartbeat,
     Hello,
     Limits,
     Places,
     Snapshot,
-    Trouble,
 )
 from zkbridge.protocol.patch import Json, apply
 from zkbridge.protocol.topics import BadTopic, parse
@@ -194,23 +194,23 @@ class Hub:
         return self._bridge.run
 
     def bridge(self) -> str:
-        """The state of the bridge: 'up', 'silent' or 'gone'."""
+        """The state of the bridge: 'up', 'unresponsive' or 'down'."""
         self.start()
         return self._connection.state
 
     async def heard(self, patience: float) -> str:
         """Like `bridge`, but waits until the state is known, because a new web process does not know it yet. After
-        ``patience`` seconds it is 'silent'."""
+        ``patience`` seconds it is 'unresponsive'."""
         self.start()
         try:
             async with asyncio.timeout(patience):
                 await self._connection.until_known()
         except TimeoutError:
-            return "silent"
+            return "unresponsive"
         return self._connection.state
 
     def addresses(self) -> dict[str, str]:
-        """If there are several bridges: the state of each, by its address: 'up', 'gone' or 'unknown'."""
+        """If there are several bridges: the state of each, by its address: 'up', 'down' or 'unknown'."""
         found = self._connection.addresses
         return found if len(found) > 1 else {}
 
@@ -239,9 +239,9 @@ class Hub:
 
     def condition(self) -> ClusterCondition:
         """The state of the cluster in one word."""
-        if self._connection.state == "gone" and self._connection.known:
-            return "gone"
-        if self._connection.state == "silent":
+        if self._connection.state == "down" and self._connection.known:
+            return "down"
+        if self._connection.state == "unresponsive":
             return "stale"
         shown = self._shown.get(STATUS)
         value = shown.value if shown is not None else None
@@ -272,7 +272,7 @@ class Hub:
             at=self.clock(),
             role=page.role,
             user=page.user,
-            may=list(page.may),
+            permissions=list(page.may),
             read_only=page.read_only,
             name=self._name,
             clusters=self._board.titles(page.clusters),
@@ -318,7 +318,7 @@ class Hub:
         except Full as full:
             raise BadTopic(_ENOUGH if full.own else _NO_ROOM) from None
         if gone is not None:
-            self._end(gone, _text(Trouble(_GAVE_WAY, gone)))
+            self._end(gone, _text(ErrorFrame(_GAVE_WAY, gone)))
         return pool.held(person)
 
     def _pool(self, key: str) -> Pool[str]:
@@ -352,7 +352,7 @@ class Hub:
                 self._refresh(page, key)
 
     def tell(self, page: OpenPage, problem: Problem, topic: str = "") -> None:
-        page.push(_text(Trouble(problem, topic)), time.monotonic())
+        page.push(_text(ErrorFrame(problem, topic)), time.monotonic())
 
     def _refresh(self, page: OpenPage, key: str) -> None:
         """Send the whole value to a page. If there is no value yet, it is sent when it comes. If the page is behind, it
@@ -376,7 +376,7 @@ class Hub:
                 assert isinstance(frame.data, dict)
                 shown.value, shown.epoch, shown.seq, shown.snapshot = frame.data, frame.epoch, frame.seq, text
                 self._send(frame.topic, shown, text)
-        elif isinstance(frame, Beat):
+        elif isinstance(frame, Heartbeat):
             self._offset, self._elsewhere = frame.at - time.time() * 1000, frame.viewers
         elif isinstance(frame, Limits):
             self._limit(frame.people)
@@ -390,7 +390,7 @@ class Hub:
             if known.run != frame.run:
                 for page in self._pages:
                     self.greet(page)
-        elif isinstance(frame, Trouble):
+        elif isinstance(frame, ErrorFrame):
             self._take_trouble(frame, text)
 
     def _limit(self, people: dict[str, Places]) -> None:
@@ -401,7 +401,7 @@ class Hub:
         for page in self._places.trim():
             self._turn_out(page)
         for key in (*self._topics.trim(), *self._searches.trim()):
-            self._end(key, _text(Trouble(_GAVE_WAY, key)))
+            self._end(key, _text(ErrorFrame(_GAVE_WAY, key)))
 
     def _people(self) -> dict[str, Places]:
         """What people have open in this process."""
@@ -424,7 +424,7 @@ class Hub:
         shown.value, shown.seq, shown.snapshot = apply(shown.value, frame.patch), frame.seq, ""
         self._send(frame.topic, shown, text)
 
-    def _take_trouble(self, frame: Trouble, text: str) -> None:
+    def _take_trouble(self, frame: ErrorFrame, text: str) -> None:
         if not is_search(frame.topic):  # searches are private, so they are not logged
             logger.warning("The bridge reported a problem with topic %r: %s", frame.topic[:200], frame.problem.message)
         shown = self._shown.get(frame.topic)
@@ -453,9 +453,9 @@ class Hub:
                 page.missed.add(key)
 
     def _on_bridge(self, state: str) -> None:
-        """The connection is 'up', 'silent' or 'gone' from now on."""
+        """The connection is 'up', 'unresponsive' or 'down' from now on."""
         logger.info("Bridge state: %s", state)
-        if state == "gone":
+        if state == "down":
             self._limit({})  # nobody says now what people have open elsewhere
         self._since = self.clock()
         self._beat_all(time.monotonic())
@@ -502,14 +502,14 @@ class Hub:
         return key == STATUS and self._board.several
 
     def _beat(self, visible: Collection[str], role: str) -> str:
-        beat = Beat(
+        beat = Heartbeat(
             self.clock(),
             self._connection.state,
             self._since,
             viewers=len(self._pages) + self._elsewhere,
             states=self._board.states(visible),
             command="" if self._bridge.run else f"{COMMAND} bridge --cluster {self._name}",
-            away=[at for at, state in self.addresses().items() if state == "gone"] if role == "admin" else [],
+            bridges_down=[at for at, state in self.addresses().items() if state == "down"] if role == "admin" else [],
         )
         return _text(beat)
 

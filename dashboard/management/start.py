@@ -34,7 +34,7 @@ from zkbridge.protocol.clusters import (
     PREVIEWS,
     BadConfig,
     Cluster,
-    Notices,
+    Notifications,
     format_location,
     from_variables,
     is_web,
@@ -247,7 +247,7 @@ def monitoring(cluster: Cluster, alerts: str = "") -> Monitoring:
         url = secret_files.variable("webhook.url_env", webhook.url_env, os.environ)
         if not is_web(url):
             raise BadSetting("webhook.url_env", f"{webhook.url_env} must be an http:// or https:// URL.")
-    addresses = _addresses(cluster.notices) if cluster.notices is not None else ()
+    addresses = _addresses(cluster.notifications) if cluster.notifications is not None else ()
     book = str(_own(cluster, alerts)) if alerts else ""
     return Monitoring(cluster.name, rules, cluster.history_dir, book, url, addresses, cluster.election_path)
 
@@ -264,12 +264,12 @@ def _own(cluster: Cluster, alerts: str) -> Path:
     return book_of(alerts, cluster.name, connect_string.parse(cluster.zookeeper).spelled)
 
 
-def _addresses(wanted: Notices) -> tuple[notices.Address, ...]:
+def _addresses(wanted: Notifications) -> tuple[notices.Address, ...]:
     """Where notices are sent. Raise `BadSetting` where that cannot be read."""
     if wanted.urls_env:
-        lines = secret_files.variable("notices.urls_env", wanted.urls_env, os.environ).split()
+        lines = secret_files.variable("notifications.urls_env", wanted.urls_env, os.environ).split()
     else:
-        lines = secret_files.content("notices.urls_file", wanted.urls_file).splitlines()
+        lines = secret_files.content("notifications.urls_file", wanted.urls_file).splitlines()
     return tuple(notices.Address.read(line) for line in lines if line.strip() and not line.startswith("#"))
 
 
@@ -290,12 +290,12 @@ def examine(cluster: Cluster, file: str) -> None:
             TlsContext(cluster.tls)
         Identity(cluster).check()
         seen = monitoring(cluster)
-        if cluster.notices is not None:
+        if cluster.notifications is not None:
             try:
                 notices.check(seen.notices)
             except notices.BadAddresses as bad:
-                key = "urls_env" if cluster.notices.urls_env else "urls_file"
-                raise BadSetting(f"notices.{key}", str(bad)) from None
+                key = "urls_env" if cluster.notifications.urls_env else "urls_file"
+                raise BadSetting(f"notifications.{key}", str(bad)) from None
         attempt(cluster)
         clusters.with_redis(cluster, file)
     except connect_string.BadHosts as bad:

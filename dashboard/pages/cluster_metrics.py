@@ -66,41 +66,45 @@ def _status(found: _Families, cluster: str, status: dict[str, Any]) -> None:
         words = "1 for the current state of the connection to the cluster."
         found.gauge("cluster_state", words, float(status["state"] == state), cluster=cluster, state=state)
     found.gauge(
-        "session_epoch", "Connections to the ensemble since Zooscope started.", status["epoch"], cluster=cluster
+        "session_epoch", "Connections made to the ensemble since the bridge started.", status["epoch"], cluster=cluster
     )
     if status["state"] not in CURRENT:
         return
-    found.gauge("znodes", "Znodes in the tree, without hidden ones.", status.get("znodes", 0), cluster=cluster)
-    words = "Changes of the tree in the last second."
+    found.gauge("znodes", "Znodes in the tree, excluding hidden ones.", status.get("znodes", 0), cluster=cluster)
+    words = "Znode changes in the last second."
     found.gauge("changes_per_second", words, status.get("rate", 0), cluster=cluster)
     epoch, counter = _zxid(status.get("zxid", ""))
     found.gauge("zxid_epoch", "Epoch of the highest known zxid.", epoch, cluster=cluster)
     found.gauge("zxid_counter", "Counter of the highest known zxid.", counter, cluster=cluster)
-    cost = status.get("cost", {})
+    cost = status.get("overhead", {})
     words = "Watches that Zooscope has set."
     found.gauge("bridge_watches", words, cost.get("watches", 0) if cost else None, cluster=cluster)
-    words = "Requests from Zooscope to the ensemble in the last second, with pings."
+    words = "Requests from Zooscope to the ensemble in the last second, including pings."
     found.gauge("bridge_requests_per_second", words, cost.get("requests", 0) if cost else None, cluster=cluster)
     words = "Bytes that Zooscope received from the ensemble in the last second."
-    found.gauge("bridge_received_bytes_per_second", words, cost.get("received", 0) if cost else None, cluster=cluster)
-    words = "Znodes that the self-check has read again and compared with the tree."
+    found.gauge(
+        "bridge_received_bytes_per_second", words, cost.get("received_bytes", 0) if cost else None, cluster=cluster
+    )
+    words = "Znodes that the self-check has compared with ZooKeeper."
     found.counter("selfcheck_samples", words, cost.get("checked", 0) if cost else None, cluster=cluster)
-    words = "Znodes that the self-check found wrong in the tree. More than 0 is a bug."
+    words = "Mismatches found by the self-check. Any mismatch is a bug."
     found.counter("selfcheck_mismatches", words, cost.get("mismatches", 0) if cost else None, cluster=cluster)
 
 
 def _ensemble(found: _Families, cluster: str, ensemble: dict[str, Any]) -> None:
     quorum = ensemble["quorum"]
     held = None if quorum.get("unsure") else float(quorum["held"])
-    found.gauge("quorum_held", "Whether enough servers are up and one leads.", held, cluster=cluster)
-    found.gauge("quorum_size", "What votes: servers, groups of them, or votes.", quorum["size"], cluster=cluster)
-    found.gauge("quorum_needs", "How many of these a quorum needs.", quorum["needs"], cluster=cluster)
+    found.gauge("has_quorum", "Whether the ensemble has a quorum and a leader.", held, cluster=cluster)
+    found.gauge("quorum_voters", "Voting servers, groups or weighted votes.", quorum["size"], cluster=cluster)
+    found.gauge("quorum_required", "Voters required for a quorum.", quorum["needs"], cluster=cluster)
     can_lose = None if quorum.get("lower_bound") or quorum.get("unsure") else quorum["can_lose"]
-    found.gauge("quorum_can_lose", "How many more servers can fail.", can_lose, cluster=cluster)
+    found.gauge(
+        "quorum_fault_tolerance", "Further server failures that the quorum tolerates.", can_lose, cluster=cluster
+    )
     servers = ensemble["servers"]
     roles = Counter(server["role"] for server in servers.values())
     for role in get_args(Role):
-        found.gauge("servers", "Servers by their role.", roles[role], cluster=cluster, role=role)
+        found.gauge("servers", "Servers by role.", roles[role], cluster=cluster, role=role)
     for ident in sorted(servers)[:MOST_SERVERS]:
         _server(found, {"cluster": cluster, "server": ident}, servers[ident])
 
@@ -111,65 +115,66 @@ def _server(found: _Families, labels: dict[str, str], server: dict[str, Any]) ->
     up = None if role == "unknown" else float(role != "down")
     found.gauge("server_up", "Whether the server is running.", up, **labels)
     in_quorum = None if role == "unknown" else float(role in SERVING)
-    found.gauge("server_serving", "Whether the server leads or is in sync with a leader.", in_quorum, **labels)
+    found.gauge("server_serving", "Whether the server is the leader or in sync with it.", in_quorum, **labels)
     if not known:
         return
     latency = server.get("latency")
-    words = "Average latency of all requests since the server got its role."
+    words = "Average request latency since the server's last role change."
     found.gauge("server_latency_seconds", words, None if latency is None else latency / 1000, **labels)
     recent = server.get("recent")
-    words = "Average latency of recent requests, if the server reports it."
+    words = "Average request latency over the last 5 seconds."
     found.gauge("server_recent_latency_seconds", words, None if recent is None else recent / 1000, **labels)
     behind = 0 if role in ("leading", "standalone") else server.get("behind")
-    found.gauge("server_lag_transactions", "Transactions behind the ensemble's leader.", behind, **labels)
-    found.gauge("server_connections", "Connections of clients.", server.get("connections"), **labels)
-    found.gauge("server_outstanding_requests", "Requests that wait.", server.get("outstanding"), **labels)
+    found.gauge("server_lag_transactions", "Transactions behind the leader.", behind, **labels)
+    found.gauge("server_connections", "Client connections.", server.get("connections"), **labels)
+    found.gauge("server_outstanding_requests", "Outstanding requests.", server.get("outstanding"), **labels)
     epoch, counter = _zxid(server.get("zxid", ""))
     found.gauge("server_zxid_epoch", "Epoch of the server's zxid.", epoch, **labels)
     found.gauge("server_zxid_counter", "Counter of the server's zxid.", counter, **labels)
 
 
 def _sessions(found: _Families, cluster: str, sessions: dict[str, Any]) -> None:
-    words = "Known sessions. If a server does not list its connections, only those with ephemeral znodes."
+    words = "Known sessions. A lower bound if zooscope_sessions_complete is 0."
     found.gauge("sessions", words, sessions["total"], cluster=cluster)
     words = "Whether all servers list their connections."
     found.gauge("sessions_complete", words, float(sessions.get("connections", True)), cluster=cluster)
-    found.gauge("ephemerals", "Ephemeral znodes, without hidden ones.", sessions.get("ephemerals", 0), cluster=cluster)
+    found.gauge(
+        "ephemerals", "Ephemeral znodes, excluding hidden ones.", sessions.get("ephemerals", 0), cluster=cluster
+    )
 
 
 def _systems(found: _Families, cluster: str, groups: Groups) -> None:
     known = [group for group in groups.groups.values() if group.kind]
     since = {path: leaderships[0].since for path, leaderships in groups.led.items()}
     known.sort(key=lambda group: (_KINDS.index(group.kind), since.get(group.path, inf), group.path))
-    words = "Systems that have no metrics of their own, because there are too many."
-    found.gauge("systems_left_out", words, max(0, len(known) - MOST_SYSTEMS) + groups.more, cluster=cluster)
+    words = "Applications without metrics because of the cardinality limit."
+    found.gauge("applications_omitted", words, max(0, len(known) - MOST_SYSTEMS) + groups.more, cluster=cluster)
     for group in known[:MOST_SYSTEMS]:
-        labels = {"cluster": cluster, "system": group.layout, "name": group.name, "path": group.path}
+        labels = {"cluster": cluster, "application": group.layout, "name": group.name, "path": group.path}
         for state in get_args(Condition):
-            words = "1 for the state that the system is in."
-            found.gauge("system_state", words, float(group.state == state), **labels, state=state)
+            words = "1 for the application's current state."
+            found.gauge("application_state", words, float(group.state == state), **labels, state=state)
         if group.kind in ("election", "lock") or group.leads:
-            words = "1 and the leader's name; 0 without a name while nobody leads."
-            found.gauge("system_leader", words, float(bool(group.leads)), **labels, leader=group.leads)
+            words = "1 if the application has a leader, which the label identifies."
+            found.gauge("application_leader", words, float(bool(group.leads)), **labels, leader=group.leads)
 
 
 def _alerts(found: _Families, cluster: str, alerts: dict[str, Any]) -> None:
     firing = Counter(alert["rule"] for alert in alerts.get("firing", {}).values())
     for name, rule in alerts.get("rules", {}).items():
-        words = "Alerts that fire now, by rule."
+        words = "Firing alerts, by rule."
         found.gauge("alerts_firing", words, firing[name], cluster=cluster, alert=name, severity=rule["severity"])
     sender = alerts.get("sender")
-    words = "Whether this Zooscope sends the alerts, if several elect one of them."
+    words = "Whether this instance is the elected alert sender."
     sends = float(sender == "this") if sender in ("this", "another", "nobody") else None
     found.gauge("alerts_sender", words, sends, cluster=cluster)
-    outlets = (("delivery", "webhook", "the webhook"), ("notices", "notices", "Apprise"))
-    for key, name, outlet in outlets:
-        delivery = alerts.get(key, {})
+    for name, receiver in (("webhook", "the webhook"), ("notifications", "Apprise receivers")):
+        delivery = alerts.get(name, {})
         accepts = {"ok": 1.0, "failing": 0.0}.get(delivery.get("state", ""))
-        words = f"Whether {outlet} takes alerts."
+        words = f"Whether the last delivery to {receiver} succeeded."
         found.gauge(f"{name}_up", words, accepts, cluster=cluster)
-        words = f"Messages that {outlet} has not taken yet."
-        found.gauge(f"{name}_waiting", words, delivery.get("waiting", 0) if delivery else None, cluster=cluster)
+        words = f"Notifications queued for {receiver}."
+        found.gauge(f"{name}_queued", words, delivery.get("queued", 0) if delivery else None, cluster=cluster)
 
 
 def _zxid(text: str) -> tuple[int | None, int | None]:

@@ -44,7 +44,7 @@ async def ready(request: HttpRequest) -> JsonResponse:
 async def heard(request: HttpRequest) -> JsonResponse:
     """200 if the bridge of at least one cluster is heard, and otherwise 503."""
     states = await asyncio.gather(*(hub.heard(FIRST_WORD) for _, hub in clusters.hubs(request)))
-    best = next(state for state in ("up", "silent", "gone") if state in states)
+    best = next(state for state in ("up", "unresponsive", "down") if state in states)
     return JsonResponse({"web": "up", "bridge": best}, status=200 if best == "up" else 503)
 
 
@@ -58,14 +58,14 @@ class DatabaseCheck:
         self._asked: asyncio.Future[str] | None = None
 
     async def state(self) -> str:
-        """'up', 'not migrated', or 'gone' if it does not answer."""
+        """'up', 'not migrated', or 'down' if it does not answer."""
         if self._asked is None or self._asked.done():
             # In a thread of its own: that of the request is used again, and this may wait for long.
             self._asked = asyncio.ensure_future(sync_to_async(_read, thread_sensitive=False)())
         try:
             return await asyncio.wait_for(asyncio.shield(self._asked), PATIENCE)
         except TimeoutError:
-            return "gone"
+            return "down"
 
 
 def _read() -> str:
@@ -74,7 +74,7 @@ def _read() -> str:
     except database.NotMigrated:
         return "not migrated"
     except database.Unusable:
-        return "gone"
+        return "down"
     finally:
         connection.close()  # the next one who asks shall see whether a new one can be made
     return "up"

@@ -31,18 +31,18 @@ OUTCOMES = frozenset({"ok", *PROBLEM_STATUS})
 
 def families(hubs: Hubs) -> Iterator[Metric]:
     """What this web process tells of itself, and of its connection to the bridge of each cluster."""
-    pages = GaugeMetricFamily("zooscope_pages", "Pages that are open on this web process.", labels=["cluster"])
-    up = GaugeMetricFamily("zooscope_bridge_up", "Whether this web process hears the bridge.", labels=["cluster"])
-    words = "Whether a bridge answers at this address, if there are several."
+    pages = GaugeMetricFamily("zooscope_websocket_connections", "Open WebSocket connections.", labels=["cluster"])
+    up = GaugeMetricFamily("zooscope_bridge_up", "Whether the bridge is reachable.", labels=["cluster"])
+    words = "Whether the bridge at this address is reachable."
     addresses = GaugeMetricFamily("zooscope_bridge_address_up", words, labels=["cluster", "address"])
-    frames = CounterMetricFamily("zooscope_page_frames", "Frames that were sent to pages.", labels=["cluster"])
-    sent = CounterMetricFamily("zooscope_page_bytes", "Bytes of frames that were sent to pages.", labels=["cluster"])
-    words = "How often a page was too slow, so that frames were skipped."
-    behind = CounterMetricFamily("zooscope_pages_behind", words, labels=["cluster"])
-    words = "Pages that were closed because they stopped reading."
-    closed = CounterMetricFamily("zooscope_pages_closed_slow", words, labels=["cluster"])
-    words = "Actions that were sent to the bridge, by result."
-    calls = CounterMetricFamily("zooscope_calls", words, labels=["cluster", "method", "outcome"])
+    frames = CounterMetricFamily("zooscope_websocket_sent_frames", "WebSocket frames sent.", labels=["cluster"])
+    sent = CounterMetricFamily("zooscope_websocket_sent_bytes", "WebSocket payload bytes sent.", labels=["cluster"])
+    words = "Times that deltas were skipped because a client was too slow."
+    behind = CounterMetricFamily("zooscope_websocket_backpressure_events", words, labels=["cluster"])
+    words = "Connections closed because the client stopped acknowledging frames."
+    closed = CounterMetricFamily("zooscope_websocket_slow_disconnects", words, labels=["cluster"])
+    words = "Calls to the bridge, by method and outcome."
+    calls = CounterMetricFamily("zooscope_bridge_calls", words, labels=["cluster", "method", "outcome"])
     for cluster, hub in hubs:
         counters: HubCounters = getattr(hub, "counters", None) or HubCounters()
         label = [cluster.name]
@@ -58,8 +58,8 @@ def families(hubs: Hubs) -> Iterator[Metric]:
         for (method, outcome), count in _known(counters).items():
             calls.add_metric([*label, method, outcome], count)
     yield from (pages, up, addresses, frames, sent, behind, closed, calls)
-    words = "Rows that this process wrote in the audit log."
-    rows = CounterMetricFamily("zooscope_audit_rows", words, labels=["method"])
+    words = "Audit log entries written by this process."
+    rows = CounterMetricFamily("zooscope_audit_entries", words, labels=["action"])
     for method, count in sorted(audit_log.written.items()):
         rows.add_metric([method], count)
     yield rows

@@ -1,39 +1,39 @@
-# Alerts for Prometheus, from Zooscope's metrics. Several web processes can be scraped: each cluster is told of once.
+# Prometheus alerting rules for Zooscope's metrics. They aggregate by cluster, so you can scrape several web processes.
 groups:
   - name: zooscope
     rules:
-      - alert: ZooscopeBridgeGone
+      - alert: ZooscopeBridgeDown
         expr: max by (cluster) (zooscope_bridge_up) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Nobody watches {{ $labels.cluster }}: Zooscope's bridge is gone, and its own alerts with it."
-      - alert: ZooscopeSecondBridgeGone
+          summary: "The Zooscope bridge for {{ $labels.cluster }} is down, so Zooscope's own alerts are not evaluated."
+      - alert: ZooscopeRedundantBridgeDown
         expr: max by (cluster, address) (zooscope_bridge_address_up) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "No bridge for {{ $labels.cluster }} answers at {{ $labels.address }}, so there is one less to take over."
-      - alert: ZooscopeNotCurrent
+          summary: "The bridge for {{ $labels.cluster }} at {{ $labels.address }} is down, which reduces redundancy."
+      - alert: ZooscopeDataStale
         expr: max by (cluster) (zooscope_cluster_state{state="live"}) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Zooscope's view of {{ $labels.cluster }} has not been live for 5 minutes."
-      - alert: ZooscopeAlertsNotSent
-        expr: max by (cluster) (zooscope_webhook_up) == 0 or max by (cluster) (zooscope_notices_up) == 0
+      - alert: ZooscopeAlertDeliveryFailing
+        expr: max by (cluster) (zooscope_webhook_up) == 0 or max by (cluster) (zooscope_notifications_up) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Zooscope cannot send its own alerts about {{ $labels.cluster }}."
+          summary: "Zooscope cannot deliver its alerts for {{ $labels.cluster }}."
       - alert: ZooKeeperNoQuorum
-        expr: max by (cluster) (zooscope_quorum_held) == 0
+        expr: max by (cluster) (zooscope_has_quorum) == 0
         for: 15s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.cluster }} has no quorum, so nothing can be changed."
-      - alert: ZooKeeperNoServerToLose
-        expr: min by (cluster) (zooscope_quorum_can_lose) == 0 and max by (cluster) (zooscope_quorum_size) > 2
+          summary: "{{ $labels.cluster }} has no quorum, so writes fail."
+      - alert: ZooKeeperNoFaultTolerance
+        expr: min by (cluster) (zooscope_quorum_fault_tolerance) == 0 and max by (cluster) (zooscope_quorum_voters) > 2
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -43,16 +43,16 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "Server {{ $labels.server }} of {{ $labels.cluster }} does not answer."
-      - alert: ZooKeeperSlow
+          summary: "Server {{ $labels.server }} of {{ $labels.cluster }} is down."
+      - alert: ZooKeeperHighLatency
         expr: max by (cluster, server) (zooscope_server_recent_latency_seconds) > 0.1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Server {{ $labels.server }} of {{ $labels.cluster }} needs {{ $value | humanizeDuration }} for a request."
-      - alert: ZooKeeperSystemBroken
-        expr: max by (cluster, system, name) (zooscope_system_state{state="broken"}) == 1
+          summary: "Server {{ $labels.server }} of {{ $labels.cluster }} has an average latency of {{ $value | humanizeDuration }}."
+      - alert: ZooKeeperApplicationUnhealthy
+        expr: max by (cluster, application, name) (zooscope_application_state{state="broken"}) == 1
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.system }} {{ $labels.name }} on {{ $labels.cluster }} is broken."
+          summary: "{{ $labels.application }} {{ $labels.name }} on {{ $labels.cluster }} is broken."

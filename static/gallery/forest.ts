@@ -119,7 +119,7 @@ export class Forest {
 
   private refuse(topic: string): void {
     const text = "The regular expression is not valid: missing ): (.";
-    this.store.take({ type: "trouble", topic, problem: { code: "bad-query", message: text, hint: "Use RE2 syntax." } });
+    this.store.take({ type: "error", topic, problem: { code: "bad-query", message: text, hint: "Use RE2 syntax." } });
   }
 
   /** What is found once a part of the tree was looked at. */

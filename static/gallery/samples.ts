@@ -85,7 +85,7 @@ function status(more: Some<Status> = {}): Status {
   return {
     state: "live", since: NOW - 300_000, cluster: "demo", epoch: 1, lab: true, zxid: "0x500001a2f", server: "127.0.0.1:2181",
     session: "0x10003a7c5e0001", timeout: 6000, znodes: 31, rate: 14, rates: Array.from({ length: 60 }, (_, i) => [0, 2, 1, 0, 4, 9, 3, 1][(i * 5) % 8]!),
-    cost: { watches: 1, requests: 4.2, received: 21_000, checked: 1_240 }, ...more,
+    overhead: { watches: 1, requests: 4.2, received_bytes: 21_000, checked: 1_240 }, ...more,
   };
 }
 
@@ -443,7 +443,7 @@ export const SAMPLES: Record<string, () => Parts> = {
   "catching-up": () => ({ ...failover(), liveness: { word: "CATCHING UP", since: NOW - 2_400, why: "So much changed at once that the whole tree is read again: 92,007 znodes so far.", held: false } }),
   readonly: () => ({ ...failover(), liveness: { word: "READ-ONLY", since: NOW - 9_000, why: "Server 3 has lost its quorum and serves reads only.", held: false } }),
   held: () => ({ ...failover(), paused: { since: NOW, changes: 12 } }),
-  "bridge-unavailable": () => ({ ...failover(), liveness: { word: "BRIDGE GONE", since: NOW - 8_000, why: "The bridge process has ended; it is started again.", held: true } }),
+  "bridge-unavailable": () => ({ ...failover(), liveness: { word: "BRIDGE DOWN", since: NOW - 8_000, why: "The bridge process has ended; it is started again.", held: true } }),
   connecting: () => ({ stage: null, ensemble: null, timeline: null, status: null, liveness: { word: "CONNECTING", since: NOW - 2_000, why: "", held: true } }),
   servers1: () => ({ ...many(5), ensemble: ensemble([server(1, { role: "standalone" })]) }),
   servers5: () => servers(5),

@@ -1,5 +1,5 @@
-// Plots and alerts of fixed values: long histories, gaps, spikes, up to seven servers.
-import type { Alerts, Plots } from "../src/protocol";
+// Charts and alerts of fixed values: long histories, gaps, spikes, up to seven servers.
+import type { Alerts, Charts } from "../src/protocol";
 import type { Store } from "../src/lib/store";
 import { NOW } from "./samples";
 
@@ -22,13 +22,13 @@ function cell(mean: number, wild: number, whole: boolean): string {
   return told(least) === told(most) ? told(mean) : `${told(least)}/${figure(mean)}/${told(most)}`;
 }
 
-function plots(span: keyof typeof STEPS, servers: number, sample: PlotSample): Plots {
+function plots(span: keyof typeof STEPS, servers: number, sample: PlotSample): Charts {
   const step = STEPS[span];
   const size = LENGTHS[span] / step;
   const last = Math.floor(NOW / step) - 1;
   const ids = Array.from({ length: servers }, (_, at) => String(at + 1));
   const kinds = ["latency", "lag", "connections", "outstanding"] as const;
-  const lines: NonNullable<Plots["lines"]> = [{ kind: "rate" }, ...kinds.flatMap((kind) => ids.map((server) => ({ kind: kind === "latency" && sample === "untold" ? ("average" as const) : kind, server })))];
+  const lines: NonNullable<Charts["lines"]> = [{ kind: "rate" }, ...kinds.flatMap((kind) => ids.map((server) => ({ kind: kind === "latency" && sample === "untold" ? ("average" as const) : kind, server })))];
   const rows: Record<string, string> = {};
   const wild = span === "10m" ? 0 : 0.25;
   for (let at = 0; at < size; at += 1) {
@@ -50,39 +50,39 @@ function plots(span: keyof typeof STEPS, servers: number, sample: PlotSample): P
     }
     rows[String(last - size + 1 + at)] = cells.join(" ");
   }
-  const more = sample === "problem" ? { kept: true, problem: { code: "not-kept", message: "Plots cannot be kept on disk: no space left on device. They are kept in memory.", hint: "Check the folder in the setting 'history', and its disk." } } : sample === "full" ? { kept: true } : {};
+  const more = sample === "problem" ? { persistent: true, problem: { code: "not-persisted", message: "Cannot save chart data: no space left on device. Keeping it in memory.", hint: "Check the permissions and free space of history_dir." } } : sample === "full" ? { persistent: true } : {};
   return { span, step, length: LENGTHS[span], lines: sample === "empty" ? [] : lines, rows, ...more };
 }
 
 const RULES: NonNullable<Alerts["rules"]> = {
-  "no-quorum": { kind: "no-quorum", severity: "critical", words: "there is no quorum, for 3 s" },
-  "server-down": { kind: "server-down", severity: "warning", words: "a server is down, for 5 s" },
-  lag: { kind: "lag", severity: "warning", words: "a server is more than 1,000 transactions behind the leader, for 30 s" },
-  "few workers": { kind: "members", severity: "info", words: "/service_registry has fewer than 3 members, for 10 s" },
-  stale: { kind: "stale", severity: "warning", words: "Zooscope has no connection to the ensemble, for 15 s" },
+  "no-quorum": { kind: "no-quorum", severity: "critical", description: "there is no quorum, for 3 s" },
+  "server-down": { kind: "server-down", severity: "warning", description: "a server is down, for 5 s" },
+  lag: { kind: "lag", severity: "warning", description: "a server is more than 1,000 transactions behind the leader, for 30 s" },
+  "few workers": { kind: "members", severity: "info", description: "/service_registry has fewer than 3 members, for 10 s" },
+  stale: { kind: "stale", severity: "warning", description: "Zooscope has no connection to the ensemble, for 15 s" },
 };
 
-const past = (at: number, ms: number, words: string, severity: "warning" | "critical" = "warning") => ({ rule: "server-down", severity, since: NOW - at - 5000, fired: NOW - at, ended: NOW - at + ms, words });
+const past = (at: number, ms: number, words: string, severity: "warning" | "critical" = "warning") => ({ rule: "server-down", severity, since: NOW - at - 5000, fired_at: NOW - at, ended_at: NOW - at + ms, message: words });
 
 export const ALERTS: Record<string, Alerts> = {
   quiet: { rules: RULES },
   firing: {
     rules: { ...RULES, "no-quorum": { ...RULES["no-quorum"]!, state: "firing" }, "server-down": { ...RULES["server-down"]!, state: "firing" }, "few workers": { ...RULES["few workers"]!, state: "unknown" }, lag: { ...RULES["lag"]!, state: "pending" } },
     firing: {
-      "no-quorum:": { rule: "no-quorum", severity: "critical", since: NOW - 48_000, fired: NOW - 45_000, words: "The ensemble has no quorum: it needs 2 of 3, has 1." },
-      "server-down:1": { rule: "server-down", severity: "warning", since: NOW - 50_000, fired: NOW - 45_000, subject: "1", words: "Server 1 is down: connection refused." },
-      "server-down:3": { rule: "server-down", severity: "warning", since: NOW - 49_000, fired: NOW - 44_000, subject: "3", words: "Server 3 is down: its process was killed.", unknown: true },
-      "few workers:/service_registry": { rule: "few workers", severity: "info", since: NOW - 600_000, fired: NOW - 590_000, subject: "/service_registry", value: 2, words: "/service_registry has 2 members, fewer than 3." },
+      "no-quorum:": { rule: "no-quorum", severity: "critical", since: NOW - 48_000, fired_at: NOW - 45_000, message: "The ensemble has no quorum: it needs 2 of 3, has 1." },
+      "server-down:1": { rule: "server-down", severity: "warning", since: NOW - 50_000, fired_at: NOW - 45_000, subject: "1", message: "Server 1 is down: connection refused." },
+      "server-down:3": { rule: "server-down", severity: "warning", since: NOW - 49_000, fired_at: NOW - 44_000, subject: "3", message: "Server 3 is down: its process was killed.", unknown: true },
+      "few workers:/service_registry": { rule: "few workers", severity: "info", since: NOW - 600_000, fired_at: NOW - 590_000, subject: "/service_registry", value: 2, message: "/service_registry has 2 members, fewer than 3." },
     },
-    past: { "1": past(7_200_000, 12_000, "Server 2 is down: connection refused."), "2": past(3_000_000, 4_000, "Server 1 is 1,203 transactions behind the leader, more than 1,000."), "3": past(300_000, 61_000, "The ensemble has no quorum: it needs 2 of 3, has 1.", "critical") },
-    delivery: { state: "failing", waiting: 3, since: NOW - 40_000, words: "connection refused" },
+    resolved: { "1": past(7_200_000, 12_000, "Server 2 is down: connection refused."), "2": past(3_000_000, 4_000, "Server 1 is 1,203 transactions behind the leader, more than 1,000."), "3": past(300_000, 61_000, "The ensemble has no quorum: it needs 2 of 3, has 1.", "critical") },
+    webhook: { state: "failing", queued: 3, since: NOW - 40_000, reason: "connection refused" },
   },
 };
 
 /** Put them into a store that nobody else feeds. */
 export function feed(store: Store, servers: number, sample: PlotSample, alerts: Alerts): void {
   for (const span of Object.keys(STEPS) as (keyof typeof STEPS)[]) {
-    const topic = `plots?span=${span}`;
+    const topic = `charts?span=${span}`;
     store.subscribe(topic, () => {});
     store.take({ type: "snapshot", topic, epoch: 1, seq: 1, data: { ...plots(span, servers, sample) } });
   }

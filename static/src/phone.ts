@@ -1,6 +1,6 @@
 // The page of a student's phone, which takes part in a class.
 import { render } from "lit-html";
-import type { Beat, Classroom } from "./protocol";
+import type { Heartbeat, Classroom } from "./protocol";
 import { at, socketAddress } from "./lib/addresses";
 import { Actions } from "./lib/api";
 import { keepCsrfToken } from "./lib/csrf";
@@ -26,7 +26,7 @@ if (root) {
     requestAnimationFrame(draw);
   };
   const clock = new ServerClock();
-  let bridge: Beat["bridge"];
+  let bridge: Heartbeat["bridge"];
   const actions = new Actions(redraw);
   const phone = new TakingPart({
     post: (path, body) => actions.request("POST", path, body),
@@ -40,8 +40,8 @@ if (root) {
     closed: () => store.closed(),
     changed: redraw,
     frame: (frame) => {
-      if (frame.type === "beat") bridge = frame.bridge;
-      if (frame.type === "hello" || frame.type === "beat") clock.heard(frame.at, Date.now());
+      if (frame.type === "heartbeat") bridge = frame.bridge;
+      if (frame.type === "hello" || frame.type === "heartbeat") clock.heard(frame.at, Date.now());
       else store.take(frame);
     },
   });

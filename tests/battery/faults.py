@@ -137,7 +137,7 @@ class Field:
         """Pause the bridge with SIGSTOP."""
         self.stack.process("bridge").send_signal(signal.SIGSTOP)
         try:
-            await self._within("A: a stopped bridge is noticed", lambda: self.page.bridge == "silent", 5)
+            await self._within("A: a stopped bridge is noticed", lambda: self.page.bridge == "unresponsive", 5)
             await asyncio.sleep(dice.uniform(0, 1))
         finally:
             self.stack.process("bridge").send_signal(signal.SIGCONT)
@@ -169,7 +169,7 @@ class Field:
         process = self.stack.process("bridge")
         process.kill()
         await asyncio.to_thread(process.wait)
-        await self._within("A: a dead bridge is noticed", lambda: self.page.bridge == "gone", 5)
+        await self._within("A: a dead bridge is noticed", lambda: self.page.bridge == "down", 5)
         self.stack.launch_bridge()
 
     async def _start(self, *servers: str) -> None:

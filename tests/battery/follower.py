@@ -120,7 +120,7 @@ class Follower:
             self._taken += 1
             self._heard = time.monotonic()
             frame = msgspec.json.decode(text)
-            if frame["type"] == "beat" or self._taken - self._acked >= 8:
+            if frame["type"] == "heartbeat" or self._taken - self._acked >= 8:
                 self._acked = self._taken
                 await self._say({"op": "ack", "n": self._taken})
             self._take(frame)
@@ -136,9 +136,9 @@ class Follower:
                 self._floors.clear()
                 if self._logbook is not None:
                     self._logbook.begin(frame["run"])
-        elif kind == "beat":
+        elif kind == "heartbeat":
             self.bridge = frame.get("bridge", "up")
-        elif kind == "trouble":
+        elif kind == "error":
             self.wrong.append(f"C: trouble with topic {topic!r}: {frame['problem']}")
         elif topic in self.topics:
             self._show(topic, frame)

@@ -178,7 +178,7 @@ async def refused(stack: Stack, *topics: str) -> int:
         try:
             person = await asyncio.to_thread(Person, stack.links["viewer"])
             async with Page(person, *wanted) as page:  # type: ignore[arg-type]
-                await waited(lambda: page.values.keys() >= set(wanted) or bool(page.of("trouble")))
+                await waited(lambda: page.values.keys() >= set(wanted) or bool(page.of("error")))
                 return page.values.keys() >= set(wanted)
         except (OSError, ConnectionClosed):
             return False

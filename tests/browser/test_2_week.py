@@ -202,15 +202,15 @@ def test_two_people_edit_one_znode_and_both_changes_stay(operator: Page, top: Ka
 def test_a_rule_of_alerts_is_added_and_checked(admin: Page) -> None:
     admin.open("/alerts")
     hands = Hands(admin)
-    hands.click(admin.button("Change the rules…"))
-    hands.click(admin.button("Add a rule"))
+    hands.click(admin.button("Edit rules…"))
+    hands.click(admin.button("Add rule"))
     hands.write("spare")
-    hands.click(admin.button("Check it now"))
-    expect(admin.find(".dialog")).to_contain_text("Nothing is wrong now.")
-    hands.click(admin.button("Add the rule"))
-    expect(admin.find(".dialog .rules")).to_contain_text("one more failure would end the quorum, for 10 s")
+    hands.click(admin.button("Evaluate now"))
+    expect(admin.find(".dialog")).to_contain_text("The condition is not met.")
+    hands.click(admin.button("Save rule"))
+    expect(admin.find(".dialog .rules")).to_contain_text("One more failure would break the quorum, for 10 s")
     assert hands.steps == 5
-    admin.button("Use the rules of the configuration again").click()
+    admin.button("Reset to configured rules").click()
     expect(admin.find(".dialog .rules")).not_to_contain_text("spare")
     assert faults(admin) == []
 

@@ -32,7 +32,7 @@ def test_plots_are_drawn_and_read_by_mouse_keys_and_in_a_table(operator: Page) -
         expect(plots.locator(f".plot[data-kind={kind}] canvas")).to_have_count(1, timeout=20_000 * SCALE)
     latency = plots.locator(".plot[data-kind=latency]")
     # A server that nobody has asked anything has no latency.
-    told = re.compile(r"Latency, ms, of the last 5 s: server \d [\d.]+ now")
+    told = re.compile(r"Latency, ms, 5 s average: server \d [\d.]+ now")
     expect(latency.locator(".plot-canvas")).to_have_attribute("aria-label", told)
     operator.expected.add("willReadFrequently")
     operator.sees("a line is drawn", lambda: len(latency.locator("canvas").evaluate(INKED)) > 2)

@@ -211,7 +211,7 @@ class Page:
 
     def bridge(self) -> str:
         """The state of the bridge in the last beat."""
-        beats = self.of("beat")
+        beats = self.of("heartbeat")
         return str(beats[-1].get("bridge", "up")) if beats else ""
 
     async def _read(self) -> None:
@@ -222,7 +222,7 @@ class Page:
                 frame = msgspec.json.decode(text)
                 self.frames.append(frame)
                 self._take(frame)
-                if len(self.frames) % 8 == 0 or frame["type"] == "beat":
+                if len(self.frames) % 8 == 0 or frame["type"] == "heartbeat":
                     await self.say({"op": "ack", "n": len(self.frames)})
         except ConnectionClosed:
             pass

@@ -41,7 +41,7 @@ async def test_pages_are_live_wherever_they_may_be_opened(tmp_path: Path) -> Non
                 (own, f"http://{own}", "hello"),
                 (own, NAMED, "hello"),
                 (far, f"http://{far}", "hello"),
-                (own, f"http://{far}", "trouble"),
+                (own, f"http://{far}", "error"),
             ):
                 assert await first_frame(place, origin, cookie) == first, (place, origin)
     finally:

@@ -20,7 +20,7 @@ from tests.integration.stack import Page, Stack
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]
 
-PLOTS = "plots?span=10m"
+PLOTS = "charts?span=10m"
 
 BOUND = 12.0
 """Seconds until the loss of a quorum is posted: servers that answer no more are seen within 2 s, no leader within the
@@ -64,7 +64,11 @@ async def test_a_quorum_is_lost_and_comes_back_and_so_does_the_bridge(
         await page.until("nothing is wrong", lambda: "firing" not in page.values.get("alerts", {"firing": 1}))
         await page.until("the lag is known", lambda: "state" not in page.values["alerts"]["rules"]["lag"])
         seen = await asyncio.to_thread(scrape, watching, token)
-        assert (seen["zooscope_bridge_up"], seen["zooscope_quorum_held"], seen["zooscope_quorum_can_lose"]) == (1, 1, 1)
+        assert (seen["zooscope_bridge_up"], seen["zooscope_has_quorum"], seen["zooscope_quorum_fault_tolerance"]) == (
+            1,
+            1,
+            1,
+        )
         assert "zooscope_sessions" in seen and seen["zooscope_selfcheck_mismatches_total"] == 0
 
         leader = broken.leader()
@@ -77,9 +81,9 @@ async def test_a_quorum_is_lost_and_comes_back_and_so_does_the_bridge(
         assert posted - killed < BOUND * SCALE
         (body,) = receiver.of("no-quorum", "firing")
         assert body["severity"] == "critical" and body["cluster"] == "tested" and body["value"] is None
-        assert body["words"].startswith("The ensemble has no") and abs(body["since"] - time.time() * 1000) < 60_000
+        assert body["message"].startswith("The ensemble has no") and abs(body["since"] - time.time() * 1000) < 60_000
         await page.until("the page says so", lambda: "no-quorum:" in page.values["alerts"].get("firing", {}))
-        assert (await asyncio.to_thread(scrape, watching, token))["zooscope_quorum_held"] == 0
+        assert (await asyncio.to_thread(scrape, watching, token))["zooscope_has_quorum"] == 0
         await page.until("both servers are told of", lambda: len(receiver.of("server-down", "firing")) == 2)
 
         # The bridge is killed meanwhile: what fired goes on in the next one, and its end is told.
@@ -88,7 +92,7 @@ async def test_a_quorum_is_lost_and_comes_back_and_so_does_the_bridge(
         bridge.kill()
         bridge.wait()
         gone = int(time.time())
-        await page.until("the bridge is gone", lambda: page.bridge() == "gone")
+        await page.until("the bridge is gone", lambda: page.bridge() == "down")
         begun = time.monotonic()
         assert (await asyncio.to_thread(scrape, watching, token))["zooscope_bridge_up"] == 0
         assert time.monotonic() - begun < 3 * SCALE
@@ -98,7 +102,7 @@ async def test_a_quorum_is_lost_and_comes_back_and_so_does_the_bridge(
         watching.launch_bridge()
         await page.until("it is over", lambda: receiver.of("no-quorum", "resolved"), 60)
         await page.until("they are up", lambda: len(receiver.of("server-down", "resolved")) >= 2, 60)
-        await page.until("the page has it as past", lambda: len(page.values["alerts"].get("past", {})) >= 3)
+        await page.until("the page has it as past", lambda: len(page.values["alerts"].get("resolved", {})) >= 3)
         # What was posted just before the kill may have come again, by the same id; nothing is told anew.
         told = Counter({body["id"]: (body["alert"], body["state"]) for _, body in receiver.taken}.values())
         assert (told["no-quorum", "firing"], told["no-quorum", "resolved"]) == (1, 1)
@@ -110,6 +114,6 @@ async def test_a_quorum_is_lost_and_comes_back_and_so_does_the_bridge(
         await page.until("plots go on", lambda: numbers()[-1] > gone)
         kept = [number for number in numbers() if number <= gone]
         # What was measured in the last second before the end had not been written.
-        assert len(kept) >= len(before) - 4 and page.values[PLOTS]["kept"]
+        assert len(kept) >= len(before) - 4 and page.values[PLOTS]["persistent"]
         assert min(number for number in numbers() if number > gone) - kept[-1] > 2, "the gap is a gap"
     wait_for("the metrics are back", lambda: scrape(watching, token)["zooscope_bridge_up"] == 1)

@@ -122,13 +122,13 @@ async def test_limits_presence_and_signing_out_hold_over_all_web_processes(stack
     wait_for("one more web process listens", lambda: not is_free("127.0.0.1", port))
     async with Page(ann) as one, Page(elsewhere) as other:
         pages = (one, other)
-        await one.until("both know their bridge", lambda: all(page.of("beat") for page in pages))
+        await one.until("both know their bridge", lambda: all(page.of("heartbeat") for page in pages))
         began = time.monotonic()
         for page in pages:
             for number in range(SEARCHES):
                 await page.say({"op": "subscribe", "topic": f"search?q={number}"})
-        await one.until("each sees two pages", lambda: {page.of("beat")[-1]["viewers"] for page in pages} == {2})
-        await one.until("each keeps half", lambda: [len(page.of("trouble")) for page in pages] == [SEARCHES // 2] * 2)
+        await one.until("each sees two pages", lambda: {page.of("heartbeat")[-1]["viewers"] for page in pages} == {2})
+        await one.until("each keeps half", lambda: [len(page.of("error")) for page in pages] == [SEARCHES // 2] * 2)
         assert time.monotonic() - began < 2 * SCALE
         assert one.of("hello")[-1]["run"] == other.of("hello")[-1]["run"]
         began = time.monotonic()
@@ -168,4 +168,4 @@ async def changes_over(stack: TwoBridges, page: Page, name: str) -> None:
     killed = time.monotonic()
     await page.until("the values of another one come", lambda: len(page.of("snapshot")) > snapshots)
     assert time.monotonic() - killed < 2 * SCALE
-    assert page.of("hello")[-1]["run"] != run and {beat.get("bridge", "up") for beat in page.of("beat")} == {"up"}
+    assert page.of("hello")[-1]["run"] != run and {beat.get("bridge", "up") for beat in page.of("heartbeat")} == {"up"}

@@ -240,7 +240,7 @@ async def test_restricted_markers_appear_nowhere(deployment: Deployment) -> None
         status, response = deployment.user.post("/api/jobs/diff", {"left": area.root, "right": "/public"})
         assert status == 202, response
         deployment.job_ids.append(response["job"]["id"])
-    rule = {"kind": "members", "path": HIDDEN_LATER.child, "fewer": 5, "for": 0}
+    rule = {"kind": "members", "path": HIDDEN_LATER.child, "below": 5, "for": 0}
     status, response = deployment.user.send("PUT", "/api/alerts", {"rules": {"too few": rule}})
     assert status == 200, response
     deployment.wait_until_recorded()

@@ -59,7 +59,7 @@ RULE = """
 [clusters.{name}.alerts.few]
 kind = "members"
 path = "/nobody"
-fewer = 1
+below = 1
 for = 0
 """
 

@@ -32,7 +32,7 @@ TOPICS = [
     "timeline",
     "changes",
     "alerts",
-    "plots",
+    "charts",
     *(spell("children", path=path) for path in ("/", "/app", "/keys")),
     *(spell("znode", path=path) for path in ("/", "/app", "/keys", "/keys/one", "/keys/long")),
     spell("changes", prefix="/app"),

@@ -91,8 +91,8 @@ async def test_what_serve_keeps_outlives_it_and_is_bounded(
     again = start("--config", str(config))
     await asyncio.to_thread(again.wait_until_ready)
     visitor = await asyncio.to_thread(Visitor, again)
-    told = await visitor.watch("here", lambda frame: frame.get("data", {}).get("rows"), topic="plots?span=10m")
-    assert told["data"]["kept"] and "problem" not in told["data"]
+    told = await visitor.watch("here", lambda frame: frame.get("data", {}).get("rows"), topic="charts?span=10m")
+    assert told["data"]["persistent"] and "problem" not in told["data"]
     assert {str(number) for number in before} <= told["data"]["rows"].keys()
     assert not {str(number) for number in range(old, old + FULL)} & told["data"]["rows"].keys(), "too old to be shown"
     told = await visitor.watch("away", lambda frame: frame.get("data", {}).get("firing"), topic="alerts")

@@ -37,9 +37,9 @@ def ready(stack: Stack) -> tuple[int, dict[str, object]]:
 
 def test_it_is_ready_without_a_bridge_but_not_without_its_database(stack: Stack) -> None:
     database, away = stack.folder / "web/zooscope.sqlite3", stack.folder / "away"
-    assert ready(stack) == (200, {"web": "up", "database": "up", "bridges": {"tested": "gone"}})
+    assert ready(stack) == (200, {"web": "up", "database": "up", "bridges": {"tested": "down"}})
     database.rename(away)
-    assert ready(stack) == (503, {"web": "up", "database": "gone", "bridges": {"tested": "gone"}})
+    assert ready(stack) == (503, {"web": "up", "database": "down", "bridges": {"tested": "down"}})
     away.rename(database)
     assert ready(stack)[0] == 200
 

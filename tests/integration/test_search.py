@@ -69,14 +69,14 @@ async def test_a_bad_query_ends_its_topic_and_says_why(stack: Stack) -> None:
     async with Page(stack, "status") as page:
         await page.until("live", lambda: page.values.get("status", {}).get("state") == "live", 40)
         topic = await search(page, q="(a", mode="regex")
-        await page.until("refused", lambda: page.of("trouble"))
-        (trouble,) = page.of("trouble")
+        await page.until("refused", lambda: page.of("error"))
+        (trouble,) = page.of("error")
         assert trouble["topic"] == topic and trouble["problem"]["code"] == "bad-query"
         assert "missing ): (a" in trouble["problem"]["message"]
         for n in range(MAX_USER_SEARCHES + 1):
             await search(page, q=f"a{n}")
-        await page.until("one too many is refused", lambda: len(page.of("trouble")) == 2)
-        assert page.of("trouble")[1]["problem"]["code"] == "too-many"
+        await page.until("one too many is refused", lambda: len(page.of("error")) == 2)
+        assert page.of("error")[1]["problem"]["code"] == "too-many"
 
 
 def fill(client: Any) -> None:

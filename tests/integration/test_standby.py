@@ -30,7 +30,7 @@ webhook.url = "{url}"
 [clusters.tested.alerts]
 no-quorum = {{kind = "no-quorum", for = 1, clear_for = 1}}
 server-down = {{kind = "server-down", for = 2, clear_for = 2}}
-workers = {{kind = "members", path = "{workers}", fewer = 1, for = 0, clear_for = 0}}
+workers = {{kind = "members", path = "{workers}", below = 1, for = 0, clear_for = 0}}
 """
 """An alert may be over before another bridge can be elected."""
 

@@ -127,7 +127,7 @@ async def test_a_stand_alone_server_is_said_neither_to_elect_nor_to_lead(tmp_pat
             await watching.tells(r".* Nothing can be read or written \(2\)\.")
             status = watching.cluster_state.value(parse("status"), clock())
             assert isinstance(status, Status) and status.problem is not None
-            assert status.problem.message == "The only server does not serve."
+            assert status.problem.message == "The only server is not serving requests."
             alone.launch("1")
             await watching.tells(r".* resumed serving.*")
             timeline = watching.cluster_state.value(parse("timeline"), clock())

@@ -85,7 +85,7 @@ async def test_a_killed_bridge_is_told_and_snapshots_come_again(stack: Stack, en
         run = page.of("hello")[-1]["run"]
         await page.until("the tree", lambda: CHILDREN in page.values)
         stack.process("bridge").kill()
-        await page.until("told", lambda: page.bridge() == "gone", 2)
+        await page.until("told", lambda: page.bridge() == "down", 2)
         with ensemble.client() as client:
             await asyncio.to_thread(client.create, "/meanwhile", b"")
         before = len(page.of("snapshot"))
@@ -101,7 +101,7 @@ async def test_a_stopped_bridge_is_silent_within_five_seconds(stack: Stack) -> N
         await live(page)
         stack.process("bridge").send_signal(signal.SIGSTOP)
         began = time.monotonic()
-        await page.until("told", lambda: page.bridge() == "silent", 5)
+        await page.until("told", lambda: page.bridge() == "unresponsive", 5)
         claims.hold("SIGSTOP of the bridge, until pages are told", time.monotonic() - began, 5.0)
         stack.process("bridge").send_signal(signal.SIGCONT)
         await page.until("up again", lambda: page.bridge() == "up", 5)
@@ -133,7 +133,7 @@ async def test_pages_that_come_before_the_bridge(stack: Stack) -> None:
     stack.launch_web()
     await asyncio.to_thread(wait_for, "the web process answers", stack.answers)
     async with Page(stack, "status") as page:
-        await page.until("told", lambda: page.bridge() == "gone", 5)
+        await page.until("told", lambda: page.bridge() == "down", 5)
         stack.launch_bridge()
         await live(page)
 

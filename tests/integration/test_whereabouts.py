@@ -51,7 +51,7 @@ def words(page: Page) -> str:
 async def test_servers_are_found_and_nothing_false_is_said_of_them(static: Static) -> None:
     # In another order than that of their numbers.
     stack = Stack(",".join(reversed(static.hosts.split(","))))
-    topics = ("status", "ensemble", "servers", "story", "alerts", "plots?span=10m")
+    topics = ("status", "ensemble", "servers", "story", "alerts", "charts?span=10m")
     with stack:
         async with Page(stack, *topics) as page:
 
@@ -64,7 +64,7 @@ async def test_servers_are_found_and_nothing_false_is_said_of_them(static: Stati
             assert page.values["status"]["state"] == "live"
 
             def plotted() -> set[str]:
-                return {line.get("server", "") for line in page.values.get("plots?span=10m", {}).get("lines", [])}
+                return {line.get("server", "") for line in page.values.get("charts?span=10m", {}).get("lines", [])}
 
             await page.until("they are plotted", lambda: plotted() == {"", "1", "2", "3"}, 20)
             for claim in (": no quorum", "has no quorum", "lost its quorum", "elected another leader", ":2181"):
@@ -73,11 +73,13 @@ async def test_servers_are_found_and_nothing_false_is_said_of_them(static: Stati
             assert not page.values["alerts"].get("firing")
 
             def alarmed() -> bool:
-                return any("has no leader" in one["words"] for one in page.values["alerts"].get("firing", {}).values())
+                return any(
+                    "has no leader" in one["message"] for one in page.values["alerts"].get("firing", {}).values()
+                )
 
             leader = static.leader()
             static.signal(leader, signal.SIGSTOP)
-            none = "Enough servers are up, but none leads, so nothing can be written."
+            none = "Enough servers are up, but there is no leader. Writes fail until one is elected."
             await page.until(
                 "it is noticed that none leads",
                 lambda: page.values["status"].get("problem", {}).get("message") == none,

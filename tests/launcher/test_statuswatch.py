@@ -9,7 +9,7 @@ from websockets.asyncio.server import ServerConnection, unix_serve
 from zkbridge.launcher.readiness import statuses
 from zkbridge.launcher.serve import describe
 from zkbridge.protocol.base import Message, Problem
-from zkbridge.protocol.frames import Beat, Delta, Hello, Snapshot
+from zkbridge.protocol.frames import Delta, Heartbeat, Hello, Snapshot
 from zkbridge.protocol.status import Status
 
 
@@ -21,7 +21,7 @@ async def test_statuses_come_through_deltas_and_a_bridge_that_is_started_again(t
     frames: list[Message] = [
         Hello("r", "demo", 1.0),
         Snapshot("status", 1, 1, status(state="connecting")),
-        Beat(2.0),
+        Heartbeat(2.0),
         Delta("status", 1, 2, {"state": "live", "znodes": 3}),
     ]
     asked = []

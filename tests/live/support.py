@@ -16,7 +16,7 @@ from websockets.exceptions import ConnectionClosed
 
 from dashboard.live.open_page import OpenPage
 from zkbridge.protocol.base import Message
-from zkbridge.protocol.frames import Beat, Call, Hello, HubFrame, Result, Subscribe, Unsubscribe
+from zkbridge.protocol.frames import Call, Heartbeat, Hello, HubFrame, Result, Subscribe, Unsubscribe
 from zkbridge.protocol.patch import apply
 
 SCALE = float(os.environ.get("ZOOSCOPE_TIMEOUT_SCALE", "1"))
@@ -89,7 +89,7 @@ class FakeBridge:
     async def _beat(self, connection: ServerConnection) -> None:
         while True:
             if self.beating:
-                await connection.send(msgspec.json.encode(Beat(time.time() * 1000)), text=True)
+                await connection.send(msgspec.json.encode(Heartbeat(time.time() * 1000)), text=True)
             await asyncio.sleep(0.2)
 
 

@@ -103,9 +103,9 @@ async def test_another_bridge_takes_over_and_pages_are_not_told_that_one_is_gone
     await servers[0].close()
     await until("the other one is heard", lambda: page.values["status"] != first)
     assert (await hub.call("node.add", {}, "ada"))["by"] == hub.run
-    assert {frame.get("bridge", "up") for frame in page.frames if frame["type"] == "beat"} == {"up"}
+    assert {frame.get("bridge", "up") for frame in page.frames if frame["type"] == "heartbeat"} == {"up"}
     await servers[1].close()
-    await until("both are gone", lambda: hub.bridge() == "gone")
+    await until("both are gone", lambda: hub.bridge() == "down")
 
 
 async def test_all_web_processes_use_the_bridge_that_has_answered_longest(folder: Path, authority: Authority) -> None:
@@ -157,8 +157,8 @@ async def test_a_web_process_that_was_paused_itself_keeps_its_bridge(both: tuple
     await hub.heard(5 * SCALE)
     hub.join(page.opened)
     time.sleep(MAX_SILENCE + 0.1)  # noqa: ASYNC251 - as if the machine had no time for it
-    await until("more beats", lambda: len(page.of("beat")) > 3)
-    assert len(page.of("hello")) == 1 and {beat.get("bridge", "up") for beat in page.of("beat")} == {"up"}
+    await until("more beats", lambda: len(page.of("heartbeat")) > 3)
+    assert len(page.of("hello")) == 1 and {beat.get("bridge", "up") for beat in page.of("heartbeat")} == {"up"}
 
 
 async def test_the_end_of_a_bridge_that_is_not_in_use_is_told(
@@ -172,10 +172,10 @@ async def test_the_end_of_a_bridge_that_is_not_in_use_is_told(
         hub.join(page.opened)
     await until("both are up", lambda: [*hub.addresses().values()] == ["up", "up"])
     await servers[1].close()
-    await until("one is gone", lambda: [*hub.addresses().values()] == ["up", "gone"])
+    await until("one is gone", lambda: [*hub.addresses().values()] == ["up", "down"])
     _, address = hub.addresses()
-    await until("the admin is told", lambda: admin.of("beat")[-1].get("away") == [address])
-    assert not any("away" in beat for beat in viewer.of("beat")) and hub.bridge() == "up"
+    await until("the admin is told", lambda: admin.of("heartbeat")[-1].get("bridges_down") == [address])
+    assert not any("bridges_down" in beat for beat in viewer.of("heartbeat")) and hub.bridge() == "up"
     await until("it was tried again", lambda: "Connect call failed" in caplog.text)
     await asyncio.sleep(2 * bridge_connection.LAST_RETRY)
     assert caplog.text.count("Connect call failed") == 1
@@ -197,7 +197,7 @@ async def test_bridges_that_accept_connections_and_say_nothing_are_passed_over(
             hub.start()
             await until("the last one is heard", lambda: hub.bridge() == "up", 20)
             await last.close()
-            await until("all are gone", lambda: hub.bridge() == "gone", 20)
+            await until("all are gone", lambda: hub.bridge() == "down", 20)
             await hub.stop()
 
 
@@ -236,7 +236,7 @@ async def test_nobody_without_a_valid_certificate_gets_a_byte(
         hub.start()
         refused = f"Rejected the web process at 127.0.0.1: {bridge}" if bridge else ""
         await until("the logs say why", lambda: web in caplog.text and refused in caplog.text)
-        assert hub.bridge() == "gone"
+        assert hub.bridge() == "down"
         await hub.stop()
     await server.close()
 
@@ -321,10 +321,11 @@ async def test_pages_of_all_web_processes_are_counted(folder: Path, authority: A
     for hub, page in zip((hubs[0], *hubs), pages, strict=False):
         hub.join(page.opened)
     await until(
-        "all know of three", lambda: {page.of("beat")[-1]["viewers"] for page in pages if page.of("beat")} == {3}
+        "all know of three",
+        lambda: {page.of("heartbeat")[-1]["viewers"] for page in pages if page.of("heartbeat")} == {3},
     )
     await hubs[1].stop()
-    await until("two are left", lambda: pages[0].of("beat")[-1]["viewers"] == 2)
+    await until("two are left", lambda: pages[0].of("heartbeat")[-1]["viewers"] == 2)
     await hubs[0].stop()
     await server.close()
 

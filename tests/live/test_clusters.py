@@ -63,7 +63,7 @@ async def both(socket_path: Path) -> AsyncIterator[Both]:
 
 def states(page: Page) -> dict[str, str]:
     """As the last beat told."""
-    beats = page.of("beat")
+    beats = page.of("heartbeat")
     return beats[-1].get("states", {}) if beats else {}
 
 
@@ -81,8 +81,8 @@ async def test_a_page_of_one_learns_how_the_others_do(both: Both) -> None:
     await two.send(Snapshot("status", 1, 1, {"state": "no-quorum"}))
     await until("both are told", lambda: states(page) == {"one": "live", "two": "no-quorum"})
     await two.stop()
-    await until("the loss of one is told", lambda: states(page) == {"one": "live", "two": "gone"})
-    assert page.of("beat")[-1].get("bridge", "up") == "up"
+    await until("the loss of one is told", lambda: states(page) == {"one": "live", "two": "down"})
+    assert page.of("heartbeat")[-1].get("bridge", "up") == "up"
     both.hubs[0].leave(page.opened)
 
 
@@ -102,8 +102,8 @@ async def test_how_a_cluster_does_is_followed_when_no_page_shows_it(both: Both) 
 async def test_of_a_single_cluster_nothing_is_said(hub: Hub, bridge: FakeBridge) -> None:
     page = Page()
     hub.join(page.opened)
-    await until("a beat", lambda: page.of("beat"))
-    assert "clusters" not in page.of("hello")[0] and "states" not in page.of("beat")[-1]
+    await until("a beat", lambda: page.of("heartbeat"))
+    assert "clusters" not in page.of("hello")[0] and "states" not in page.of("heartbeat")[-1]
     assert bridge.asked == []
     hub.leave(page.opened)
 
@@ -148,7 +148,7 @@ async def test_each_cluster_is_shown_to_those_alone_who_may_look_at_it(both: Bot
     shown = Socket(both.hubs[0], cookie, path="/c/two/live", app=both.app)
     assert (await shown.connect())[0]
     assert "clusters" not in await shown.frame("hello")
-    assert "states" not in await shown.frame("beat")
+    assert "states" not in await shown.frame("heartbeat")
     await shown.disconnect()
 
 
@@ -195,17 +195,17 @@ async def test_health_is_true_from_the_first_answer_on_and_outlives_one_of_two_b
 
     assert await health() == (200, "up"), "nobody has asked before"
     await both.bridges[0].stop()
-    await until("the loss is known", lambda: both.hubs[0].bridge() == "gone")
+    await until("the loss is known", lambda: both.hubs[0].bridge() == "down")
     assert [await health(path) for path in ("/healthz", "/c/one/healthz", "/c/two/healthz")] == [
         (200, "up"),
-        (503, "gone"),
+        (503, "down"),
         (200, "up"),
     ]
     status, body = await get(both.app, "/readyz")
-    assert status == 200 and msgspec.json.decode(body)["bridges"] == {"one": "gone", "two": "up"}
+    assert status == 200 and msgspec.json.decode(body)["bridges"] == {"one": "down", "two": "up"}
     await both.bridges[1].stop()
-    await until("the loss is known", lambda: both.hubs[1].bridge() == "gone")
-    assert await health() == (503, "gone")
+    await until("the loss is known", lambda: both.hubs[1].bridge() == "down")
+    assert await health() == (503, "down")
 
 
 @pytest.mark.usefixtures("database")
@@ -218,7 +218,7 @@ async def test_a_stranger_does_not_read_the_names_of_private_clusters(both: Both
 async def test_health_does_not_call_a_bridge_gone_that_is_there_and_says_nothing(socket_path: Path) -> None:
     hub = Hub(Cluster("here", title="here", socket=str(socket_path)))
     async with await asyncio.start_unix_server(lambda reader, writer: None, str(socket_path)):
-        assert await hub.heard(0.1) == "silent"
+        assert await hub.heard(0.1) == "unresponsive"
         await hub.stop()
 
 

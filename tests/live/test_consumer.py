@@ -60,7 +60,7 @@ class Socket(WebsocketCommunicator):
         """The next frame that is no beat, or the next of ``kinds``."""
         while True:
             frame: dict[str, Any] = msgspec.json.decode(await self.receive_from(5))
-            if frame["type"] in kinds or not kinds and frame["type"] != "beat":
+            if frame["type"] in kinds or not kinds and frame["type"] != "heartbeat":
                 return frame
 
     async def say(self, text: str) -> None:
@@ -112,14 +112,14 @@ async def test_who_may_look_at_the_cluster_no_more_is_told_so(opened: Socket) ->
     user = await User.objects.aget(username="ann")
     await sync_to_async(user.user_permissions.clear)()
     await opened.say('{"op": "subscribe", "topic": "status"}')
-    assert (await opened.frame("trouble"))["problem"]["code"] == "not-permitted"
+    assert (await opened.frame("error"))["problem"]["code"] == "not-permitted"
     assert await opened.closed() == NOT_HERE
 
 
 async def test_hello_says_who_it_is(opened: Socket) -> None:
     hello = await opened.frame()
     assert (hello["type"], hello["user"], hello["role"], hello["run"]) == ("hello", "ann", "viewer", "run-1")
-    assert "may" not in hello
+    assert "permissions" not in hello
 
 
 async def test_a_page_whose_frame_cannot_be_sent_is_closed(
@@ -138,7 +138,7 @@ async def test_an_operator_may_act(hub: Hub, bridge: FakeBridge) -> None:
     socket = Socket(hub, await join(operator=True))
     await socket.connect()
     hello = await socket.frame()
-    assert hello["role"] == "operator" and set(hello["may"]) == set(METHODS)
+    assert hello["role"] == "operator" and set(hello["permissions"]) == set(METHODS)
     await socket.disconnect()
 
 
@@ -326,10 +326,10 @@ async def test_signing_out_ends_the_sessions_sockets_at_once_and_no_others(hub: 
     answer = await HttpCommunicator(app, "POST", "/logout", headers=headers).get_response(5 * SCALE)
     assert answer["status"] == 303
     for page in pages[:2]:
-        assert (await page.frame("trouble"))["problem"]["code"] == "not-authenticated"
+        assert (await page.frame("error"))["problem"]["code"] == "not-authenticated"
         assert await page.closed() == consumer.NOT_JOINED
     await pages[2].say('{"op":"subscribe","topic":"nonsense"}')
-    assert (await pages[2].frame("trouble"))["problem"]["code"] == "unknown-topic"
+    assert (await pages[2].frame("error"))["problem"]["code"] == "unknown-topic"
     assert [viewer.user for viewer in hub._pages] == ["bob"]
     await pages[2].disconnect()
 

@@ -16,7 +16,7 @@ from dashboard.live.open_page import BEHIND_BYTES, BEHIND_FRAMES
 from dashboard.sharing import Pool
 from tests.live.support import FakeBridge, Page, until
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.frames import MAX_HUB_FRAME, MAX_SILENCE, Call, Delta, Result, Snapshot, Trouble
+from zkbridge.protocol.frames import MAX_HUB_FRAME, MAX_SILENCE, Call, Delta, ErrorFrame, Result, Snapshot
 from zkbridge.protocol.topics import BadTopic
 
 
@@ -42,8 +42,8 @@ async def test_hello_first_then_how_the_bridge_is(bridge: FakeBridge, hub: Hub) 
     await until("two frames", lambda: len(page.frames) >= 2)
     hello, beat = page.frames[:2]
     assert hello["type"] == "hello" and hello["run"] == "run-1" and hello["lab"]
-    assert (hello["role"], hello["user"], hello["may"]) == ("operator", "ann", ["node.kill"])
-    assert beat["type"] == "beat" and beat["viewers"] == 1 and "bridge" not in beat
+    assert (hello["role"], hello["user"], hello["permissions"]) == ("operator", "ann", ["node.kill"])
+    assert beat["type"] == "heartbeat" and beat["viewers"] == 1 and "bridge" not in beat
 
 
 async def test_frames_are_forwarded_as_they_came(bridge: FakeBridge, hub: Hub) -> None:
@@ -140,7 +140,7 @@ async def test_a_page_that_falls_silent_is_closed_though_nothing_happens(bridge:
     hub.join(reading.opened)
     began = time.monotonic()
     hub.step(began + SILENT - 1)
-    await until("a beat", lambda: reading.of("beat"))
+    await until("a beat", lambda: reading.of("heartbeat"))
     reading.opened.ack(len(reading.frames), began + SILENT - 1)
     hub.step(began + SILENT + 1)
     await until("it is closed", lambda: silent.closed == TOO_SLOW)
@@ -149,8 +149,8 @@ async def test_a_page_that_falls_silent_is_closed_though_nothing_happens(bridge:
 
 async def test_a_frame_is_written_in_the_turn_in_which_it_came() -> None:
     page = Page()
-    page.opened.push('{"type":"beat"}', 0)
-    page.opened.push('{"type":"beat"}', 0)
+    page.opened.push('{"type":"heartbeat"}', 0)
+    page.opened.push('{"type":"heartbeat"}', 0)
     assert len(page.frames) == 2
 
 
@@ -158,11 +158,11 @@ async def test_frames_keep_their_order_where_sending_waits() -> None:
     page = Page()
     page.gate.clear()
     for n in range(5):
-        page.opened.push(f'{{"type":"beat","at":{n}}}', 0)
+        page.opened.push(f'{{"type":"heartbeat","at":{n}}}', 0)
     await asyncio.sleep(0)
     assert page.frames == []
     page.gate.set()
-    page.opened.push('{"type":"beat","at":5}', 0)
+    page.opened.push('{"type":"heartbeat","at":5}', 0)
     await until("all came", lambda: [frame["at"] for frame in page.frames] == [0, 1, 2, 3, 4, 5])
 
 
@@ -183,32 +183,32 @@ async def test_pages_are_told_that_the_bridge_is_gone_and_get_snapshots_when_it_
     page = Page()
     await shown(bridge, hub, page)
     await bridge.stop()
-    await until("told", lambda: page.frames[-1].get("bridge") == "gone", 2)
+    await until("told", lambda: page.frames[-1].get("bridge") == "down", 2)
     bridge.run = "run-2"
     await bridge.start()
     await until("asked again", lambda: bridge.asked == ["status"])
     await bridge.send(Snapshot("status", 1, 1, {"new": 1}))
     await until("the new value", lambda: page.values["status"] == {"new": 1})
     assert [hello["run"] for hello in page.of("hello")] == ["run-1", "run-2"]
-    await until("up again", lambda: "bridge" not in page.of("beat")[-1])
+    await until("up again", lambda: "bridge" not in page.of("heartbeat")[-1])
 
 
 async def test_nothing_of_an_older_run_is_shown_once_a_new_one_has_said_hello(bridge: FakeBridge, hub: Hub) -> None:
     page = Page()
     await shown(bridge, hub, page, {"state": "live"})
     await bridge.stop()
-    await until("told", lambda: page.frames[-1].get("bridge") == "gone", 2)
+    await until("told", lambda: page.frames[-1].get("bridge") == "down", 2)
     bridge.run = "run-2"
     await bridge.start()
     await until("asked again", lambda: bridge.asked == ["status"])
-    await until("up again", lambda: "bridge" not in page.of("beat")[-1])
+    await until("up again", lambda: "bridge" not in page.of("heartbeat")[-1])
     types = [(frame["type"], frame.get("run") or frame.get("bridge")) for frame in page.frames]
-    assert types.index(("hello", "run-2")) < types.index(("beat", None), types.index(("beat", "gone")))
+    assert types.index(("hello", "run-2")) < types.index(("heartbeat", None), types.index(("heartbeat", "down")))
     later = Page()
     hub.join(later.opened)
     hub.subscribe(later.opened, "status")
     await bridge.send(Delta("status", 1, 6, {"a": 2}))
-    await until("two beats", lambda: len(later.of("beat")) >= 2)
+    await until("two beats", lambda: len(later.of("heartbeat")) >= 2)
     assert "status" not in later.values, "that is the old run's value"
     await bridge.send(Snapshot("status", 1, 1, {"state": "connecting"}))
     await until("both have the new", lambda: page.values == later.values == {"status": {"state": "connecting"}})
@@ -220,9 +220,9 @@ async def test_a_page_that_comes_after_a_broken_connection_waits_for_the_present
     page, later = Page(), Page()
     await shown(bridge, hub, page)
     await bridge.stop()
-    await until("told", lambda: page.frames[-1].get("bridge") == "gone", 2)
+    await until("told", lambda: page.frames[-1].get("bridge") == "down", 2)
     await bridge.start()
-    await until("up again", lambda: "bridge" not in page.of("beat")[-1])
+    await until("up again", lambda: "bridge" not in page.of("heartbeat")[-1])
     hub.join(later.opened)
     hub.subscribe(later.opened, "status")
     await bridge.send(Snapshot("status", 1, 9, {"a": 2}))
@@ -236,7 +236,7 @@ async def test_a_page_that_comes_while_the_bridge_is_gone_learns_so_first(hub: H
     hub.subscribe(page.opened, "status")
     await until("two frames", lambda: len(page.frames) >= 2)
     assert page.frames[0]["type"] == "hello" and page.frames[0]["cluster"] == "here"
-    assert page.frames[1]["bridge"] == "gone" and page.frames[1]["since"] > 0
+    assert page.frames[1]["bridge"] == "down" and page.frames[1]["since"] > 0
 
 
 async def test_the_first_page_of_a_process_is_not_told_that_a_running_bridge_is_gone(
@@ -244,17 +244,17 @@ async def test_the_first_page_of_a_process_is_not_told_that_a_running_bridge_is_
 ) -> None:
     page = Page()
     hub.join(page.opened)
-    await until("a beat", lambda: page.of("beat"))
-    assert "bridge" not in page.of("beat")[0]
+    await until("a beat", lambda: page.of("heartbeat"))
+    assert "bridge" not in page.of("heartbeat")[0]
 
 
 async def test_a_bridge_that_stops_beating_is_silent(bridge: FakeBridge, hub: Hub) -> None:
     page = Page()
     await shown(bridge, hub, page)
     bridge.beating = False
-    await until("told", lambda: page.of("beat")[-1].get("bridge") == "silent", MAX_SILENCE + 1)
+    await until("told", lambda: page.of("heartbeat")[-1].get("bridge") == "unresponsive", MAX_SILENCE + 1)
     bridge.beating = True
-    await until("up again", lambda: "bridge" not in page.of("beat")[-1])
+    await until("up again", lambda: "bridge" not in page.of("heartbeat")[-1])
 
 
 async def test_the_last_viewer_of_a_topic_ends_it_after_a_grace(bridge: FakeBridge, hub: Hub) -> None:
@@ -299,13 +299,13 @@ async def test_trouble_with_a_topic_reaches_its_pages_only(bridge: FakeBridge, h
     page, other = Page(), Page()
     await shown(bridge, hub, page)
     hub.join(other.opened)
-    await bridge.send(Trouble(Problem("failed", "A view broke."), "status"))
-    await until("told", lambda: page.of("trouble"))
+    await bridge.send(ErrorFrame(Problem("failed", "A view broke."), "status"))
+    await until("told", lambda: page.of("error"))
     await bridge.send(Delta("status", 1, 6, {"a": 2}))
     await until("it goes on", lambda: page.values["status"] == {"a": 2})
-    await bridge.send(Trouble(Problem("too-many", "Too many topics."), "status"))
+    await bridge.send(ErrorFrame(Problem("too-many", "Too many topics."), "status"))
     await until("ended", lambda: "status" not in hub._shown)
-    assert page.opened.topics == set() and other.of("trouble") == []
+    assert page.opened.topics == set() and other.of("error") == []
 
 
 async def test_calls(bridge: FakeBridge, hub: Hub) -> None:
@@ -369,7 +369,7 @@ async def test_three_hundred_pages(bridge: FakeBridge, hub: Hub) -> None:
     reading = [first, *pages[20:]]
     await until("all who read have all", lambda: all(page.values["status"] == {"a": 45} for page in reading))
     assert all(len(page.of("delta")) == 40 for page in reading)
-    await until("counted", lambda: first.of("beat")[-1]["viewers"] == 300)
+    await until("counted", lambda: first.of("heartbeat")[-1]["viewers"] == 300)
 
 
 async def test_one_has_few_searches_and_the_bridge_hears_at_once_when_one_ends(bridge: FakeBridge, hub: Hub) -> None:
@@ -411,7 +411,7 @@ async def test_a_glance_has_what_comes_in_time_and_nothing_of_a_bridge_that_is_g
     await bridge.send(Snapshot("status", 1, 5, {"a": 1}))
     assert await glance == {"status": {"a": 1}}
     await bridge.stop()
-    await until("it is gone", lambda: hub.bridge() == "gone")
+    await until("it is gone", lambda: hub.bridge() == "down")
     begun = time.monotonic()
     assert await hub.glance(("status",), 30.0) == {}
     assert time.monotonic() - begun < 5
@@ -446,13 +446,13 @@ async def test_one_who_wants_all_topics_keeps_nobody_from_theirs(bridge: FakeBri
     hub.join(page.opened)
     for key in ("status", "ensemble", "children?path=%2F", "znode?path=%2F2-23"):
         hub.subscribe(page.opened, key)
-    await until("one gave way", lambda: greedy[2].of("trouble"))
-    assert [one["topic"] for one in greedy[2].of("trouble")] == ["znode?path=%2F2-24"]
-    assert greedy[2].of("trouble")[0]["problem"]["code"] == "too-many" and page.of("trouble") == []
+    await until("one gave way", lambda: greedy[2].of("error"))
+    assert [one["topic"] for one in greedy[2].of("error")] == ["znode?path=%2F2-24"]
+    assert greedy[2].of("error")[0]["problem"]["code"] == "too-many" and page.of("error") == []
     hub.subscribe(page.opened, "children?path=%2Fother")
-    await until("the next gave way", lambda: len(greedy[2].of("trouble")) == 2)
+    await until("the next gave way", lambda: len(greedy[2].of("error")) == 2)
     assert "znode?path=%2F2-23" in greedy[2].opened.topics, "what somebody else looks at, too, stays"
-    assert len(page.opened.topics) == 5 and page.of("trouble") == []
+    assert len(page.opened.topics) == 5 and page.of("error") == []
 
 
 async def test_topics_that_were_closed_make_room_for_new_ones(bridge: FakeBridge, hub: Hub) -> None:
@@ -464,7 +464,7 @@ async def test_topics_that_were_closed_make_room_for_new_ones(bridge: FakeBridge
         hub.subscribe(page.opened, f"znode?path=%2F{n}")
         if n >= 5:
             hub.unsubscribe(page.opened, f"znode?path=%2F{n}")
-    assert page.of("trouble") == [] and len(hub._shown) <= 11
+    assert page.of("error") == [] and len(hub._shown) <= 11
     for n in range(5):
         hub.subscribe(page.opened, f"znode?path=%2Fmore-{n}")
     with pytest.raises(BadTopic):

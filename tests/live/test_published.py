@@ -124,7 +124,7 @@ async def test_pages_go_on_when_redis_is_killed_and_use_it_when_it_is_back(both:
     await comes_through_redis(both)
     both.put(9)
     await until("both have it", lambda: shows(pages, 9))
-    assert {frame["bridge"] for page in pages for frame in page.of("beat") if "bridge" in frame} <= {"up"}
+    assert {frame["bridge"] for page in pages for frame in page.of("heartbeat") if "bridge" in frame} <= {"up"}
 
 
 def count(both: Published, lose: bool = False) -> list[int]:

@@ -11,7 +11,7 @@ from zkbridge.protocol.clusters import Cluster
 
 @pytest.mark.parametrize(
     ("hidden", "redacted", "state"),
-    [((), (), "gone"), (("/a",), (), "gone"), ((), ("/a", "/b"), "gone"), (("/a", "/c"), ("/b",), "up")],
+    [((), (), "down"), (("/a",), (), "down"), ((), ("/a", "/b"), "down"), (("/a", "/c"), ("/b",), "up")],
 )
 async def test_bridge_must_enforce_the_configured_paths(
     bridge: FakeBridge, hidden: tuple[str, ...], redacted: tuple[str, ...], state: str

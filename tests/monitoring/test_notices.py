@@ -29,7 +29,7 @@ ALERT = {
     "state": "firing",
     "severity": "critical",
     "cluster": "prod",
-    "words": "None.",
+    "message": "None.",
 }
 
 
@@ -44,9 +44,9 @@ async def test_an_address_that_fails_keeps_no_other_waiting(caplog: pytest.LogCa
         with caplog.at_level(logging.INFO):
             for outbox in outboxes:
                 outbox.post(ALERT)
-                outbox.post({**ALERT, "state": "resolved", "words": "Again."})
+                outbox.post({**ALERT, "state": "resolved", "message": "Again."})
             await until("both came", lambda: len(receiver.taken) == 2, 20)
-            await until("the other one fails", lambda: told[-1].state == "failing" and told[-1].waiting == 2, 20)
+            await until("the other one fails", lambda: told[-1].state == "failing" and told[-1].queued == 2, 20)
     finally:
         for task in running:
             task.cancel()
@@ -54,10 +54,10 @@ async def test_an_address_that_fails_keeps_no_other_waiting(caplog: pytest.LogCa
         await receiver.runner.cleanup()
     said: list[Any] = [(one["title"], one["message"], one["type"]) for one in receiver.taken]
     assert said == [
-        ("Zooscope, prod: no-quorum", "None.", "failure"),
-        ("Zooscope, prod: no-quorum is over", "Again.", "success"),
+        ("[FIRING] no-quorum on prod (Zooscope)", "None.", "failure"),
+        ("[RESOLVED] no-quorum on prod (Zooscope)", "Again.", "success"),
     ]
-    assert told[-1] == Delivery("failing", 2, 0, 5.0, "delivery failed, at 1 of 2 addresses")
+    assert told[-1] == Delivery("failing", 2, 0, 5.0, "delivery failed (1 of 2 URLs)")
     assert caplog.records and SECRET not in caplog.text and SECRET not in str(told)
 
 
@@ -69,7 +69,7 @@ async def test_a_test_message_goes_to_each_address_of_a_name() -> None:
     cluster_state = ClusterState(Tree(), ChangeLog(), "x", None, 0.0, {})
     service = MonitoringService(monitoring, cluster_state, NOTHING, lambda: 0.0)
     assert service.receivers == ["ops"]
-    assert await service.test("stale", Rule("stale"), "bob") == {"ops": "delivery failed", "address 2": ""}
+    assert await service.test("stale", Rule("stale"), "bob") == {"ops": "delivery failed", "URL 2": ""}
     assert len(receiver.taken) == 2
     service.close()
     await receiver.runner.cleanup()
@@ -93,7 +93,7 @@ async def test_words_are_no_markup_in_a_mail() -> None:
     async with await asyncio.start_server(take, "127.0.0.1", 0) as server:
         port = server.sockets[0].getsockname()[1]
         url = f"mailto://127.0.0.1:{port}/?from=zooscope@example.com&to=ann@example.com&mode=insecure"
-        assert await Notice(Address("", url), 1, lambda _: None, lambda: 5.0).send({**ALERT, "words": words}) == ""
+        assert await Notice(Address("", url), 1, lambda _: None, lambda: 5.0).send({**ALERT, "message": words}) == ""
     sent = message_from_bytes(mail, policy=default)
     assert (sent.get_content_type(), sent.get_content().strip()) == ("text/plain", words)
 
@@ -104,11 +104,13 @@ async def test_no_name_of_a_znode_calls_a_whole_channel() -> None:
     await receiver.start()
     words = "/a/@channel and /b<!here> have 1 member. Ask @ann or all@example.com."
     address = Address("", f"mmost://127.0.0.1:{receiver.port}/{'a' * 32}")
-    assert await Notice(address, 1, lambda _: None, lambda: 5.0).send({**ALERT, "alert": "@all", "words": words}) == ""
+    assert (
+        await Notice(address, 1, lambda _: None, lambda: 5.0).send({**ALERT, "alert": "@all", "message": words}) == ""
+    )
     await receiver.runner.cleanup()
     said = receiver.taken[0]["text"]
     assert said.split("\r\n") == [
-        "Zooscope, prod: @\u200ball",
+        "[FIRING] @\u200ball on prod (Zooscope)",
         "/a/@\u200bchannel and /b<\u200b!here> have 1 member. Ask @ann or all@example.com.",
     ]
 
@@ -128,11 +130,11 @@ async def test_no_name_of_a_znode_calls_a_whole_channel() -> None:
     ],
 )
 def test_each_way_to_call_a_channel_is_broken(call: str) -> None:
-    assert call not in written({**ALERT, "words": f"/a{call} has 1 member."})["body"]
+    assert call not in written({**ALERT, "message": f"/a{call} has 1 member."})["body"]
 
 
 def test_an_address_that_is_none_is_named_by_its_place() -> None:
-    with pytest.raises(BadAddresses, match="does not know: number 2") as bad:
+    with pytest.raises(BadAddresses, match=r"does not support \(number 2\)") as bad:
         check([Address("", f"json://127.0.0.1:1/{SECRET}"), Address("", f"nothing://{SECRET}")])
     assert SECRET not in str(bad.value)
 

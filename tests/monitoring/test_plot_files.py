@@ -129,7 +129,7 @@ async def test_a_folder_that_cannot_be_written_is_told_of_once_and_tried_again(t
         told.rows = rows(1, 1)
         await told.keeper.step()
     (problem,) = told.told
-    assert problem is not None and problem.message.startswith("Plots cannot be kept on disk: ")
+    assert problem is not None and problem.message.startswith("Cannot save chart data: ")
     assert "in memory" in problem.message and str(tmp_path) not in problem.message
     (tmp_path / "kept").unlink()
     told.now, told.rows = 100.0, rows(7, 1)

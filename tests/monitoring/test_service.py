@@ -185,7 +185,7 @@ async def test_rules_that_somebody_changed_go_on_after_a_restart_until_the_confi
         ("stale", "resolved"),
         ("lost", "firing"),
     ]
-    assert first.messages[-1]["words"].endswith("Call Ann.")
+    assert first.messages[-1]["message"].endswith("Call Ann.")
     first.end()
     second = Life(tmp_path)
     assert second.service.changed is not None and second.service.changed.by == "bob"
@@ -215,7 +215,7 @@ async def test_alerts_go_to_the_receivers_of_their_rule_alone(tmp_path: Path) ->
 
 async def test_stored_alerts_about_a_newly_hidden_path_are_dropped(tmp_path: Path) -> None:
     first = Life(tmp_path)
-    await first.service.change({"few": Rule("members", path="/secret/workers", fewer=1, hold=0)}, "ann")
+    await first.service.change({"few": Rule("members", path="/secret/workers", below=1, hold=0)}, "ann")
     for _ in range(2):
         await first.session("live")
     first.end()

@@ -173,7 +173,7 @@ async def test_the_page_says_who_sends() -> None:
     await first.sees("stale")  # something to send
     for one, sender in ((first, "this"), (second, "another")):
         value = msgspec.to_builtins(one.cluster_state.value(parse_topic("alerts"), one.now))
-        assert value["sender"] == sender and ("delivery" in value) == (sender == "this")
+        assert value["sender"] == sender and ("webhook" in value) == (sender == "this")
 
 
 class Clocked(Session):

@@ -92,8 +92,8 @@ async def test_in_order_and_again_until_taken(receiver: Receiver, begin: Any, mo
     await until("all were taken", lambda: len(receiver.taken) == 3)
     await until("that is told", lambda: told[-1] == Delivery("ok"))
     assert [one["id"] for one in receiver.taken] == ["a-0", "a-1", "a-2"] and len(receiver.paths) == 7
-    assert {one.words for one in told if one.state == "failing"} >= {"it answers 500", "it answers 404"}
-    assert any("no response within" in one.words for one in told)
+    assert {one.reason for one in told if one.state == "failing"} >= {"HTTP 500", "HTTP 404"}
+    assert any("timed out after" in one.reason for one in told)
 
 
 async def test_redirects_are_not_followed(receiver: Receiver, begin: Any) -> None:
@@ -103,7 +103,7 @@ async def test_redirects_are_not_followed(receiver: Receiver, begin: Any) -> Non
     hook, told = begin(receiver.url)
     hook.post({"id": "1"})
     await until("it was taken", lambda: receiver.taken)
-    assert other.paths == [] and any("redirects are not followed" in one.words for one in told)
+    assert other.paths == [] and any("redirects are not followed" in one.reason for one in told)
     await other.runner.cleanup()
 
 
@@ -113,8 +113,8 @@ async def test_nobody_waits_and_what_waits_is_bounded(begin: Any, caplog: pytest
         for number in range(MOST + 5):
             hook.post({"id": str(number)})
         await until("it failed", lambda: told[-1].state == "failing")
-    assert told[-1].waiting == MOST and told[-1].lost == 5 and told[-1].since is not None
-    assert told[-1].words == "connection refused"
+    assert told[-1].queued == MOST and told[-1].dropped == 5 and told[-1].since is not None
+    assert told[-1].reason == "connection refused"
     assert SECRET not in caplog.text and "127.0.0.1:1" not in caplog.text
 
 
@@ -124,5 +124,5 @@ async def test_a_certificate_that_nobody_vouches_for_is_refused(begin: Any, tmp_
     hook, told = begin(f"https://127.0.0.1:{server.sockets[0].getsockname()[1]}/{SECRET}")
     hook.post({"id": "1"})
     await until("it is refused", lambda: told[-1].state == "failing")
-    assert told[-1].words == "the server's certificate cannot be verified"
+    assert told[-1].reason == "certificate verification failed"
     server.close()

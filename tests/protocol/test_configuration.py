@@ -13,7 +13,7 @@ from zkbridge.protocol.clusters import (
     MAX_CLUSTERS,
     BadConfig,
     Cluster,
-    Notices,
+    Notifications,
     Sasl,
     Tls,
     Webhook,
@@ -114,7 +114,7 @@ def wrong(text: str) -> str:
         ("redacted = ['/a//b']", "[clusters.a], redacted: must be a list of znode paths."),
         ("hidden = ['/']", "[clusters.a], hidden: would hide the whole tree."),
         (
-            "hidden = ['/b']\n[clusters.a.alerts.few]\nkind = 'members'\npath = '/b/c'\nfewer = 1",
+            "hidden = ['/b']\n[clusters.a.alerts.few]\nkind = 'members'\npath = '/b/c'\nbelow = 1",
             "[clusters.a.alerts.few], path: is hidden on this cluster,",
         ),
         ("private = 1", "[clusters.a], private: must be true or false."),
@@ -256,12 +256,12 @@ clear_for = 0
 [clusters.a.alerts."few workers"]
 kind = "members"
 path = "/workers"
-fewer = 3
+below = 3
 
 [clusters.a.webhook]
 url_env = "HOOK"
 
-[clusters.a.notices]
+[clusters.a.notifications]
 urls_file = "people"
 """
 
@@ -270,10 +270,10 @@ def test_rules_of_alerts() -> None:
     (found,) = parse(tomllib.loads(RULES), "z.toml", "/etc/zoo")
     assert found.alerts == {
         "slow": Rule("latency", "critical", 60, 0, 50, 20.5),
-        "few workers": Rule("members", path="/workers", fewer=3),
+        "few workers": Rule("members", path="/workers", below=3),
     }
     assert found.webhook == Webhook(url_env="HOOK") and found.history_dir == "/etc/zoo/plots"
-    assert found.notices == Notices("/etc/zoo/people") and found.election_path == "/zooscope"
+    assert found.notifications == Notifications("/etc/zoo/people") and found.election_path == "/zooscope"
     assert (found.alerts["slow"].over, found.alerts["few workers"].over, Rule("lag", above=100).over) == (20.5, 3, 80)
     (silent,) = parse({"clusters": {"a": {"zookeeper": "zk", "alerts": {}}}}, "z.toml", "/")
     assert silent.alerts == {}
@@ -284,20 +284,23 @@ def test_rules_of_alerts() -> None:
 @pytest.mark.parametrize(
     ("lines", "words"),
     [
-        ("", "[clusters.a.alerts.x], kind: is missing; it is one of no-quorum, no-spare, server-down, lag, latency,"),
-        ("kind = 'lags'", "[clusters.a.alerts.x], kind: must be one of no-quorum, no-spare, server-down, lag,"),
-        ("kind = 'lag'", "[clusters.a.alerts.x], above: is missing, and the kind lag needs it."),
-        ("kind = 'lag'\nabove = 'many'", "[clusters.a.alerts.x], above: must be a number, 0 or more."),
-        ("kind = 'lag'\nabove = nan", "[clusters.a.alerts.x], above: must be a number, 0 or more."),
-        ("kind = 'lag'\nabove = true", "[clusters.a.alerts.x], above: must be a number, 0 or more."),
-        ("kind = 'lag'\nabove = 5\nclear = 6", "[clusters.a.alerts.x], clear: must not be more than above."),
-        ("kind = 'lag'\nabove = 5\nfewer = 6", "[clusters.a.alerts.x], fewer: is not known for the kind lag. Known"),
+        ("", "[clusters.a.alerts.x], kind: is required and must be one of no-quorum, no-fault-tolerance,"),
+        (
+            "kind = 'lags'",
+            "[clusters.a.alerts.x], kind: must be one of no-quorum, no-fault-tolerance, server-down, lag,",
+        ),
+        ("kind = 'lag'", "[clusters.a.alerts.x], above: is required for the kind lag."),
+        ("kind = 'lag'\nabove = 'many'", "[clusters.a.alerts.x], above: must be a non-negative number."),
+        ("kind = 'lag'\nabove = nan", "[clusters.a.alerts.x], above: must be a non-negative number."),
+        ("kind = 'lag'\nabove = true", "[clusters.a.alerts.x], above: must be a non-negative number."),
+        ("kind = 'lag'\nabove = 5\nclear = 6", "[clusters.a.alerts.x], clear: must not exceed the value of above."),
+        ("kind = 'lag'\nabove = 5\nbelow = 6", "[clusters.a.alerts.x], below: unknown key for the kind lag. Valid"),
         ("kind = 'stale'\nseverity = 'loud'", "severity: must be one of info, warning, critical."),
         ("kind = 'stale'\nfor = -1", "[clusters.a.alerts.x], for: must be a number of seconds from 0 to 86,400."),
-        ("kind = 'members'\nfewer = 2", "[clusters.a.alerts.x], path: is missing, and the kind members needs it."),
-        ("kind = 'members'\nfewer = 2\npath = 'a'", "[clusters.a.alerts.x], path: must be the path of a group. The"),
-        ("kind = 'members'\nfewer = 0\npath = '/a'", "fewer: must be a whole number from 1 to 100,000."),
-        ("kind = 'members'\nfewer = 3\nclear = 2\npath = '/a'", "clear: must not be less than fewer."),
+        ("kind = 'members'\nbelow = 2", "[clusters.a.alerts.x], path: is required for the kind members."),
+        ("kind = 'members'\nbelow = 2\npath = 'a'", "[clusters.a.alerts.x], path: must be the path of a group. The"),
+        ("kind = 'members'\nbelow = 0\npath = '/a'", "below: must be an integer from 1 to 100,000."),
+        ("kind = 'members'\nbelow = 3\nclear = 2\npath = '/a'", "clear: must be at least the value of below."),
     ],
 )
 def test_a_rule_that_cannot_be_used_is_refused_by_its_name(lines: str, words: str) -> None:
@@ -312,7 +315,7 @@ BRIDGES = "bridges = {ca = 'a', certificate = 'c', key = 'k', listen = 'here:1'"
     [
         ("alerts = 1", "[clusters.a.alerts] must be tables"),
         ("alerts = {x = 1}", "[clusters.a.alerts.x] must be a table."),
-        ("alerts = {'/x' = {kind = 'stale'}}", "[clusters.a.alerts./x] a name has 1 to 60"),
+        ("alerts = {'/x' = {kind = 'stale'}}", "[clusters.a.alerts./x] the name must be 1 to 60"),
         ("webhook = {}", "[clusters.a.webhook], url: set either url or url_env"),
         ("webhook = {url = 'https://h/s3cret', url_env = 'H'}", "[clusters.a.webhook], url: set either url or url_env"),
         ("webhook = {url = 'ftp://h/s3cret'}", "[clusters.a.webhook], url: must be an http:// or https:// URL"),
@@ -321,14 +324,14 @@ BRIDGES = "bridges = {ca = 'a', certificate = 'c', key = 'k', listen = 'here:1'"
             "webhook = {url_env = 'https://h/s3cret'}",
             "[clusters.a.webhook], url_env: must be the name of an environment variable",
         ),
-        ("notices = {}", "[clusters.a.notices], urls_file: set either urls_file or urls_env"),
+        ("notifications = {}", "[clusters.a.notifications], urls_file: set either urls_file or urls_env"),
         (
-            "notices = {urls = 'mailto://s3cret'}",
-            "[clusters.a.notices], urls: unknown key. Valid keys: urls_file, urls_env",
+            "notifications = {urls = 'mailto://s3cret'}",
+            "[clusters.a.notifications], urls: unknown key. Valid keys: urls_file, urls_env",
         ),
         (
-            "notices = {urls_env = 'mailto://s3cret'}",
-            "[clusters.a.notices], urls_env: must be the name of an environment variable",
+            "notifications = {urls_env = 'mailto://s3cret'}",
+            "[clusters.a.notifications], urls_env: must be the name of an environment variable",
         ),
         (
             f"{BRIDGES}, redis_url = 'https://s3cret'}}",
@@ -345,7 +348,7 @@ BRIDGES = "bridges = {ca = 'a', certificate = 'c', key = 'k', listen = 'here:1'"
         ),
         ("election_path = '/'", "[clusters.a], election_path: must be a dedicated znode, such as /zooscope."),
         ("election_path = '/a'\nhidden = ['/a/b']", "[clusters.a], election_path: must not be hidden or redacted"),
-        ("election_path = '/a'", "Add a webhook or notices table, or remove this key."),
+        ("election_path = '/a'", "Add a webhook or notifications table, or remove this key."),
         ("history_size_mb = 99", "[clusters.a], history_size_mb: must be an integer from 100 to 99999, or 0"),
         ("history_retention_days = 0", "[clusters.a], history_retention_days: must be an integer from 1 to 36500."),
     ],

@@ -13,7 +13,7 @@ from dashboard.errors import HTTP_STATUS
 from dashboard.live import consumer, hub, open_page
 from zkbridge.protocol import topics
 from zkbridge.protocol.calls import METHODS
-from zkbridge.protocol.frames import MAX_FRAME, Beat, Call, ClientFrame, Delta, Hello, Result, Snapshot, Trouble
+from zkbridge.protocol.frames import MAX_FRAME, Call, ClientFrame, Delta, ErrorFrame, Heartbeat, Hello, Result, Snapshot
 from zkbridge.protocol.patch import apply
 from zkbridge.protocol.schema import schema
 
@@ -89,14 +89,14 @@ def test_close_codes_and_limits() -> None:
         assert re.search(rf"^\| {code} \|", SECTIONS["Codes"], re.MULTILINE), code
     rules = SECTIONS["Rules"]
     assert f"{MAX_FRAME:,} bytes" in rules
-    assert f"more than {open_page.BEHIND_FRAMES} frames or {open_page.BEHIND_BYTES // 1024} KB" in rules
+    assert f"more than {open_page.BEHIND_FRAMES} frames or {open_page.BEHIND_BYTES // 1024} KiB" in rules
     assert f"all but {open_page.CAUGHT_UP} frames" in rules and f"After {hub.SILENT:g} s" in rules
     for most, each, what in (
-        (hub.MAX_PAGES, hub.MAX_USER_PAGES, "pages"),
+        (hub.MAX_PAGES, hub.MAX_USER_PAGES, "connections"),
         (hub.MAX_TOPICS, hub.MAX_USER_TOPICS, "topics with parameters"),
         (hub.MAX_SEARCHES, hub.MAX_USER_SEARCHES, "searches"),
     ):
-        assert f"{each} {what} a user, {most:,} at each web process" in rules
+        assert f"{each} {what} per user, {most:,} per web process" in rules
     assert consumer.MAX_BAD + 1 == 9 and "ninth malformed frame" in rules
 
 
@@ -104,14 +104,14 @@ def test_the_example_is_a_possible_conversation() -> None:
     """Each frame is one, each delta follows on its snapshot, each ack counts what was received."""
     received = 0
     values: dict[str, tuple[int, int, Any]] = {}
-    for line in re.search(r"```text\n(.*?)```", SECTIONS["An example"], re.DOTALL).group(1).splitlines():  # type: ignore[union-attr]
+    for line in re.search(r"```text\n(.*?)```", SECTIONS["Example session"], re.DOTALL).group(1).splitlines():  # type: ignore[union-attr]
         if line.startswith("> "):
             frame = msgspec.json.decode(line[2:], type=ClientFrame)
             if hasattr(frame, "n"):
                 assert frame.n == received
             continue
         received += 1
-        strict = msgspec.json.decode(line[2:], type=Hello | Beat | Snapshot | Delta | Trouble)
+        strict = msgspec.json.decode(line[2:], type=Hello | Heartbeat | Snapshot | Delta | ErrorFrame)
         if isinstance(strict, Snapshot):
             values[strict.topic] = (strict.epoch, strict.seq, strict.data)
         elif isinstance(strict, Delta):
@@ -133,7 +133,7 @@ def test_the_links_lead_somewhere(page: Path) -> None:
 
 
 def test_the_client_can_be_read() -> None:
-    code = re.search(r"```python\n(.*?)```", SECTIONS["A client"], re.DOTALL).group(1)  # type: ignore[union-attr]
+    code = re.search(r"```python\n(.*?)```", SECTIONS["Example client"], re.DOTALL).group(1)  # type: ignore[union-attr]
     scope: dict[str, Any] = {"__name__": "client"}
     exec(compile(code, "client.py", "exec"), scope)  # noqa: S102 - our own document
     assert scope["merge"]({"a": 1, "b": {"c": 2, "d": 3}}, {"a": None, "b": {"c": 4}, "e": [5]}) == {

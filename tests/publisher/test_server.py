@@ -88,14 +88,14 @@ async def receive(connection: ClientConnection, *kinds: str) -> dict[str, Any]:
     async with asyncio.timeout(5):
         while True:
             frame: dict[str, Any] = msgspec.json.decode(await connection.recv())
-            if frame["type"] in kinds or not kinds and frame["type"] != "beat":
+            if frame["type"] in kinds or not kinds and frame["type"] != "heartbeat":
                 return frame
 
 
 async def test_hello_snapshot_delta_and_beats(bench: Bench, path: Path) -> None:
     async with await connect(path) as hub:
         assert (await receive(hub))["type"] == "hello"
-        assert (await receive(hub, "beat"))["at"] == pytest.approx(clock(), abs=2000)
+        assert (await receive(hub, "heartbeat"))["at"] == pytest.approx(clock(), abs=2000)
         await hub.send('{"op":"subscribe","topic":"status"}')
         snapshot = await receive(hub)
         assert snapshot["type"] == "snapshot" and snapshot["data"] == {"numbers": {"a": 1}}
@@ -106,9 +106,9 @@ async def test_hello_snapshot_delta_and_beats(bench: Bench, path: Path) -> None:
         bench.server.wake()
         assert (await receive(hub))["epoch"] == 2
         await hub.send('{"op":"unsubscribe","topic":"status"}')
-        await receive(hub, "beat")
+        await receive(hub, "heartbeat")
         bench.put(a=3)
-        await receive(hub, "beat")
+        await receive(hub, "heartbeat")
 
 
 @pytest.mark.parametrize(
@@ -209,13 +209,13 @@ async def test_a_topic_that_is_too_long_leaves_the_others_alone(
             await hub.send(msgspec.json.encode({"op": "subscribe", "topic": topic}), text=True)
             await receive(hub, "snapshot")
         bench.put("x" * 400)
-        trouble = await receive(hub, "trouble", "snapshot", "delta")
+        trouble = await receive(hub, "error", "snapshot", "delta")
         assert (trouble["topic"], trouble["problem"]["code"]) == ("status", "failed")
         bench.cluster_state.put("ensemble", a=2)
         bench.server.wake()
-        assert (await receive(hub, "trouble", "snapshot", "delta"))["topic"] == "ensemble"
+        assert (await receive(hub, "error", "snapshot", "delta"))["topic"] == "ensemble"
         bench.put(a=3)
-        whole = await receive(hub, "trouble", "snapshot", "delta")
+        whole = await receive(hub, "error", "snapshot", "delta")
         assert (whole["type"], whole["data"]["numbers"]) == ("snapshot", {"a": 3}), "what was not sent cannot be mended"
 
 

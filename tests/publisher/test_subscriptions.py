@@ -10,7 +10,7 @@ import pytest
 
 from tests.benchmarks.figures import percentile
 from zkbridge.protocol.base import Message, Ms
-from zkbridge.protocol.frames import Delta, Snapshot, Trouble
+from zkbridge.protocol.frames import Delta, ErrorFrame, Snapshot
 from zkbridge.protocol.patch import apply
 from zkbridge.protocol.topics import BadTopic, Topic
 from zkbridge.publisher.subscriptions import INTERVAL, HubSubscriptions, Values
@@ -203,7 +203,7 @@ def test_a_view_that_fails_is_told_once_and_recovers(cluster_state: ClusterState
     cluster_state.fail("status")
     cluster_state.put("ensemble", a=2)
     trouble, delta = subscriptions.step(1000, 1)[0]
-    assert isinstance(trouble, Trouble) and trouble.topic == "status" and trouble.problem.code == "failed"
+    assert isinstance(trouble, ErrorFrame) and trouble.topic == "status" and trouble.problem.code == "failed"
     assert isinstance(delta, Delta) and delta.topic == "ensemble"
     assert subscriptions.step(2000, 1) == ([], None)
     cluster_state.put("status", a=7)

@@ -79,7 +79,7 @@ def test_leaderless_shard_raises_a_critical_alert_by_default() -> None:
 
     def list_alerts_after(state: bytes, wait_ms: int) -> list[tuple[str, str]]:
         world.put(STATE_PATH, state)
-        return [(alert.severity, alert.words) for alert in world.wait(wait_ms).value("alerts").firing.values()]
+        return [(alert.severity, alert.message) for alert in world.wait(wait_ms).value("alerts").firing.values()]
 
     firing = [("critical", f"SolrCloud at /solr: {NO_LEADER}")]
     assert list_alerts_after(make_state("b"), 5_000) == [], "an election takes a few seconds"

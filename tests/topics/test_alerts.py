@@ -33,7 +33,7 @@ class Watched(World):
 
     @property
     def said(self) -> list[str]:
-        return [alert.words for alert in self.alerts.firing.values()]
+        return [alert.message for alert in self.alerts.firing.values()]
 
     def events(self) -> list[AlertEvent]:
         return self.cluster_state.alert_monitor.alerts.take()
@@ -71,14 +71,14 @@ def test_no_quorum_with_when_it_began_and_its_end() -> None:
     world.wait(3_000)
     assert world.said == ["The ensemble has no quorum: it needs 2 of 3, has 1."]
     (alert,) = world.alerts.firing.values()
-    assert alert.severity == "critical" and alert.since == began and 3_000 <= alert.fired - began <= 4_000
+    assert alert.severity == "critical" and alert.since == began and 3_000 <= alert.fired_at - began <= 4_000
     world.probe(s1="follower", s3="follower")
     world.wait(5_000)
-    assert world.said == [] and world.alerts.past["1"].words.startswith("The ensemble has no quorum")
+    assert world.said == [] and world.alerts.resolved["1"].message.startswith("The ensemble has no quorum")
     fired, over = world.events()
     assert (fired.state, over.state) == ("firing", "resolved")
-    assert over.words == "The ensemble has its quorum and a leader again, after 6.0 s."
-    assert world.alerts.past["1"].ended - alert.since == 6_000, "not when it had been over for a while"
+    assert over.message == "The ensemble has a quorum and a leader again, after 6.0 s."
+    assert world.alerts.resolved["1"].ended_at - alert.since == 6_000, "not when it had been over for a while"
     assert world.events() == []
 
 
@@ -101,10 +101,10 @@ def test_an_alert_says_that_it_is_over_though_it_has_to_stay_so_for_a_while() ->
     world.probe(s1="follower")
     world.wait(2_000)
     (alert,) = world.alerts.firing.values()
-    assert alert.over and alert.words.startswith("Server 1 answers again, after ")
+    assert alert.recovering and alert.message.startswith("Server 1 is up again, after ")
     world.wait(20_000)
     assert world.said == []
-    assert [past.words for past in world.alerts.past.values()] == ["Server 1 is down: connection refused."]
+    assert [past.message for past in world.alerts.resolved.values()] == ["Server 1 is down: connection refused."]
 
 
 def test_a_server_that_is_no_member_any_more_is_not_down_for_ever() -> None:
@@ -137,7 +137,7 @@ def test_latency_that_no_server_tells_is_not_known() -> None:
     for ident in ("1", "2", "3"):
         world.cluster_state.on_details(Details(ident, world.now), world.now)
     world.seconds(2, latency=80.5)
-    assert "Server 1 answers in 80.5 ms on average since its role last changed, more than 50 ms." in world.said
+    assert "Server 1 has a latency of 80.5 ms on average since its role last changed, more than 50 ms." in world.said
     world.seconds(3)
     assert len(world.said) == 3 and all(alert.unknown for alert in world.alerts.firing.values())
     world.seconds(2, latency=3.0)
@@ -158,13 +158,13 @@ def test_latency_of_late_goes_before_the_average_since_the_server_began() -> Non
 
     asked(100, 0.4)
     asked(20, 500)
-    assert world.said == ["Server 1 answers in 500 ms on average, more than 50 ms."]
+    assert world.said == ["Server 1 has a latency of 500 ms on average, more than 50 ms."]
     assert world.ensemble.servers["1"].recent == 500 and world.ensemble.servers["1"].requests == 20
     asked(0, 0, outstanding=3)
     assert len(world.said) == 1, "some wait still: nothing is known to be over"
     asked(0, 0)
     assert world.said == [], "nobody asks it for anything"
-    assert world.events()[-1].words.startswith("Server 1 is no longer slow")
+    assert world.events()[-1].message.startswith("Server 1 is no longer slow")
     asked(50, 500)
     asked(50, 1)
     assert world.said == []
@@ -177,7 +177,7 @@ def test_latency_of_late_goes_before_the_average_since_the_server_began() -> Non
 
 
 def test_members_of_a_group() -> None:
-    world = Watched({"workers": Rule("members", hold=0, clear_for=0, path="/workers", fewer=2)})
+    world = Watched({"workers": Rule("members", hold=0, clear_for=0, path="/workers", below=2)})
     world.wait(1_000)
     assert world.said == ["/workers has 0 members, fewer than 2."]
     world.put("/workers/a", owner=1)
@@ -197,7 +197,7 @@ def test_the_bridges_own_connection() -> None:
     world = Watched({"stale": Rule("stale", hold=2, clear_for=0)})
     world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
     world.wait(4_000)
-    assert world.said == ["Zooscope has lost its connection to the ensemble, so it shows an old state."]
+    assert world.said == ["Zooscope has lost its connection to the ensemble, so its data is stale."]
     world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
     world.wait(1_500)
     assert world.said == []
@@ -208,7 +208,7 @@ def test_the_bridges_own_connection() -> None:
         SessionFacts("connecting", fresh.now, problem=Problem("x", "No such host.")), fresh.now
     )
     fresh.wait(4_000)
-    assert fresh.said == ["Zooscope has no connection to the ensemble yet."]
+    assert fresh.said == ["Zooscope has not connected to the ensemble yet."]
 
 
 def test_without_rules_nothing_is_said() -> None:
@@ -253,4 +253,4 @@ def test_what_fired_in_an_earlier_life_goes_on_and_ends_when_it_is_seen_to_be_ov
     after.wait(5_000)
     (over,) = after.events()
     assert after.said == [] and over.state == "resolved"
-    assert over.words.startswith("Server 1 answers again, after ")
+    assert over.message.startswith("Server 1 is up again, after ")

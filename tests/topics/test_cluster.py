@@ -86,7 +86,7 @@ def test_only_what_is_touched_gets_a_new_stamp() -> None:
 def test_an_idle_scene_rests() -> None:
     world = World().nodes(3)
     world.wait(70_000)
-    restless = ("ensemble", "servers", "stage", "status", "plots", "sessions", "session")
+    restless = ("ensemble", "servers", "stage", "status", "charts", "sessions", "session")
     topics = [name for name in TOPICS if name not in restless]
     before = [stamp(world, name + needed(name)) for name in topics]
     world.wait(5_000)

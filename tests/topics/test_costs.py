@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from zkbridge.model.observations import Costs
-from zkbridge.protocol.status import Cost
+from zkbridge.protocol.status import Overhead
 from zkbridge.topics.status import Meter
 
 
@@ -13,7 +13,7 @@ def test_rates_are_of_the_last_second_that_is_over() -> None:
     assert not meter.take(Costs(1, 12, 1_500, 64), 5_400.0)
     assert meter.value is None
     assert meter.take(Costs(1, 14, 5_000, 128, 1, 5_900.0), 6_000.0)
-    assert meter.value == Cost(1, 4.0, 4_000, 128, 1, 5_900.0)
+    assert meter.value == Overhead(1, 4.0, 4_000, 128, 1, 5_900.0)
 
 
 def test_a_clock_that_was_set_back_starts_anew() -> None:
@@ -21,7 +21,7 @@ def test_a_clock_that_was_set_back_starts_anew() -> None:
     meter.take(Costs(1, 10), 5_000.0)
     assert not meter.take(Costs(1, 20), 1_000.0)
     assert meter.take(Costs(1, 25), 2_000.0)
-    assert meter.value == Cost(1, 5.0)
+    assert meter.value == Overhead(1, 5.0)
 
 
 def test_what_is_the_same_is_not_told_again() -> None:

@@ -11,7 +11,7 @@ from tests.topics.world import World
 from zkbridge.model.observations import Details, Member, Probe, SessionFacts, Tally
 from zkbridge.protocol.frames import Delta
 from zkbridge.protocol.patch import difference
-from zkbridge.protocol.plots import Plots
+from zkbridge.protocol.plots import Charts
 from zkbridge.protocol.topics import BadTopic, parse
 
 
@@ -53,9 +53,9 @@ class Measured(World):
         self.cluster_state.on_probes(tuple(probes), self.now)
         self.cluster_state.tick(self.now)
 
-    def plots(self, span: str = "10m") -> Plots:
-        value = self.value(f"plots?span={span}")
-        assert isinstance(value, Plots)
+    def plots(self, span: str = "10m") -> Charts:
+        value = self.value(f"charts?span={span}")
+        assert isinstance(value, Charts)
         return value
 
     def cells(self, span: str = "10m") -> list[dict[tuple[str, str], str]]:
@@ -135,7 +135,7 @@ def test_a_page_gets_little_each_second_however_much_it_shows(servers: int, most
         value = msgspec.to_builtins(world.plots())
         patch = difference(before, value)
         assert len(patch["rows"]) == 2 and set(patch) == {"rows"}, "one comes and one goes"
-        sent += len(msgspec.json.encode(Delta("plots?span=10m", 1, 100_000, patch)))
+        sent += len(msgspec.json.encode(Delta("charts?span=10m", 1, 100_000, patch)))
         before = value
     assert sent / 20 < most
     assert len(msgspec.json.encode(before)) < 600 * most, "and not much at first"
@@ -146,10 +146,10 @@ def test_longer_spans_rest_in_between() -> None:
     stamps = set()
     for _ in range(120):
         world.second()
-        stamps.add(world.cluster_state.stamp(parse("plots?span=24h")))
+        stamps.add(world.cluster_state.stamp(parse("charts?span=24h")))
     assert len(stamps) <= 3
 
 
 def test_a_span_that_there_is_not() -> None:
-    with pytest.raises(BadTopic, match="'span' of topic 'plots' cannot be '3d'"):
-        World().value("plots?span=3d")
+    with pytest.raises(BadTopic, match="'span' of topic 'charts' cannot be '3d'"):
+        World().value("charts?span=3d")

@@ -57,7 +57,7 @@ def test_server_that_resets_connections_is_not_down_but_alerts_if_it_lasts() -> 
         world.cluster_state.on_probes((*others, limited), world.now)
         world.cluster_state.tick(world.now)
     assert roles(world)[2] == "unknown"
-    assert world.alarms == ["Server 3 stopped answering and may be outside the quorum: it resets connections."]
+    assert world.alarms == ["Server 3 stopped responding and may be outside the quorum: it resets connections."]
 
 
 def test_leader_report_decides_the_state_of_unreachable_voters() -> None:
@@ -66,7 +66,9 @@ def test_leader_report_decides_the_state_of_unreachable_voters() -> None:
     assert roles(world) == ["following", "leading", "following"]
     run_with_leader_report(world, 35, 1, s2="leader")
     assert roles(world) == ["unknown", "leading", "unknown"]
-    assert world.alarms == ["1 of servers 1 and 3 is outside the quorum. Zooscope cannot tell which. Check their logs."]
+    assert world.alarms == [
+        "1 of servers 1 and 3 is outside the quorum. Zooscope cannot determine which. Check their logs."
+    ]
     run_with_leader_report(world, 3, 1, s1="follower", s2="leader")
     assert roles(world) == ["following", "leading", "down"]
 

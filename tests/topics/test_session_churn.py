@@ -56,9 +56,9 @@ def test_counters_fire_and_resolve_the_rule(world: Watched) -> None:
     for _ in range(11):
         poll(world, closed=9_250)
     assert world.value("sessions").churn == SessionChurn(250, complete=True)
-    assert "sessions" in {line.kind for line in world.value("plots").lines}
+    assert "sessions" in {line.kind for line in world.value("charts").lines}
     poll(world, closed=9_250)
-    assert world.alerts.rules["churn"].state == "quiet"
+    assert world.alerts.rules["churn"].state == "inactive"
 
 
 def test_counters_of_different_processes_are_not_subtracted(world: Watched) -> None:
@@ -79,7 +79,7 @@ def test_transactions_fire_and_resolve_the_rule(world: Watched) -> None:
     close_sessions(world, 101)
     assert world.alerts.rules["churn"].state == "firing"
     world.wait(61_000)
-    assert world.alerts.rules["churn"].state == "quiet"
+    assert world.alerts.rules["churn"].state == "inactive"
 
 
 def test_replayed_transactions_are_not_counted(world: Watched) -> None:

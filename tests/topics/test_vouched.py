@@ -8,7 +8,7 @@ from tests.topics.world import World
 from zkbridge.model.observations import Member, Probe, SessionFacts
 from zkbridge.protocol.alerts import Alerts
 from zkbridge.protocol.ensemble import Ensemble, Servers
-from zkbridge.protocol.plots import Plots
+from zkbridge.protocol.plots import Charts
 from zkbridge.protocol.topics import parse
 
 PORTS = {"1": 23181, "2": 23182, "3": 23183}
@@ -58,7 +58,7 @@ class Foreign(World):
     def alarms(self) -> list[str]:
         value = self.value("alerts")
         assert isinstance(value, Alerts)
-        return [alert.words for alert in value.firing.values()]
+        return [alert.message for alert in value.firing.values()]
 
     def told(self) -> str:
         """All words that a page shows of it."""
@@ -159,8 +159,8 @@ def test_plots_have_no_line_of_a_name_that_lasts_until_the_configuration_is_read
     world = Foreign()
     before_the_configuration(world)
     world.seconds(3, **UP)
-    plots = world.cluster_state.value(parse("plots?span=10m"), world.now)
-    assert isinstance(plots, Plots)
+    plots = world.cluster_state.value(parse("charts?span=10m"), world.now)
+    assert isinstance(plots, Charts)
     assert {line.server for line in plots.lines} == {"", "1", "2", "3"}
 
 
@@ -180,13 +180,13 @@ def test_a_leader_that_is_stopped_leads_nobody_though_the_others_follow_it_still
     world.cluster_state.on_pulse(False, world.now)
     status = world.value("status")
     assert (status.state, status.since) == ("no-quorum", silent)
-    assert status.problem.message == "Enough servers are up, but none leads, so nothing can be written."
+    assert status.problem.message == "Enough servers are up, but there is no leader. Writes fail until one is elected."
     assert world.last.endswith("Writes are blocked until the ensemble elects a new leader.")
     for _ in range(7):
         world.seconds(1, s1="follower", s3="follower")
         world.cluster_state.on_pulse(False, world.now)
     assert world.alarms[0] == (
-        "The ensemble has no leader: enough servers are up, but none leads, so nothing can be written."
+        "The ensemble has no leader: enough servers are up, but writes fail until one is elected."
     )
     assert world.last.endswith("There is no quorum (2): 2 of 3 servers respond, but there is no leader.")
     world.session("stale")

@@ -10,7 +10,7 @@ from django.contrib.auth.models import Group, User
 from dashboard.models import AuditEntry
 from tests.web.support import FakeHub, Person, problem
 
-RULE = {"kind": "no-spare", "to": ["oncall"]}
+RULE = {"kind": "no-fault-tolerance", "to": ["oncall"]}
 
 
 async def test_only_admins_change_and_test_the_rules(operator: Person, hub: FakeHub) -> None:

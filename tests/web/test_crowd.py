@@ -92,7 +92,7 @@ async def test_three_hundred_get_in_and_work(
     await bridge.send(Snapshot("status", 1, 1, {"state": "live"}))
     for student, own in zip(students, wanted, strict=True):
         await bridge.send(Snapshot(own, 1, 1, {"exists": True}))
-        frames = [await student.socket.frame("snapshot", "trouble") for _ in range(2)]
+        frames = [await student.socket.frame("snapshot", "error") for _ in range(2)]
         assert {frame["topic"] for frame in frames} == {"status", own}
     assert await asyncio.gather(*(student.decoded() for student in students)) == [200] * STUDENTS
     for student in (greedy, *students):

@@ -33,7 +33,7 @@ STATUS = {
     "zxid": "0x500000a2f",
     "znodes": 31,
     "rate": 4.0,
-    "cost": {"watches": 1, "requests": 1.8, "received": 11_000, "checked": 640},
+    "overhead": {"watches": 1, "requests": 1.8, "received_bytes": 11_000, "checked": 640},
 }
 ENSEMBLE = {
     "servers": {
@@ -68,11 +68,13 @@ ENSEMBLE = {
 SESSIONS = {"sessions": {}, "order": [], "offset": 0, "matching": 4, "total": 4, "ephemerals": 9, "connections": False}
 ALERTS = {
     "rules": {
-        "down": {"kind": "server-down", "severity": "warning", "words": "a server that is down"},
-        "quorum": {"kind": "no-quorum", "severity": "critical", "words": "no quorum"},
+        "down": {"kind": "server-down", "severity": "warning", "description": "a server that is down"},
+        "quorum": {"kind": "no-quorum", "severity": "critical", "description": "no quorum"},
     },
-    "firing": {"down:3": {"rule": "down", "severity": "warning", "since": 1.0, "fired": 2.0, "words": "It is down."}},
-    "delivery": {"state": "failing", "waiting": 2},
+    "firing": {
+        "down:3": {"rule": "down", "severity": "warning", "since": 1.0, "fired_at": 2.0, "message": "It is down."}
+    },
+    "webhook": {"state": "failing", "queued": 2},
 }
 
 
@@ -111,7 +113,7 @@ async def test_what_is_seen(operator: Person) -> None:
     assert at(samples, "zooscope_cluster_state", state="live") == 1
     assert at(samples, "zooscope_cluster_state", state="stale") == 0
     assert (at(samples, "zooscope_zxid_epoch"), at(samples, "zooscope_zxid_counter")) == (5, 0xA2F)
-    assert (at(samples, "zooscope_quorum_held"), at(samples, "zooscope_quorum_can_lose")) == (1, 0)
+    assert (at(samples, "zooscope_has_quorum"), at(samples, "zooscope_quorum_fault_tolerance")) == (1, 0)
     assert at(samples, "zooscope_servers", role="down") == 1 and at(samples, "zooscope_servers", role="observing") == 0
     assert at(samples, "zooscope_server_latency_seconds", server="2") == 0.0015
     assert at(samples, "zooscope_server_recent_latency_seconds", server="2") == 0.25
@@ -127,7 +129,7 @@ async def test_what_is_seen(operator: Person) -> None:
     assert at(samples, "zooscope_selfcheck_mismatches_total") == 0
     assert at(samples, "zooscope_alerts_firing", alert="down", severity="warning") == 1
     assert at(samples, "zooscope_alerts_firing", alert="quorum", severity="critical") == 0
-    assert (at(samples, "zooscope_webhook_up"), at(samples, "zooscope_webhook_waiting")) == (0, 2)
+    assert (at(samples, "zooscope_webhook_up"), at(samples, "zooscope_webhook_queued")) == (0, 2)
     assert ("process_resident_memory_bytes", ()) in samples
 
 
@@ -141,7 +143,7 @@ async def test_which_one_sends_alerts(operator: Person, hub: FakeHub, sender: st
 async def test_a_webhook_that_was_never_used_is_not_called_up(
     operator: Person, hub: FakeHub, state: str, up: int | None
 ) -> None:
-    hub.topics["alerts"] = {"delivery": {"state": state}}
+    hub.topics["alerts"] = {"webhook": {"state": state}}
     assert at(read(await operator.browser.get("/metrics")), "zooscope_webhook_up") == up
 
 
@@ -153,12 +155,18 @@ async def test_of_itself(operator: Person, hub: FakeHub) -> None:
         {("node.kill", "ok"): 3, ("node.kill", "made-up"): 1, ("made.up", "ok"): 2, ("other", "x"): 1}
     )
     samples = read(await operator.browser.get("/metrics"))
-    assert at(samples, "zooscope_page_frames_total") == 5 and at(samples, "zooscope_page_bytes_total") == 900
-    assert at(samples, "zooscope_pages_behind_total") == 1 and at(samples, "zooscope_pages_closed_slow_total") == 2
-    assert at(samples, "zooscope_calls_total", method="node.kill", outcome="ok") == 3
-    assert at(samples, "zooscope_calls_total", method="node.kill", outcome="other") == 1
-    assert at(samples, "zooscope_calls_total", method="other", outcome="ok") == 2
-    assert samples["zooscope_audit_rows_total", (("method", "token.create"),)] >= 1
+    assert (
+        at(samples, "zooscope_websocket_sent_frames_total") == 5
+        and at(samples, "zooscope_websocket_sent_bytes_total") == 900
+    )
+    assert (
+        at(samples, "zooscope_websocket_backpressure_events_total") == 1
+        and at(samples, "zooscope_websocket_slow_disconnects_total") == 2
+    )
+    assert at(samples, "zooscope_bridge_calls_total", method="node.kill", outcome="ok") == 3
+    assert at(samples, "zooscope_bridge_calls_total", method="node.kill", outcome="other") == 1
+    assert at(samples, "zooscope_bridge_calls_total", method="other", outcome="ok") == 2
+    assert samples["zooscope_audit_entries_total", (("action", "token.create"),)] >= 1
 
 
 DEPLOY = Path(__file__).parents[2] / "docs/deploy"
@@ -179,7 +187,7 @@ async def test_dashboard_and_rules_name_only_metrics_and_labels_that_there_are(
     name: str, operator: Person, hub: FakeHub
 ) -> None:
     systems = groups.Groups({"/a": groups.Group("/a", "election", "patroni", [])})
-    hub.topics |= {"groups": msgspec.to_builtins(systems), "alerts": {**ALERTS, "notices": {"state": "ok"}}}
+    hub.topics |= {"groups": msgspec.to_builtins(systems), "alerts": {**ALERTS, "notifications": {"state": "ok"}}}
     hub.bridges = {"a:7400": "up"}
     known: dict[str, set[str]] = {}
     for metric, labels in read(await operator.browser.get("/metrics")):
@@ -198,8 +206,8 @@ async def test_dashboard_and_rules_name_only_metrics_and_labels_that_there_are(
 @pytest.mark.skipif(shutil.which("promtool") is None, reason="Prometheus is not installed")
 def test_prometheus_tells_of_a_lost_quorum_once_though_two_processes_say_so(tmp_path: Path) -> None:
     rules = DEPLOY / "prometheus-rules.yaml"
-    series = [{"series": f'zooscope_quorum_held{{cluster="a", instance="{web}"}}', "values": "1 0 0 0"} for web in "xy"]
-    summary = "a has no quorum, so nothing can be changed."
+    series = [{"series": f'zooscope_has_quorum{{cluster="a", instance="{web}"}}', "values": "1 0 0 0"} for web in "xy"]
+    summary = "a has no quorum, so writes fail."
     expected = {"exp_labels": {"cluster": "a", "severity": "critical"}, "exp_annotations": {"summary": summary}}
     told = [
         {"eval_time": "0m", "alertname": "ZooKeeperNoQuorum", "exp_alerts": []},
@@ -213,7 +221,7 @@ def test_prometheus_tells_of_a_lost_quorum_once_though_two_processes_say_so(tmp_
 
 
 async def test_without_a_bridge_it_says_so_and_nothing_old(operator: Person, hub: FakeHub) -> None:
-    hub.state = "gone"
+    hub.state = "down"
     samples = read(await operator.browser.get("/metrics"))
     assert at(samples, "zooscope_bridge_up") == 0
     old = ("zooscope_server", "zooscope_quorum", "zooscope_znodes", "zooscope_cluster")
@@ -221,7 +229,7 @@ async def test_without_a_bridge_it_says_so_and_nothing_old(operator: Person, hub
 
 
 async def test_each_address_of_a_bridge_has_its_own_state(operator: Person, hub: FakeHub) -> None:
-    hub.bridges = {"a:7400": "up", "b:7400": "gone", "c:7400": "unknown"}
+    hub.bridges = {"a:7400": "up", "b:7400": "down", "c:7400": "unknown"}
     samples = read(await operator.browser.get("/metrics"))
     states = [at(samples, "zooscope_bridge_address_up", address=address) for address in hub.bridges]
     assert states == [1, 0, None]
@@ -231,7 +239,7 @@ async def test_what_is_stale_is_not_told_as_live(operator: Person, hub: FakeHub)
     hub.topics |= {"status": {**STATUS, "state": "stale"}, "ensemble": {**ENSEMBLE, "answered": False}}
     samples = read(await operator.browser.get("/metrics"))
     assert at(samples, "zooscope_cluster_state", state="stale") == 1
-    for name in ("zooscope_znodes", "zooscope_sessions", "zooscope_quorum_held"):
+    for name in ("zooscope_znodes", "zooscope_sessions", "zooscope_has_quorum"):
         assert at(samples, name) is None
 
 

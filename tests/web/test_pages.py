@@ -338,7 +338,7 @@ async def test_the_shell_names_what_was_built(
 
 
 async def test_health_needs_no_sign_in(stranger: Browser, hub: FakeHub) -> None:
-    for state, status in (("up", 200), ("silent", 503), ("gone", 503)):
+    for state, status in (("up", 200), ("unresponsive", 503), ("down", 503)):
         hub.state = state
         answer = await stranger.get("/healthz", headers={"Host": "10.1.2.3:8000"})
         assert (answer.status_code, answer.json()) == (status, {"web": "up", "bridge": state})
@@ -349,9 +349,9 @@ async def test_health_needs_no_sign_in(stranger: Browser, hub: FakeHub) -> None:
 async def test_readiness_has_the_state_of_each_bridge_without_its_address(
     database: None, stranger: Browser, hub: FakeHub
 ) -> None:
-    hub.bridges = {"a:7400": "up", "b:7400": "gone"}
+    hub.bridges = {"a:7400": "up", "b:7400": "down"}
     answer = await stranger.get("/readyz")
-    assert answer.json()["addresses"] == {HERE: ["up", "gone"]} and "7400" not in answer.content.decode()
+    assert answer.json()["addresses"] == {HERE: ["up", "down"]} and "7400" not in answer.content.decode()
 
 
 async def test_the_api_describes_itself(stranger: Browser) -> None:

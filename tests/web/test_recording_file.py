@@ -134,8 +134,8 @@ def test_every_protocol_field_is_exported_or_deliberately_omitted() -> None:
     assert omitted == {
         "Status.chroot",
         "Status.problem",
-        "Alerts.delivery",
-        "Alerts.notices",
+        "Alerts.webhook",
+        "Alerts.notifications",
         "Stage.followed_leader",
         "Node.wrong",
         "Classroom.follow_url",

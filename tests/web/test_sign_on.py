@@ -129,7 +129,7 @@ async def test_nobody_but_a_listed_proxy_says_who_somebody_is(company: Company, 
     company.at, company.headers = ELSEWHERE, [*forged, PASSWORD]
     assert await company.role() == "not-authenticated"
     socket = await company.socket()
-    assert (await frame(socket, "trouble", "hello"))["problem"]["code"] == "not-authenticated"
+    assert (await frame(socket, "error", "hello"))["problem"]["code"] == "not-authenticated"
     assert not await User.objects.filter(username="ann").aexists()
 
 
@@ -150,7 +150,7 @@ async def test_a_session_counts_only_through_the_proxy(company: Company) -> None
     for at, name in ((ELSEWHERE, "ann"), (PROXY, "bob")):
         company.at = at
         company.named(name, ADMINS)
-        assert (await frame(await company.socket(), "trouble", "hello"))["problem"]["code"] == "not-authenticated"
+        assert (await frame(await company.socket(), "error", "hello"))["problem"]["code"] == "not-authenticated"
     company.at = ELSEWHERE
     assert await company.role() == "not-authenticated" and not await Session.objects.aexists()
 
@@ -171,7 +171,7 @@ async def test_open_sockets_follow_the_groups(company: Company) -> None:
     assert (await frame(socket, "hello"))["role"] == "viewer"
     company.named("ann")
     assert await company.role() == "not-permitted"
-    assert (await frame(socket, "trouble"))["problem"]["code"] == "not-permitted"
+    assert (await frame(socket, "error"))["problem"]["code"] == "not-permitted"
     assert (await socket.receive_output(5 * SCALE))["code"] == consumer.NOT_HERE
 
 

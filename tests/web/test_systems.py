@@ -72,7 +72,7 @@ async def test_who_leads_is_told_by_name(viewer: Person, hub: FakeHub) -> None:
 async def test_what_is_not_known_now_is_not_told(viewer: Person, stranger: Browser, hub: FakeHub) -> None:
     hub.topics = told(ORDERS, state="stale")
     assert problem(await viewer.browser.get("/api/systems")) == "not-live"
-    hub.state = "gone"
+    hub.state = "down"
     assert problem(await viewer.browser.get("/api/systems")) == "bridge-unavailable"
     assert problem(await stranger.get("/api/systems")) == "not-authenticated"
 
@@ -83,18 +83,22 @@ def samples(values: dict[str, Any]) -> dict[str, Metric]:
 
 def test_each_system_has_a_state_and_a_leader_in_metrics() -> None:
     found = samples(told(ORDERS, VACANT, HIVE, STRANGE))
-    states = {(one.labels["path"], one.labels["state"]): one.value for one in found["zooscope_system_state"].samples}
+    states = {
+        (one.labels["path"], one.labels["state"]): one.value for one in found["zooscope_application_state"].samples
+    }
     assert states[PG, "attention"] == states["/election", "broken"] == states["/hive", "ok"] == 1
     assert states[PG, "ok"] == 0 and len(states) == 3 * 4
-    leaders = {one.labels["path"]: (one.labels["leader"], one.value) for one in found["zooscope_system_leader"].samples}
+    leaders = {
+        one.labels["path"]: (one.labels["leader"], one.value) for one in found["zooscope_application_leader"].samples
+    }
     assert leaders == {PG: ("pg1", 1), "/election": ("", 0)}
 
 
 def test_labels_of_systems_are_bounded_and_elections_come_first() -> None:
     many = [msgspec.structs.replace(HIVE, path=f"/a/{number}") for number in range(1_000)]
     found = samples(told(*many, ORDERS))
-    assert len(found["zooscope_system_state"].samples) == 4 * cluster_metrics.MOST_SYSTEMS
-    assert found["zooscope_system_leader"].samples[0].labels["name"] == "orders-db"
+    assert len(found["zooscope_application_state"].samples) == 4 * cluster_metrics.MOST_SYSTEMS
+    assert found["zooscope_application_leader"].samples[0].labels["name"] == "orders-db"
 
 
 def test_new_elections_push_none_out_of_metrics_that_was_known_before() -> None:
@@ -103,8 +107,8 @@ def test_new_elections_push_none_out_of_metrics_that_was_known_before() -> None:
     values = told(*new, ORDERS)
     values["groups"]["led"] = msgspec.to_builtins(led)
     found = samples(values)
-    assert found["zooscope_system_leader"].samples[0].labels["path"] == PG
-    assert found["zooscope_systems_left_out"].samples[0].value == 101 - cluster_metrics.MOST_SYSTEMS
+    assert found["zooscope_application_leader"].samples[0].labels["path"] == PG
+    assert found["zooscope_applications_omitted"].samples[0].value == 101 - cluster_metrics.MOST_SYSTEMS
 
 
 def test_metrics_tell_no_old_leader() -> None:

@@ -137,12 +137,12 @@ def test_a_folder_of_plots_that_cannot_be_written_is_refused_before_anything_sta
     why = "no such file or directory" if place.startswith("/proc") else "file exists"
     alternatives = (why, "not a directory")
     told = refusal(zookeeper="zk", history_dir=place)
-    assert told.startswith(f"ZOOSCOPE_HISTORY_DIR: the folder {place} cannot be written: ")
+    assert told.startswith(f"ZOOSCOPE_HISTORY_DIR: cannot write to the directory {place}: ")
     assert any(words in told for words in alternatives)
     file = tmp_path / "z.toml"
     file.write_text(f"[clusters.a]\nzookeeper='zk'\nhistory_dir='{place}'")
-    assert f"[clusters.a], history_dir: the folder {place} cannot be written" in refusal(config=str(file))
-    with pytest.raises(CommandError, match=f"history_dir: the folder {place} cannot be written"):
+    assert f"[clusters.a], history_dir: cannot write to the directory {place}" in refusal(config=str(file))
+    with pytest.raises(CommandError, match=f"history_dir: cannot write to the directory {place}"):
         call_command("bridge", zookeeper="zk", history_dir=place, socket=tmp_path / "b.sock")
 
 

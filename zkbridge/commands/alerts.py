@@ -12,7 +12,7 @@ from zkbridge.commands.znodes import Handler, read_params
 from zkbridge.model.hidden import Hidden
 from zkbridge.monitoring.service import MonitoringService
 from zkbridge.protocol.alert_rules import BadRule, Rule, parse
-from zkbridge.protocol.alerts import ChangeRules, KnownRules, TriedRule, TryRule
+from zkbridge.protocol.alerts import AlertRules, ChangeRules, RuleTestResult, TryRule
 from zkbridge.protocol.base import Message, Refused
 from zkbridge.topics.alert_rules import describe
 from zkbridge.topics.alerts import Alerts
@@ -34,7 +34,7 @@ class AlertCommands:
         changed = self._monitoring.changed
         rules = {name: msgspec.to_builtins(rule) for name, rule in self._alerts.rules.items()}
         by, at = (changed.by, changed.at) if changed is not None else ("", None)
-        return KnownRules(rules, self._monitoring.receivers, by, at)
+        return AlertRules(rules, self._monitoring.receivers, by, at)
 
     async def change(self, params: dict[str, Any]) -> Message:
         asked = read_params(params, ChangeRules)
@@ -46,22 +46,22 @@ class AlertCommands:
         (rule,) = self._parsed({asked.name: asked.rule}).values()
         now = self._alerts.look(rule)
         sent = await self._monitoring.test(asked.name, rule, asked.by) if asked.send else {}
-        return TriedRule(describe(rule), now is not None, now or [], sent)
+        return RuleTestResult(describe(rule), now is not None, now or [], sent)
 
     def _parsed(self, tables: Mapping[str, Any]) -> dict[str, Rule]:
         """Raise `Refused` if a rule cannot be used here."""
         try:
             rules = parse(tables)
         except BadRule as bad:
-            where = f"The rule {bad.name!r}{f', {bad.key}' if bad.key else ''}" if bad.name else "The set of rules"
+            where = f"Rule {bad.name!r}{f', {bad.key}' if bad.key else ''}" if bad.name else "Rules"
             raise Refused("bad-request", f"{where}: {bad.words}") from None
         for name, rule in rules.items():
             unknown = [one for one in rule.to if one not in self._monitoring.receivers]
             if unknown:
                 known = ", ".join(self._monitoring.receivers) or "none"
-                words = f"The rule {name!r}, to: there is no receiver {unknown[0]!r}."
-                raise Refused("bad-request", words, f"The configuration names: {known}.")
+                words = f"Rule {name!r}, to: unknown receiver {unknown[0]!r}."
+                raise Refused("bad-request", words, f"Configured receivers: {known}.")
             if rule.path and self._hidden.hides(rule.path):
-                words = f"The rule {name!r}, path: the members of this group are not known on this cluster."
+                words = f"Rule {name!r}, path: is hidden on this cluster, so its members cannot be counted."
                 raise Refused("bad-request", words)
         return rules

@@ -21,13 +21,13 @@ from zkbridge.launcher.terminal import Terminal, entered
 from zkbridge.protocol import patch
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.clusters import PREVIEW
-from zkbridge.protocol.frames import Beat, Call, Delta, Hello, Result, Snapshot, Subscribe, Trouble
+from zkbridge.protocol.frames import Call, Delta, ErrorFrame, Heartbeat, Hello, Result, Snapshot, Subscribe
 from zkbridge.protocol.scenarios import Check, ScenarioRun, Scenarios, Step, Table
 
 TOPIC = "scenario"
 OPEN = ("running", "holding", "resetting")
 
-_frames = msgspec.json.Decoder(Hello | Beat | Snapshot | Delta | Trouble | Result)
+_frames = msgspec.json.Decoder(Hello | Heartbeat | Snapshot | Delta | ErrorFrame | Result)
 
 
 class CannotPlay(Exception):

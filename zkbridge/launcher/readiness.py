@@ -20,7 +20,7 @@ from websockets.asyncio.client import unix_connect
 
 from zkbridge.launcher.options import BadOption
 from zkbridge.protocol import patch
-from zkbridge.protocol.frames import Beat, Delta, Hello, Result, Snapshot, Subscribe, Trouble
+from zkbridge.protocol.frames import Delta, ErrorFrame, Heartbeat, Hello, Result, Snapshot, Subscribe
 from zkbridge.protocol.status import Status
 
 Question = Callable[[], Awaitable[bool]]
@@ -186,7 +186,7 @@ def listen_from(host: str, wanted: int, moves: bool = True) -> socket.socket:
 PAUSE = 0.1
 """Seconds between attempts to reach the bridge."""
 
-_frames = msgspec.json.Decoder(Hello | Beat | Snapshot | Delta | Trouble | Result)
+_frames = msgspec.json.Decoder(Hello | Heartbeat | Snapshot | Delta | ErrorFrame | Result)
 
 
 async def statuses(socket: str) -> AsyncIterator[Status]:

@@ -41,7 +41,7 @@ class AlertFile:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except OSError:
                 os.close(lock)
-                self._fail("another Zooscope uses this folder")
+                self._fail("the directory is locked by another Zooscope instance")
                 return None
         except OSError as error:
             self._fail(error.strerror or str(error))
@@ -80,13 +80,13 @@ class AlertFile:
         except FileNotFoundError:
             return Book()
         except (OSError, msgspec.DecodeError) as error:
-            logger.warning("the earlier alerts cannot be read: %s", error)
+            logger.warning("Cannot read the saved alert state: %s", error)
             return Book()
         return self._written
 
     def _fail(self, why: str) -> None:
         if not self._failed:
-            logger.warning("alerts cannot be kept on disk: %s; they are kept in memory", why)
+            logger.warning("Cannot save the alert state: %s. Keeping it in memory.", why)
         self._failed = True
 
 

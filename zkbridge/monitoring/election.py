@@ -147,7 +147,7 @@ class Election:
     async def _take_part(self) -> None:
         """Ask whether this session still exists, and create its znode if there is none. There may be one though the
         answer was lost; after `Mirror.catch_up` the tree has it."""
-        with self._refusing("take part in the election of who sends alerts"):
+        with self._refusing("join the alert sender election"):
             began = self._clock()
             await self._sync()
             self._confirmed = began
@@ -184,7 +184,7 @@ class Election:
 
     async def read(self) -> Book | None:
         """The book as it is now; None if it cannot be read."""
-        with self._refusing("read the alerts of other Zooscopes"):
+        with self._refusing("read the shared alert state"):
             await self._sync()
             try:
                 znode = unpack(await self._session.ask(ReadData(self._session.hosts.absolute(self._book))))
@@ -195,10 +195,10 @@ class Election:
             self._read = znode.mzxid
             try:
                 if len(znode.data) > LONGEST:
-                    raise ValueError("it is too long")
+                    raise ValueError("the data is too large")
                 return msgspec.json.decode(znode.data, type=Book)
             except (ValueError, RecursionError) as error:
-                logger.warning("the alerts at %s cannot be read: %s", self._book, error)
+                logger.warning("Cannot parse the shared alert state at %s: %s", self._book, error)
                 return Book()
         return None
 
@@ -207,11 +207,11 @@ class Election:
         absolute, data = self._session.hosts.absolute, msgspec.json.encode(book)
         there = self._tree.get(self._book) is not None
         write = WriteData(absolute(self._book), data, -1) if there else Make(absolute(self._book), data, self._acl)
-        with self._refusing("keep alerts in the ensemble"):
+        with self._refusing("write the shared alert state"):
             codes = await self._session.ask(Multi([Check(absolute(self.place), -1), write]))
             wrong = blamed(codes)
             if wrong == 1 and codes[1] not in (NO_NODE, NODE_EXISTS):
-                self._refuse("keep alerts in the ensemble", codes[1])
+                self._refuse("write the shared alert state", codes[1])
                 return True
             return wrong is None
         return False
@@ -230,5 +230,5 @@ class Election:
 
     def _refuse(self, what: str, code: int) -> None:
         if code != self._refused.get(what):
-            logger.warning("Zooscope cannot %s at %s: %s", what, self._path, name_of(code))
+            logger.warning("Cannot %s at %s: %s", what, self._path, name_of(code))
         self._refused[what] = code

@@ -124,7 +124,7 @@ def key_of(one: Alert | AlertEvent) -> str:
 def began(alert: Alert) -> AlertEvent:
     """The event with which ``alert`` began to fire."""
     return AlertEvent(
-        "firing", alert.rule, alert.severity, alert.subject, alert.since, alert.fired, alert.words, alert.value
+        "firing", alert.rule, alert.severity, alert.subject, alert.since, alert.fired_at, alert.message, alert.value
     )
 
 
@@ -139,6 +139,6 @@ def message(event: AlertEvent, cluster: str, ident: str) -> dict[str, Any]:
         "subject": event.subject,
         "since": event.since,
         "at": event.at,
-        "words": event.words,
+        "message": event.message,
         "value": event.value,
     }

@@ -54,17 +54,17 @@ class BadAddresses(ValueError):
 def check(addresses: Sequence[Address]) -> None:
     """Raise `BadAddresses` where Apprise is missing, or does not know an address. Sends nothing."""
     if not addresses:
-        raise BadAddresses("has no address.")
+        raise BadAddresses("contains no URL.")
     if importlib.util.find_spec("apprise") is None:
-        raise BadAddresses("needs the Python package apprise: install zooscope[notifications].")
+        raise BadAddresses("requires Apprise. Install zooscope[notifications].")
     if any(address.name == WEBHOOK for address in addresses):
-        raise BadAddresses(f"has an address with the name {WEBHOOK}, which is that of the webhook.")
+        raise BadAddresses(f"names a receiver {WEBHOOK}, but that name is reserved. Choose another one.")
     asked = json.dumps({"addresses": [address.url for address in addresses]})
     done = subprocess.run(COMMAND, input=asked, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
     if done.returncode:
-        raise BadAddresses("cannot be checked, because Apprise does not start.")
+        raise BadAddresses("cannot be validated because Apprise failed to start.")
     if unknown := json.loads(done.stdout):
-        raise BadAddresses(f"has an address that Apprise does not know: number {unknown[0] + 1}.")
+        raise BadAddresses(f"has a URL that Apprise does not support (number {unknown[0] + 1}).")
 
 
 class Notice(Outbox):
@@ -73,9 +73,9 @@ class Notice(Outbox):
     def __init__(
         self, address: Address, number: int, tell: Callable[[Delivery], None], clock: Callable[[], Ms]
     ) -> None:
-        super().__init__("an address for notices", tell, clock)
+        super().__init__("an Apprise receiver", tell, clock)
         self.receiver, self._url = address
-        self.label = self.receiver or f"address {number}"
+        self.label = self.receiver or f"URL {number}"
 
     async def send(self, message: Mapping[str, Any]) -> str:
         asked = {"addresses": [self._url], **written(message)}
@@ -86,7 +86,7 @@ class Notice(Outbox):
             async with asyncio.timeout(PATIENCE):
                 answer, _ = await process.communicate(json.dumps(asked).encode())
         except TimeoutError:
-            return f"no answer within {PATIENCE:g} s"
+            return f"timed out after {PATIENCE:g} s"
         finally:
             if process.returncode is None:
                 process.kill()
@@ -107,11 +107,11 @@ def notices(addresses: Sequence[Address], tell: Callable[[Delivery], None], cloc
 def _together(said: Sequence[Delivery]) -> Delivery:
     """How all addresses do, as one."""
     failing = [one for one in said if one.state == "failing"]
-    waiting, lost = sum(one.waiting for one in said), sum(one.lost for one in said)
+    waiting, lost = sum(one.queued for one in said), sum(one.dropped for one in said)
     if not failing:
         return Delivery("ok" if all(one.state == "ok" for one in said) else "unknown", waiting, lost)
     since = min(one.since for one in failing if one.since is not None)
-    words = f"{failing[0].words}, at {len(failing)} of {len(said)} addresses" if len(said) > 1 else failing[0].words
+    words = f"{failing[0].reason} ({len(failing)} of {len(said)} URLs)" if len(said) > 1 else failing[0].reason
     return Delivery("failing", waiting, lost, since, words)
 
 
@@ -119,9 +119,9 @@ def written(message: Mapping[str, Any]) -> dict[str, str]:
     """A message of the webhook as a notice for people. Anybody may have chosen the name of a znode in it, so it must
     not call everybody in a chat. Apprise escapes only for some chats: a zero-width space breaks each such mention."""
     over = message["state"] == "resolved"
-    title = f"Zooscope, {message['cluster']}: {message['alert']}{' is over' if over else ''}"
+    title = f"[{'RESOLVED' if over else 'FIRING'}] {message['alert']} on {message['cluster']} (Zooscope)"
     return {
         "title": _CALLS.sub("\u200b", title),
-        "body": _CALLS.sub("\u200b", str(message["words"])),
+        "body": _CALLS.sub("\u200b", str(message["message"])),
         "type": "success" if over else _TYPES[message["severity"]],
     }

@@ -68,7 +68,7 @@ class Folder:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except OSError:
                 os.close(lock)
-                raise UnusableFolder("another Zooscope uses this folder") from None
+                raise UnusableFolder("the directory is locked by another Zooscope instance") from None
         except OSError as error:
             raise UnusableFolder((error.strerror or str(error)).lower()) from None
         self._lock = lock
@@ -140,7 +140,7 @@ def attempt(history: str, cluster: str) -> None:
         if error.errno in (errno.ENOSPC, errno.EDQUOT):
             return
         raise UnusableFolder(
-            f"the folder {history} cannot be written: {(error.strerror or str(error)).lower()}"
+            f"cannot write to the directory {history}: {(error.strerror or str(error)).lower()}"
         ) from None
 
 
@@ -184,7 +184,7 @@ class PlotKeeper:
                 try:
                     await self.step()
                 except Exception:
-                    logger.exception("plots could not be written")
+                    logger.exception("Failed to save chart data")
         finally:
             self.close()
 
@@ -201,7 +201,7 @@ class PlotKeeper:
         if found:
             self._load(found)
         if self._problem is not None:
-            logger.info("plots are kept on disk again, in %s", self._folder.path)
+            logger.info("Saving chart data to %s again", self._folder.path)
             self._problem = None
             self._tell(None)
 
@@ -215,10 +215,10 @@ class PlotKeeper:
 
     def _fail(self, unusable: UnusableFolder) -> None:
         self._failed_at = self._monotonic()
-        words = f"Plots cannot be kept on disk: {unusable}. They are kept in memory."
+        words = f"Cannot save chart data: {unusable}. Keeping it in memory."
         if self._problem is None or self._problem.message != words:
-            logger.warning("plots cannot be kept in %s: %s; they are kept in memory", self._folder.path, unusable)
-            self._problem = Problem("not-kept", words, "Check the folder in the setting 'history', and its disk.")
+            logger.warning("Cannot save chart data to %s: %s. Keeping it in memory.", self._folder.path, unusable)
+            self._problem = Problem("not-persisted", words, "Check the permissions and free space of history_dir.")
             self._tell(self._problem)
 
 

@@ -128,8 +128,8 @@ class MonitoringService:
         if another bridge sends the alerts: it has the rules for all of them."""
         await self.step()  # which takes over the rules of the bridge before, if this one has just been elected
         if self._election is not None and not (self._election.sends and self._election.place == self._place):
-            words = "Another Zooscope sends the alerts of this cluster, and only its page can change the rules."
-            raise Refused("invalid-state", words, "Open the page of the other Zooscope.")
+            words = "Only the instance that sends this cluster's alerts can change the rules."
+            raise Refused("invalid-state", words, "Edit them in the other Zooscope instance.")
         self._adopt(ChangedRules(dict(rules), by, self._clock()) if rules is not None else None)
         await self.step()
 
@@ -137,7 +137,7 @@ class MonitoringService:
         """Send a message that says that it is a test, to the receivers of the rule. Returns why each did not accept it,
         or ''."""
         now = self._clock()
-        words = f"This is a test of the rule {name} by {by}. {rule.text}".strip()
+        words = f"Test notification for the rule {name}, sent by {by}. {rule.text}".strip()
         event = AlertEvent("firing", name, rule.severity, "", now, now, words, None)
         sent = message(event, self._cluster, f"test-{new_run()}")
         outboxes = self._outboxes_of(rule.to)
@@ -208,12 +208,12 @@ class MonitoringService:
         """Write the book for ``run``, then send what is new in it. Returns False if another bridge may have to do
         that."""
         for alert in self._alerts.value().firing.values():
-            if not (alert.unknown or alert.over):
+            if not (alert.unknown or alert.recovering):
                 self._ledger.note(began(alert))  # the bridge that sent before may not have seen it
         messages = self._ledger.messages(self._cluster)
         for one in messages:
             if one["state"] == "firing":
-                one["words"] = f"{one['words']} {self._alerts.text(one['alert'])}".strip()
+                one["message"] = f"{one['message']} {self._alerts.text(one['alert'])}".strip()
         book = self._book(messages, run)
         if self._election is not None and self._election.connected:
             shared = run, book.told, [waiting.get("id") for waiting in book.waiting], book.changed
@@ -285,4 +285,4 @@ class MonitoringService:
             try:
                 await self.step()
             except Exception:
-                logger.exception("alerts could not be sent")
+                logger.exception("Failed to send alerts")

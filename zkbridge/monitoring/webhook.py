@@ -79,7 +79,7 @@ class Outbox(ABC):
             self._waiting.popleft()
             self._lost += 1
             if self._lost == 1:
-                logger.error("more than %d alerts wait for %s: the oldest ones are dropped", MOST, self._name)
+                logger.error("More than %d alerts are queued for %s. Dropping the oldest.", MOST, self._name)
         self._waiting.append(message)
         self._come.set()
         self._say()
@@ -111,11 +111,11 @@ class Outbox(ABC):
         why = await self.send(message)
         if why:
             if why != self._why:
-                logger.warning("%s does not accept alerts: %s; trying again", self._name, why)
+                logger.warning("Cannot deliver alerts to %s: %s. Retrying.", self._name, why)
             self._failing, self._why = self._failing or self._clock(), why
         else:
             if self._why:
-                logger.info("%s accepts alerts again", self._name)
+                logger.info("Alert delivery to %s has recovered", self._name)
             self._failing, self._why, self._accepted = None, "", True
             if self._waiting and self._waiting[0] is message:
                 self._waiting.popleft()
@@ -148,18 +148,18 @@ class Webhook(Outbox):
             async with self._session.post(self._url, json=message, allow_redirects=False) as answer:
                 status = answer.status
         except TimeoutError:
-            return f"no answer within {DEADLINE:g} s"
+            return f"timed out after {DEADLINE:g} s"
         except aiohttp.ClientConnectorCertificateError:
-            return "its certificate cannot be verified"
+            return "certificate verification failed"
         except aiohttp.ClientSSLError:
-            return "TLS failed"
+            return "TLS handshake failed"
         except aiohttp.ClientConnectorError as error:
             number = error.os_error.errno
-            return os.strerror(number).lower() if number and number > 0 else "its host cannot be found"
+            return os.strerror(number).lower() if number and number > 0 else "host not found"
         except (aiohttp.ClientError, OSError, ValueError):
-            return "the connection broke"
+            return "connection lost"
         if 200 <= status < 300:
             return ""
         if 300 <= status < 400:
-            return f"it answers {status}: redirects are not followed"
-        return f"it answers {status}"
+            return f"HTTP {status} (redirects are not followed)"
+        return f"HTTP {status}"

@@ -29,7 +29,7 @@ _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9 ._-]{0,59}")
 _COMMON = ("kind", "severity", "for", "clear_for", "to", "text")
 _KEYS: dict[str, tuple[str, ...]] = {
     "no-quorum": (),
-    "no-spare": (),
+    "no-fault-tolerance": (),
     "server-down": (),
     "stale": (),
     "application": (),
@@ -38,7 +38,7 @@ _KEYS: dict[str, tuple[str, ...]] = {
     "lag": ("above", "clear"),
     "latency": ("above", "clear"),
     "sessions": ("above", "clear"),
-    "members": ("path", "fewer", "clear"),
+    "members": ("path", "below", "clear"),
 }
 """What rules of each kind have besides. 'clear' may be left out."""
 
@@ -48,7 +48,7 @@ class Rule(msgspec.Struct, frozen=True, omit_defaults=True):
     seconds.
 
     ``lag`` (transactions), ``latency`` (ms) and ``sessions`` (ended within a minute) fire ``above`` a value and are
-    over at ``clear`` or less. ``members`` of the group at ``path`` fires if there are ``fewer``, and is over from
+    over at ``clear`` or less. ``members`` of the group at ``path`` fires ``below`` a count, and is over from
     ``clear`` on.
     """
 
@@ -59,7 +59,7 @@ class Rule(msgspec.Struct, frozen=True, omit_defaults=True):
     above: float | None = None
     clear: float | None = None
     path: str = ""
-    fewer: int | None = None
+    below: int | None = None
     to: tuple[str, ...] = ()
     """The receivers of its alerts, by name; all of them if it is empty."""
     text: str = ""
@@ -70,7 +70,7 @@ class Rule(msgspec.Struct, frozen=True, omit_defaults=True):
         """The value at which the condition is over."""
         if self.clear is not None:
             return self.clear
-        return float(self.fewer or 0) if self.kind == "members" else (self.above or 0) * 0.8
+        return float(self.below or 0) if self.kind == "members" else (self.above or 0) * 0.8
 
 
 DEFAULTS: dict[str, Rule] = {
@@ -99,13 +99,13 @@ def parse(tables: Any) -> dict[str, Rule]:
     if not isinstance(tables, dict):
         raise BadRule("must be tables [clusters.NAME.alerts.RULE].")
     if len(tables) > MOST:
-        raise BadRule(f"has {len(tables)} rules; {MOST} are allowed.")
+        raise BadRule(f"has {len(tables)} rules, but the limit is {MOST}.")
     return {name: _rule(name, table) for name, table in tables.items()}
 
 
 def _rule(name: str, table: Any) -> Rule:
     if not _NAME.fullmatch(name):
-        words = "a name has 1 to 60 letters, digits, blanks, '.', '_' and '-', and begins with a letter or digit."
+        words = "the name must be 1 to 60 letters, digits, spaces, '.', '_' or '-', starting with a letter or digit."
         raise BadRule(words, name[:60])
     if not isinstance(table, dict):
         raise BadRule("must be a table.", name)
@@ -115,10 +115,10 @@ def _rule(name: str, table: Any) -> Rule:
     known = (*_COMMON, *_KEYS[kind])
     for key in table:
         if key not in known:
-            raise BadRule(f"is not known for the kind {kind}. Known are: {', '.join(known)}.", name, str(key)[:60])
+            raise BadRule(f"unknown key for the kind {kind}. Valid keys: {', '.join(known)}.", name, str(key)[:60])
     for key in _KEYS[kind]:
         if key not in table and key != "clear":
-            raise BadRule(f"is missing, and the kind {kind} needs it.", name, key)
+            raise BadRule(f"is required for the kind {kind}.", name, key)
     _check(name, kind, table)
     _check_message(name, table)
     try:
@@ -130,7 +130,7 @@ def _rule(name: str, table: Any) -> Rule:
 def _chosen(name: str, table: Mapping[str, Any], key: str, allowed: tuple[str, ...]) -> str:
     value = table.get(key)
     if value is None or not isinstance(value, str) or value not in allowed:
-        what = "is missing; it is" if key not in table else "must be"
+        what = "is required and must be" if key not in table else "must be"
         raise BadRule(f"{what} one of {', '.join(allowed)}.", name, key)
     return value
 
@@ -141,24 +141,24 @@ def _check(name: str, kind: str, table: Mapping[str, Any]) -> None:
             raise BadRule(f"must be a number of seconds from 0 to {LONGEST:,}.", name, key)
     for key in ("above", "clear"):
         if key in table and not (_is_number(table[key]) and 0 <= table[key] < 1e15):
-            raise BadRule("must be a number, 0 or more.", name, key)
-    if "fewer" in table and not (type(table["fewer"]) is int and 1 <= table["fewer"] <= 100_000):
-        raise BadRule("must be a whole number from 1 to 100,000.", name, "fewer")
+            raise BadRule("must be a non-negative number.", name, key)
+    if "below" in table and not (type(table["below"]) is int and 1 <= table["below"] <= 100_000):
+        raise BadRule("must be an integer from 1 to 100,000.", name, "below")
     if "path" in table:
         try:
             check_path(table["path"] if isinstance(table["path"], str) else "")
         except BadTopic as bad:
             raise BadRule(f"must be the path of a group. {bad.problem.message}", name, "path") from None
     if "clear" in table and "above" in table and table["clear"] > table["above"]:
-        raise BadRule("must not be more than above.", name, "clear")
-    if "clear" in table and kind == "members" and table["clear"] < table["fewer"]:
-        raise BadRule("must not be less than fewer.", name, "clear")
+        raise BadRule("must not exceed the value of above.", name, "clear")
+    if "clear" in table and kind == "members" and table["clear"] < table["below"]:
+        raise BadRule("must be at least the value of below.", name, "clear")
 
 
 def _check_message(name: str, table: Mapping[str, Any]) -> None:
     to, text = table.get("to", []), table.get("text", "")
     if not isinstance(to, list) or not all(isinstance(one, str) and RECEIVER.fullmatch(one) for one in to):
-        raise BadRule("must be a list of names of receivers.", name, "to")
+        raise BadRule("must be a list of receiver names.", name, "to")
     if not isinstance(text, str) or len(text) > LONGEST_TEXT or not text.isprintable():
         raise BadRule(f"must be at most {LONGEST_TEXT} printable characters.", name, "text")
 

@@ -1,4 +1,4 @@
-"""Topic ``alerts``: which alerts fire, which have ended, and whether notices are delivered."""
+"""Topic ``alerts``: firing and resolved alerts, and the delivery state of the receivers."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from zkbridge.protocol.base import Message, Ms, Request
 Severity = Literal["info", "warning", "critical"]
 RuleKind = Literal[
     "no-quorum",
-    "no-spare",
+    "no-fault-tolerance",
     "server-down",
     "lag",
     "latency",
@@ -29,102 +29,98 @@ class AlertRule(Message, frozen=True):
 
     kind: RuleKind
     severity: Severity
-    words: str
-    """When it fires."""
-    state: Literal["quiet", "pending", "firing", "unknown"] = "quiet"
-    """``pending``: the condition is true, but not for long enough yet; ``unknown``: the necessary data are not known,
-    so no alert begins or ends."""
+    description: str
+    """The rule's condition."""
+    state: Literal["inactive", "pending", "firing", "unknown"] = "inactive"
+    """``pending``: the condition has not held for long enough yet. ``unknown``: there is no data, so no alert fires or
+    resolves."""
 
 
 class Alert(Message, frozen=True):
-    """One that fires."""
+    """A firing alert."""
 
     rule: str
     severity: Severity
     since: Ms
     """When the condition became true."""
-    fired: Ms
-    words: str
-    """What is wrong now."""
+    fired_at: Ms
+    message: str
     subject: str = ""
-    """The server or path; empty for the ensemble."""
+    """A server ID or a path. Empty for the whole ensemble."""
     value: float | None = None
     unknown: bool = False
     """Whether the current state is unknown."""
-    over: bool = False
-    """Nothing is wrong any more, as ``words`` says, but not for long enough yet."""
+    recovering: bool = False
+    """Whether the condition has cleared, but not yet for ``clear_for`` seconds."""
 
 
-class PastAlert(Message, frozen=True):
+class ResolvedAlert(Message, frozen=True):
     rule: str
     severity: Severity
     since: Ms
-    fired: Ms
-    ended: Ms
-    words: str
-    """What was wrong."""
+    fired_at: Ms
+    ended_at: Ms
+    message: str
+    """The last message while the condition held."""
     subject: str = ""
 
 
 class Delivery(Message, frozen=True):
-    """How the webhook does, or the addresses for notices."""
+    """The delivery state of the webhook, or of all Apprise receivers combined."""
 
     state: Literal["ok", "failing", "unknown"]
-    """Of the last attempt. It is unknown until the first one since the bridge began."""
-    waiting: int = 0
-    """Messages that it has not accepted yet."""
-    lost: int = 0
-    """Messages that were dropped because more than 200 waited."""
+    """The result of the last attempt. Unknown until the first attempt after the bridge started."""
+    queued: int = 0
+    """Notifications that have not been delivered yet."""
+    dropped: int = 0
+    """Notifications that were dropped because the queue was full."""
     since: Ms | None = None
-    """Since when it has failed."""
-    words: str = ""
-    """Why it fails."""
+    """When deliveries started to fail."""
+    reason: str = ""
+    """Why the last attempt failed."""
 
 
 class Alerts(Message, frozen=True):
     rules: dict[str, AlertRule] = {}
     firing: dict[str, Alert] = {}
-    """The alerts that fire now, by id."""
-    past: dict[str, PastAlert] = {}
-    """The last 50 that ended, by number. Later ones have higher numbers."""
-    delivery: Delivery | None = None
-    """The state of the webhook, if there is one."""
-    notices: Delivery | None = None
-    """The state of all addresses for notices together, if there are any."""
-    changed: Ms | None = None
-    """When somebody changed the rules on the page. None if they are those of the configuration."""
+    """Firing alerts by ID."""
+    resolved: dict[str, ResolvedAlert] = {}
+    """The last 50 resolved alerts, keyed by an increasing number."""
+    webhook: Delivery | None = None
+    notifications: Delivery | None = None
+    """The combined state of all Apprise receivers."""
+    changed_at: Ms | None = None
+    """When the rules were edited in the dashboard. None if the configured rules apply."""
     sender: Sender = ""
-    """Which Zooscope sends the alerts, if several elect one of them. Only this one has ``delivery`` and ``notices``."""
+    """Which bridge sends alerts, if several elect one. Only the sender reports ``webhook`` and ``notifications``."""
 
 
-# Parameters and values of the calls that read, change and test the rules.
+# Parameters and results of the calls that read, change and test the rules.
 
 RuleTable = dict[str, Any]
-"""A rule as in the configuration: see `zkbridge.protocol.alert_rules.parse`."""
+"""A rule with the keys of the configuration file. See `zkbridge.protocol.alert_rules.parse`."""
 
 
 class ChangeRules(Request, frozen=True):
-    """``alerts.change``: use these ``rules``, by name. None: those of the configuration. Answered with `KnownRules`."""
+    """``alerts.change``: replace all rules, or restore the configured ones if ``rules`` is None."""
 
     rules: dict[str, RuleTable] | None
     by: str = ""
 
 
-class KnownRules(Message, frozen=True):
-    """The answer to ``alerts.read``, which has no parameters."""
+class AlertRules(Message, frozen=True):
+    """The rules in effect."""
 
     rules: dict[str, RuleTable]
     receivers: list[str]
-    """The names that ``to`` of a rule can have."""
-    by: str = ""
-    """Who changed them on the page."""
-    at: Ms | None = None
-    """When."""
+    """The names that are valid in a rule's ``to``."""
+    user: str = ""
+    """The user who last edited the rules."""
+    changed_at: Ms | None = None
 
 
 class TryRule(Request, frozen=True):
-    """``alerts.test``: check a rule, which need not be in use. With ``send``, its receivers get a message that says
-    that it is a test. Answered with `TriedRule`."""
+    """``alerts.test``: evaluate a rule without saving it. With ``send``, also send a test notification."""
 
     name: str
     rule: RuleTable
@@ -132,12 +128,12 @@ class TryRule(Request, frozen=True):
     by: str = ""
 
 
-class TriedRule(Message, frozen=True):
-    words: str
-    """When it fires."""
-    known: bool
-    """Whether it is known if the condition is true now."""
-    now: list[str] = []
-    """What is wrong now, one sentence for each alert that would fire."""
-    sent: dict[str, str] = {}
-    """By receiver: why the message was not accepted, or '' if it was."""
+class RuleTestResult(Message, frozen=True):
+    description: str
+    """The rule's condition."""
+    has_data: bool
+    """Whether the rule could be evaluated."""
+    messages: list[str] = []
+    """The message of each alert whose condition holds now."""
+    deliveries: dict[str, str] = {}
+    """The delivery error for each receiver, or '' on success."""

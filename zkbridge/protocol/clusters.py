@@ -85,7 +85,7 @@ class Webhook(msgspec.Struct, frozen=True, omit_defaults=True):
     """Variable with the URL, if the URL is a secret."""
 
 
-class Notices(msgspec.Struct, frozen=True, omit_defaults=True):
+class Notifications(msgspec.Struct, frozen=True, omit_defaults=True):
     """Sends alerts to email, chat and paging services through Apprise. Requires the `notifications` extra. Set exactly
     one key."""
 
@@ -161,7 +161,7 @@ class Cluster(msgspec.Struct, frozen=True, omit_defaults=True):
     """How long the change history is retained."""
     alerts: dict[str, Rule] | None = None  # None selects `zkbridge.protocol.alert_rules.DEFAULTS`.
     webhook: Webhook | None = None
-    notices: Notices | None = None
+    notifications: Notifications | None = None
     bridges: Bridges | None = None
     election_path: Annotated[str, Meta(title="a znode path")] = ""
     """Znode, such as `/zooscope`, under which the cluster's bridges elect the one that sends alerts. By default, every
@@ -180,7 +180,7 @@ class Cluster(msgspec.Struct, frozen=True, omit_defaults=True):
             self.digest_env,
             self.sasl.password_env if self.sasl else "",
             self.webhook.url_env if self.webhook else "",
-            self.notices.urls_env if self.notices else "",
+            self.notifications.urls_env if self.notifications else "",
         )
         return tuple(filter(None, names))
 
@@ -195,7 +195,7 @@ SUBTABLES: dict[str, type[msgspec.Struct]] = {
     "tls": Tls,
     "sasl": Sasl,
     "webhook": Webhook,
-    "notices": Notices,
+    "notifications": Notifications,
     "bridges": Bridges,
 }
 
@@ -396,8 +396,8 @@ def _check(cluster: Cluster) -> None:
         _check_bridges(cluster.bridges)
     if cluster.webhook is not None:
         _check_webhook(cluster.webhook)
-    if cluster.notices is not None:
-        _require_exactly_one(cluster.notices, "notices", "urls_file", "urls_env")
+    if cluster.notifications is not None:
+        _require_exactly_one(cluster.notifications, "notifications", "urls_file", "urls_env")
 
 
 def _require_exactly_one(table: msgspec.Struct, subtable: str, key: str, alternative: str) -> None:
@@ -416,8 +416,8 @@ def _check_election(cluster: Cluster) -> None:
         raise _InvalidKey("must be a dedicated znode, such as /zooscope.", "election_path")
     if at(concealed, path) or below(concealed, path):
         raise _InvalidKey("must not be hidden or redacted, because Zooscope has to read it.", "election_path")
-    if cluster.webhook is None and cluster.notices is None:
-        message = "has no effect without an alert receiver. Add a webhook or notices table, or remove this key."
+    if cluster.webhook is None and cluster.notifications is None:
+        message = "has no effect without an alert receiver. Add a webhook or notifications table, or remove this key."
         raise _InvalidKey(message, "election_path")
 
 

@@ -1,7 +1,7 @@
 """The frames between bridge, hub and page. The same ones travel on both hops.
 
 Client to server: `Subscribe`, `Unsubscribe`, `Ack`, and from a hub `Call` and `Present`.
-Server to client: `Hello`, `Beat`, `Snapshot`, `Delta`, `Trouble`, and to a hub `Result`.
+Server to client: `Hello`, `Heartbeat`, `Snapshot`, `Delta`, `ErrorFrame`, and to a hub `Result`.
 Only to a hub: `Limits`.
 Through Redis, to all hubs: `Snapshot`, `Delta`, `Published`.
 """
@@ -37,8 +37,8 @@ MOST_PLACES: Places = (100, 400, 16)
 
 NO_PLACES: Places = (0, 0, 0)
 
-ClusterCondition = Literal["connecting", "live", "catching-up", "stale", "read-only", "no-quorum", "gone"]
-"""Of a cluster, in one word: as in topic ``status``, or 'gone' where its bridge is."""
+ClusterCondition = Literal["connecting", "live", "catching-up", "stale", "read-only", "no-quorum", "down"]
+"""Of a cluster, in one word: as in topic ``status``, or 'down' where its bridge is."""
 
 
 class Subscribe(Request, frozen=True, tag_field="op", tag="subscribe"):
@@ -112,7 +112,7 @@ class Hello(Message, frozen=True, tag_field="type", tag="hello"):
     protocol: int = PROTOCOL
     role: Literal["", "viewer", "operator", "admin"] = ""
     user: str = ""
-    may: list[str] = []
+    permissions: list[str] = []
     """The permissions that the user has at least somewhere; ``GET /api/me`` says where."""
     read_only: bool = False
     """Whether Zooscope was started without ``--allow-changes``, so that nobody can change the tree."""
@@ -125,21 +125,21 @@ class Hello(Message, frozen=True, tag_field="type", tag="hello"):
     """The paths that the bridge hides and redacts. Only web processes receive them, never browsers."""
 
 
-class Beat(Message, frozen=True, tag_field="type", tag="beat"):
+class Heartbeat(Message, frozen=True, tag_field="type", tag="heartbeat"):
     """Once a second. From the hub it also says how the bridge is doing."""
 
     at: Ms
-    bridge: Literal["up", "silent", "gone"] = "up"
+    bridge: Literal["up", "unresponsive", "down"] = "up"
     since: Ms | None = None
     """Since when that is so. From the bridge: since when it has answered without a pause."""
     viewers: int = 0
     """The open pages of this cluster. From the bridge: those of other web processes."""
     states: dict[str, ClusterCondition] = {}
-    """If there are several clusters: the state of each, by name, as in `zkbridge.protocol.status.Status`; ``gone``
-    if its bridge is gone."""
+    """If there are several clusters: the state of each, by name, as in `zkbridge.protocol.status.Status`; ``down``
+    if its bridge is down."""
     command: str = ""
     """From the hub, if no bridge has answered since the web process started: the command that starts one."""
-    away: list[str] = []
+    bridges_down: list[str] = []
     """From the hub, to admins, if there are several bridges: the addresses at which none answers."""
 
 
@@ -168,7 +168,7 @@ class Delta(Message, frozen=True, tag_field="type", tag="delta"):
     patch: msgspec.Raw | dict[str, Any]
 
 
-class Trouble(Message, frozen=True, tag_field="type", tag="trouble"):
+class ErrorFrame(Message, frozen=True, tag_field="type", tag="error"):
     """A frame of the client was refused, or a topic ended by itself."""
 
     problem: Problem

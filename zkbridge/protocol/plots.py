@@ -1,4 +1,4 @@
-"""Topic ``plots``: measured values over the last minutes or hours."""
+"""Topic ``charts``: measured values over the last minutes or hours."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class Line(Message, frozen=True):
     """The id of the server; empty for the whole ensemble."""
 
 
-class Plots(Message, frozen=True):
+class Charts(Message, frozen=True):
     """A row about which nothing is known is missing. Rows appear when their bucket is over."""
 
     span: Span
@@ -40,7 +40,7 @@ class Plots(Message, frozen=True):
     """The buckets, by number. A bucket begins at number × ``step``, in ms since 1970. It has a cell for each line,
     separated by spaces: ``3.5`` is the only value; ``1/2.5/9`` are the lowest, the average and the highest value; ``-``
     means unknown. Missing cells at the end are unknown too."""
-    kept: bool = False
+    persistent: bool = False
     """Whether the plots are also kept on disk."""
     problem: Problem | None = None
     """Why they cannot be kept on disk now."""

@@ -36,8 +36,10 @@ TOPICS: dict[str, type[Message]] = {
 
 # Before adding a field that can hold a path, or text derived from a znode, handle it in `TopicExporter`.
 FIELDS: dict[type[Message], str] = {
-    status.Status: "state since cluster epoch lab zxid server session timeout znodes rate rates read transactions cost",
-    status.Cost: "watches requests received checked mismatches last_mismatch",
+    status.Status: (
+        "state since cluster epoch lab zxid server session timeout znodes rate rates read transactions overhead"
+    ),
+    status.Overhead: "watches requests received_bytes checked mismatches last_mismatch_at",
     ensemble.Ensemble: (
         "servers quorum leader epoch tick missing processes answered lost_since unidentified_outside foreign"
     ),
@@ -57,10 +59,10 @@ FIELDS: dict[type[Message], str] = {
     ensemble.Reign: "epoch leader since exact found until why gap_low gap_high election outage",
     ensemble.RollingRestart: "by began servers words next safe ended forced",
     ensemble.RestartedServer: "state away back",
-    alerts.Alerts: "rules firing past changed sender",
-    alerts.AlertRule: "kind severity words state",
-    alerts.Alert: "rule severity since fired words subject value unknown over",
-    alerts.PastAlert: "rule severity since fired ended words subject",
+    alerts.Alerts: "rules firing resolved changed_at sender",
+    alerts.AlertRule: "kind severity description state",
+    alerts.Alert: "rule severity since fired_at message subject value unknown recovering",
+    alerts.ResolvedAlert: "rule severity since fired_at ended_at message subject",
     sessions.Sessions: (
         "sessions order offset matching total unconnected ephemerals gone held connections countdowns missing watched"
         " churn"
@@ -135,7 +137,7 @@ FIELDS: dict[type[Message], str] = {
 SERVER_RULE_KINDS = frozenset(
     {
         "no-quorum",
-        "no-spare",
+        "no-fault-tolerance",
         "server-down",
         "lag",
         "latency",
@@ -317,7 +319,7 @@ class TopicExporter:
                 return kind == "members" and self._is_allowed_path(subject)
             return kind in SERVER_RULE_KINDS
 
-        for field in ("firing", "past"):
+        for field in ("firing", "resolved"):
             topic[field] = {key: alert for key, alert in topic.get(field, {}).items() if is_allowed(alert)}
         topic["rules"] = {name: rule for name, rule in rules.items() if rule["kind"] in SERVER_RULE_KINDS}
         return True

@@ -19,7 +19,7 @@ SERVED = CURRENT | {"catching-up"}
 REWOUND: frozenset[str] = frozenset({"restored", "moved-backwards"})
 """Codes of problems that ``ensemble.accept`` ends: the ensemble has lost changes that were shown."""
 
-ACCEPT = f"If this was intended, accept the current state on the page or with '{COMMAND} accept'."
+ACCEPT = f"If this was intended, accept the current state in the dashboard or with '{COMMAND} accept'."
 """The hint of these."""
 
 SEPARATE_INSTALLATIONS_HINT = (
@@ -28,20 +28,20 @@ SEPARATE_INSTALLATIONS_HINT = (
 )
 
 
-class Cost(Message, frozen=True):
+class Overhead(Message, frozen=True):
     """What the bridge's session asks of the ensemble, and what its self-check found."""
 
     watches: int = 0
     """Watches that it has set: one for the whole tree, and a second one if there is a chroot."""
     requests: float = 0.0
     """Requests a second, with pings."""
-    received: int = 0
+    received_bytes: int = 0
     """Bytes received a second."""
     checked: int = 0
     """Znodes that Zooscope has read again and compared with its tree since it started."""
     mismatches: int = 0
     """Znodes that were wrong in the tree and were corrected at once. More than 0 means a bug."""
-    last_mismatch: Ms | None = None
+    last_mismatch_at: Ms | None = None
     """When the last of them was found."""
 
 
@@ -71,6 +71,6 @@ class Status(Message, frozen=True):
     """Znodes read so far, while Zooscope reads the tree."""
     transactions: bool = False
     """Whether the leader tells Zooscope every transaction. Otherwise watches tell which znodes have changed."""
-    cost: Cost | None = None
+    overhead: Overhead | None = None
     """What Zooscope costs the ensemble, over the last second."""
     problem: Problem | None = None

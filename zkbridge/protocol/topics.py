@@ -23,7 +23,7 @@ PARAMETERS: dict[str, frozenset[str]] = {
     "changes": frozenset({"limit", "prefix"}),
     "children": frozenset({"path", "offset", "limit", "order", "filter"}),
     "znode": frozenset({"path"}),
-    "plots": frozenset({"span"}),
+    "charts": frozenset({"span"}),
     "alerts": frozenset(),
     "sessions": frozenset({"offset", "limit", "order", "reverse", "filter", "show"}),
     "session": frozenset({"id"}),

@@ -16,7 +16,7 @@ from redis.backoff import NoBackoff
 from redis.exceptions import RedisError
 
 from zkbridge.protocol.base import Message, Ms
-from zkbridge.protocol.frames import Delta, Published, Snapshot, Trouble, channel
+from zkbridge.protocol.frames import Delta, ErrorFrame, Published, Snapshot, channel
 from zkbridge.publisher.subscriptions import Values
 from zkbridge.publisher.writer import Writer
 
@@ -93,7 +93,7 @@ class Channel:
 
     async def _publish(self, frame: Message, text: bytes) -> None:
         topic = ""
-        if isinstance(frame, Trouble):  # it has no seq, by which a web process could see that it was lost
+        if isinstance(frame, ErrorFrame):  # it has no seq, by which a web process could see that it was lost
             for hub in self._hubs.get(frame.topic, ()):
                 hub.say(frame)
             return

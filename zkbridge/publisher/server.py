@@ -34,8 +34,9 @@ from zkbridge.protocol.frames import (
     MAX_SILENCE,
     MOST_PLACES,
     NO_PLACES,
-    Beat,
     Call,
+    ErrorFrame,
+    Heartbeat,
     Hello,
     HubFrame,
     HubSubscribe,
@@ -43,7 +44,6 @@ from zkbridge.protocol.frames import (
     Places,
     Present,
     Result,
-    Trouble,
     Unsubscribe,
 )
 from zkbridge.protocol.topics import BadTopic
@@ -173,10 +173,10 @@ class StreamServer:
             if self.path.stat().st_ino == self._inode:
                 self.path.unlink()
 
-    def beat(self, line: _Line) -> Beat:
+    def beat(self, line: _Line) -> Heartbeat:
         """For the hub ``line``, with the pages of all other hubs."""
         viewers = sum(other.viewers for other in self._lines if other is not line)
-        return Beat(self.clock(), since=self._since, viewers=viewers)
+        return Heartbeat(self.clock(), since=self._since, viewers=viewers)
 
     def count(self, line: _Line, people: dict[str, Places]) -> None:
         """These people now have so many places at the hub ``line``."""
@@ -264,7 +264,7 @@ class _Line:
     async def _send(self, frame: Message, text: bytes) -> None:
         await self._connection.send(text, text=True)
 
-    def _beat(self) -> Beat:
+    def _beat(self) -> Heartbeat:
         limits = self._server.limits(self)
         if limits != self._limits:
             self._limits = limits
@@ -287,14 +287,14 @@ class _Line:
             frame = _decoder.decode(message)
         except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
             self._say(
-                Trouble(Problem("bad-frame", f"The frame is not valid: {error}.", "See docs/reference/protocol.md."))
+                ErrorFrame(Problem("bad-frame", f"The frame is not valid: {error}.", "See docs/reference/protocol.md."))
             )
             return
         if isinstance(frame, HubSubscribe):
             try:
                 self._subscribe(frame)
             except BadTopic as bad:
-                self._say(Trouble(bad.problem, frame.topic))
+                self._say(ErrorFrame(bad.problem, frame.topic))
         elif isinstance(frame, Unsubscribe):
             self.writer.subscriptions.unsubscribe(frame.topic)
             if self._server.channel is not None:

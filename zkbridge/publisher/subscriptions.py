@@ -16,7 +16,7 @@ import msgspec
 
 from zkbridge.model.topic_source import TopicSource
 from zkbridge.protocol.base import Ms, Problem
-from zkbridge.protocol.frames import Delta, Snapshot, Trouble
+from zkbridge.protocol.frames import Delta, ErrorFrame, Snapshot
 from zkbridge.protocol.patch import Json, difference
 from zkbridge.protocol.topics import BadTopic, Topic, parse
 
@@ -32,7 +32,7 @@ LEAST = 0.0001
 
 logger = logging.getLogger(__name__)
 
-Frame = Snapshot | Delta | Trouble
+Frame = Snapshot | Delta | ErrorFrame
 
 
 class Computed(msgspec.Struct, frozen=True):
@@ -208,7 +208,7 @@ class HubSubscriptions:
             frame = self._frame(subscription, now, epoch)
             before, at = at, self._clock()
             subscription.took = at - before
-            if subscription.joined and subscription.sent is not None and not isinstance(frame, Snapshot | Trouble):
+            if subscription.joined and subscription.sent is not None and not isinstance(frame, Snapshot | ErrorFrame):
                 frames += [frame] if frame is not None else []
                 frame = Snapshot(subscription.topic.key, epoch, subscription.seq, subscription.sent)
             subscription.joined = False
@@ -224,7 +224,7 @@ class HubSubscriptions:
             subscription.epoch, subscription.sent = epoch, None
         subscription.stamp = computed.stamp
         if computed.trouble is not None:
-            return Trouble(computed.trouble, topic.key)
+            return ErrorFrame(computed.trouble, topic.key)
         if subscription.sent is None:
             subscription.sent = computed.json
             subscription.seq = self._values.seq()

@@ -12,7 +12,7 @@ from collections.abc import Awaitable, Callable
 import msgspec
 
 from zkbridge.protocol.base import Message, Ms, Problem
-from zkbridge.protocol.frames import MAX_BRIDGE_FRAME, Delta, Result, Snapshot, Trouble
+from zkbridge.protocol.frames import MAX_BRIDGE_FRAME, Delta, ErrorFrame, Result, Snapshot
 from zkbridge.publisher.subscriptions import HubSubscriptions, Values
 
 BEAT = 1.0
@@ -84,6 +84,6 @@ class Writer:
             elif isinstance(frame, Snapshot | Delta):
                 self.subscriptions.unsent(frame.topic)
                 # With this code the hub keeps the topic, which may be shorter later.
-                frame = Trouble(Problem("failed", f"The topic {frame.topic[:200]!r} {size}"), frame.topic)
+                frame = ErrorFrame(Problem("failed", f"The topic {frame.topic[:200]!r} {size}"), frame.topic)
             text = _encoder.encode(frame)
         await self._sink(frame, text)

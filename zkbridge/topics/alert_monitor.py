@@ -90,7 +90,7 @@ class AlertMonitor:
 
     @staticmethod
     def _stamped(spans: list[str]) -> list[str]:
-        return [f"plots {one}" for one in spans]
+        return [f"charts {one}" for one in spans]
 
 
 def span(topic: Topic) -> str:
@@ -99,4 +99,4 @@ def span(topic: Topic) -> str:
 
 def stamped(topic: Topic) -> str:
     """What a topic is called where its stamp is kept: each span of ``plots`` has its own."""
-    return f"plots {topic.parameters.get('span', SPANS[0])}" if topic.name == "plots" else topic.name
+    return f"charts {topic.parameters.get('span', SPANS[0])}" if topic.name == "charts" else topic.name

@@ -52,7 +52,7 @@ def _no_quorum(rule: Rule, figures: Figures) -> Findings | None:
         return {"": UNKNOWN}
     words = f"The ensemble has no quorum: it {ensemble.quorum.words}."
     if ensemble.quorum.up >= ensemble.quorum.needs:
-        words = "The ensemble has no leader: enough servers are up, but none leads, so nothing can be written."
+        words = "The ensemble has no leader: enough servers are up, but writes fail until one is elected."
     return {"": Finding(not held, held, words=words, since=ensemble.lost_since)}
 
 
@@ -63,7 +63,7 @@ def _no_spare(rule: Rule, figures: Figures) -> Findings | None:
     quorum = ensemble.quorum
     if quorum.unsure or (quorum.lower_bound and not quorum.can_lose) or figures.restarting:
         return {"": UNKNOWN}
-    words = f"The ensemble can lose no more servers: it {quorum.words}."
+    words = f"The ensemble has no fault tolerance left: it {quorum.words}."
     return {"": Finding(not quorum.can_lose, quorum.can_lose > 0, words=words)}
 
 
@@ -94,7 +94,7 @@ def _outside_quorum(rule: Rule, figures: Figures) -> Findings | None:
             return Finding(True, False, words=f"{name} is running but has not joined the quorum. Check its log.")
         if server.role == "unknown" and server.contact == "lost" and ensemble.quorum.held:
             reason = clean(server.reason, 160)
-            return Finding(True, False, words=f"{name} stopped answering and may be outside the quorum: {reason}.")
+            return Finding(True, False, words=f"{name} stopped responding and may be outside the quorum: {reason}.")
         return UNKNOWN
 
     findings = _each(figures, evaluate)
@@ -106,7 +106,7 @@ def _outside_quorum(rule: Rule, figures: Figures) -> Findings | None:
             clean(server.id) for server in ensemble.servers.values() if server.voter and server.role == "unknown"
         ]
         message = f"{missing} of servers {listing(suspects)} {'is' if missing == 1 else 'are'} outside the quorum."
-        findings[""] = Finding(True, False, words=f"{message} Zooscope cannot tell which. Check their logs.")
+        findings[""] = Finding(True, False, words=f"{message} Zooscope cannot determine which. Check their logs.")
     return findings
 
 
@@ -133,7 +133,7 @@ def _latency(rule: Rule, figures: Figures) -> Findings | None:
         value, over = server.recent, "on average"
         if server.id in figures.untold and server.role not in ("down", "unknown"):
             value, over = server.latency, "on average since its role last changed"
-        words = f"answers in {_number(value)} ms {over}, more than {_number(rule.above)} ms"
+        words = f"has a latency of {_number(value)} ms {over}, more than {_number(rule.above)} ms"
         return _above(rule, value, f"Server {clean(server.id)} {words}.")
 
     return _each(figures, one)
@@ -149,7 +149,7 @@ def _each(figures: Figures, one: Callable[[Server], Finding]) -> Findings | None
 def _members(rule: Rule, figures: Figures) -> Findings | None:
     if not figures.session.served:
         return None
-    found, wanted = figures.members(rule.path), rule.fewer or 0
+    found, wanted = figures.members(rule.path), rule.below or 0
     if found is None:
         return {rule.path: UNKNOWN}
     words = f"{clean(rule.path)} has {count(found, 'member')}, fewer than {wanted:,}."
@@ -184,9 +184,9 @@ def _stale(rule: Rule, figures: Figures) -> Findings | None:
     state, served, problem = figures.session.state, figures.session.served, figures.session.problem
     if state == "connecting" and problem is None:
         return None
-    words = "Zooscope has lost its connection to the ensemble, so it shows an old state."
+    words = "Zooscope has lost its connection to the ensemble, so its data is stale."
     if state == "connecting":
-        words = "Zooscope has no connection to the ensemble yet."
+        words = "Zooscope has not connected to the ensemble yet."
     return {"": Finding(not served, served, words=words)}
 
 
@@ -217,17 +217,17 @@ KINDS: dict[str, Kind] = {
     "no-quorum": Kind(
         _no_quorum,
         lambda rule: "there is no quorum",
-        lambda subject, value: "The ensemble has its quorum and a leader again",
+        lambda subject, value: "The ensemble has a quorum and a leader again",
     ),
-    "no-spare": Kind(
+    "no-fault-tolerance": Kind(
         _no_spare,
-        lambda rule: "one more failure would end the quorum",
-        lambda subject, value: "The ensemble can lose a server again",
+        lambda rule: "one more failure would break the quorum",
+        lambda subject, value: "The ensemble can tolerate a server failure again",
     ),
     "server-down": Kind(
         _server_down,
         lambda rule: "a server is down",
-        lambda subject, value: f"Server {subject} answers again",
+        lambda subject, value: f"Server {subject} is up again",
         True,
     ),
     "outside-quorum": Kind(
@@ -251,15 +251,17 @@ KINDS: dict[str, Kind] = {
     ),
     "latency": Kind(
         _latency,
-        lambda rule: f"a server answers in more than {_number(rule.above)} ms on average",
+        lambda rule: f"a server's average latency exceeds {_number(rule.above)} ms",
         lambda subject, value: (
-            f"Server {subject} answers in {value:.3g} ms again" if value else f"Server {subject} is no longer slow"
+            f"Server {subject} is back to a latency of {value:.3g} ms"
+            if value
+            else f"Server {subject} is no longer slow"
         ),
         of_servers=True,
     ),
     "members": Kind(
         _members,
-        lambda rule: f"{clean(rule.path)} has fewer than {rule.fewer or 0:,} members",
+        lambda rule: f"{clean(rule.path)} has fewer than {rule.below or 0:,} members",
         lambda subject, value: f"{subject} has {count(int(value), 'member')} again",
     ),
     "sessions": Kind(
@@ -275,7 +277,7 @@ KINDS: dict[str, Kind] = {
     "stale": Kind(
         _stale,
         lambda rule: "Zooscope has no connection to the ensemble",
-        lambda subject, value: "Zooscope's connection to the ensemble is back",
+        lambda subject, value: "Zooscope has reconnected to the ensemble",
     ),
 }
 
@@ -293,7 +295,7 @@ def ended(rule: Rule | None, subject: str, value: float | None, lasted: Ms, gone
     """
     after = f"after {duration(lasted)}"
     if rule is None:
-        return f"The rule of this alert was removed {after}, so Zooscope no longer checks it."
+        return f"The alert's rule was deleted {after}, so it is no longer evaluated."
     if gone and KINDS[rule.kind].of_servers:
         return f"Server {clean(subject)} left the ensemble {after}."
     return f"{KINDS[rule.kind].over(clean(subject), value or 0)}, {after}."

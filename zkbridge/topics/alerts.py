@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Mapping
 import msgspec
 
 from zkbridge.protocol.alert_rules import Rule
-from zkbridge.protocol.alerts import Alert, AlertRule, Delivery, PastAlert, Sender, Severity
+from zkbridge.protocol.alerts import Alert, AlertRule, Delivery, ResolvedAlert, Sender, Severity
 from zkbridge.protocol.alerts import Alerts as Value
 from zkbridge.protocol.base import Ms, Sources
 from zkbridge.topics.alarm import GONE, UNKNOWN, Alarm, Finding
@@ -34,7 +34,7 @@ class AlertEvent(msgspec.Struct, frozen=True):
     subject: str
     since: Ms
     at: Ms
-    words: str
+    message: str
     value: float | None
 
 
@@ -57,7 +57,7 @@ class Alerts:
         self._alarms: dict[str, dict[str, Alarm]] = {}
         self._known: dict[str, bool] = {}
         self._firing: dict[tuple[str, str], FiringAlert] = {}
-        self._past: dict[int, PastAlert] = {}
+        self._past: dict[int, ResolvedAlert] = {}
         self._ended = 0
         self._events: deque[AlertEvent] = deque(maxlen=1_000)
         self.readers: list[Callable[[AlertEvent], None]] = []
@@ -112,7 +112,9 @@ class Alerts:
 
     def firing(self) -> list[Alert]:
         """With what is or was wrong, for a later life."""
-        return [msgspec.structs.replace(told.alert, words=told.cause, over=False) for told in self._firing.values()]
+        return [
+            msgspec.structs.replace(told.alert, message=told.cause, recovering=False) for told in self._firing.values()
+        ]
 
     def restore(self, alerts: Iterable[Alert], now: Ms) -> None:
         """Take in what fired in an earlier life: it goes on until it is seen to be over. Of a rule that there is no
@@ -125,9 +127,9 @@ class Alerts:
             if (alert.rule, alert.subject) in self._firing:
                 continue
             alarm = self._alarms[alert.rule][alert.subject] = Alarm(rule.hold * 1000, rule.clear_for * 1000)
-            alarm.resume(alert.since, alert.fired)
+            alarm.resume(alert.since, alert.fired_at)
             known = msgspec.structs.replace(alert, severity=rule.severity, unknown=True)
-            self._firing[alert.rule, alert.subject] = FiringAlert(known, now, known.words)
+            self._firing[alert.rule, alert.subject] = FiringAlert(known, now, known.message)
         self._tell()
 
     def retain(self, is_allowed: Callable[[Sources], bool], now: Ms) -> None:
@@ -187,7 +189,7 @@ class Alerts:
         key = (name, subject)
         if happened == "firing":
             alert = Alert(name, rule.severity, alarm.since, alarm.fired, finding.words, subject, finding.value)
-            self._firing[key] = FiringAlert(alert, now, alert.words, True, now)
+            self._firing[key] = FiringAlert(alert, now, alert.message, True, now)
             self._note("firing", alert, now, finding.value)
         elif happened == "resolved":
             told = self._firing.pop(key)
@@ -195,8 +197,8 @@ class Alerts:
             self._ended += 1
             # It was seen to be over for a while before this is told.
             end = max(alert.since, told.turned if told.wrong is False else now)
-            self._past[self._ended] = PastAlert(
-                name, alert.severity, alert.since, alert.fired, end, told.cause, subject
+            self._past[self._ended] = ResolvedAlert(
+                name, alert.severity, alert.since, alert.fired_at, end, told.cause, subject
             )
             self._past.pop(self._ended - PAST, None)
             over = ended(rule, subject, finding.value, end - alert.since, finding.gone)
@@ -218,13 +220,13 @@ class Alerts:
         if not finding.wrong:
             words = ended(rule, subject, finding.value, max(0.0, turned - told.alert.since), finding.gone)
         alert = msgspec.structs.replace(
-            told.alert, words=words, value=finding.value, unknown=False, over=not finding.wrong
+            told.alert, message=words, value=finding.value, unknown=False, recovering=not finding.wrong
         )
         return FiringAlert(alert, now, cause, finding.wrong, turned)
 
     def _note(self, state: str, alert: Alert, now: Ms, value: float | None, words: str = "") -> None:
         event = AlertEvent(
-            state, alert.rule, alert.severity, alert.subject, alert.since, now, words or alert.words, value
+            state, alert.rule, alert.severity, alert.subject, alert.since, now, words or alert.message, value
         )
         self._events.append(event)
         for reader in self.readers:
@@ -247,4 +249,4 @@ class Alerts:
         states = {alarm.state for alarm in self._alarms[name].values()}
         known = self._known[name]
         state = "firing" if "firing" in states else "unknown" if not known else "pending" if "pending" in states else ""
-        return AlertRule(rule.kind, rule.severity, describe(rule), state or "quiet")  # type: ignore[arg-type]
+        return AlertRule(rule.kind, rule.severity, describe(rule), state or "inactive")  # type: ignore[arg-type]

@@ -529,7 +529,7 @@ class ClusterState:
             "timeline": lambda: self._timeline(topic.parameters.get("group", ""), now),
             "workload": self._workload.value,
             "classroom": lambda: self._class,
-            "plots": lambda: self.alert_monitor.value(topic),
+            "charts": lambda: self.alert_monitor.value(topic),
             "alerts": lambda: self.alert_monitor.value(topic),
             "sessions": lambda: self.session_topics.value(topic),
             "session": lambda: self.session_topics.value(topic),

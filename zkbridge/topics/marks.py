@@ -86,7 +86,7 @@ class Marks:
             alert = self._alerts.popleft()
             # The text of an alert about a znode can depend on any of its descendants, so it declares no sources.
             sources = None if alert.subject.startswith("/") else Sources()
-            marks.append(RecordedMark(alert.at, "alert", alert.words, "", sources))
+            marks.append(RecordedMark(alert.at, "alert", alert.message, "", sources))
         waiting = [event for event in self._events if 0 <= now - event.at < SETTLED]
         for event in self._events:
             if event not in waiting and self._matters(event):

@@ -11,7 +11,7 @@ import msgspec
 from zkbridge.protocol.base import Ms, Problem
 from zkbridge.protocol.ensemble import Server
 from zkbridge.protocol.plots import LENGTHS, STEPS, Line
-from zkbridge.protocol.plots import Plots as Value
+from zkbridge.protocol.plots import Charts as Value
 
 Key = tuple[str, str]
 """A line: (kind, id of the server or '')."""

@@ -8,7 +8,7 @@ from zkbridge.model.observations import Costs, SessionFacts, hexadecimal
 from zkbridge.model.text import listing
 from zkbridge.protocol.base import Ms, Problem
 from zkbridge.protocol.ensemble import Quorum
-from zkbridge.protocol.status import SEPARATE_INSTALLATIONS_HINT, Cost, Status
+from zkbridge.protocol.status import SEPARATE_INSTALLATIONS_HINT, Overhead, Status
 from zkbridge.zookeeper.diagnosis import PRECISE_CODES
 
 _WINDOW = 60
@@ -45,7 +45,7 @@ def value(
     lab: bool,
     znodes: int,
     rates: Rates,
-    cost: Cost | None,
+    cost: Overhead | None,
     now: Ms,
 ) -> Status:
     """``quorum``, and since when it is lost, come from the probes. They are None until a server was asked."""
@@ -65,11 +65,11 @@ def value(
     if lost and quorum is not None and quorum_lost is not None:
         since = quorum_lost
         text = f"The ensemble has no quorum: it {quorum.words}."
-        hint = "It will serve again when enough servers run and have elected a leader."
+        hint = "It recovers once enough servers are running and have elected a leader."
         if quorum.size == 1:
-            text, hint = "The only server does not serve.", "Nothing can be read or written until it does."
+            text, hint = "The only server is not serving requests.", "Reads and writes fail until it recovers."
         elif quorum.up >= quorum.needs:
-            text = "Enough servers are up, but none leads, so nothing can be written."
+            text = "Enough servers are up, but there is no leader. Writes fail until one is elected."
         # An expired certificate, for example, also fails the probes, and is the more useful thing to report.
         if problem is None or problem.code not in PRECISE_CODES:
             problem = Problem("no-quorum", text, hint)
@@ -89,7 +89,7 @@ def value(
         rates=seconds,
         read=facts.read,
         transactions=facts.transactions,
-        cost=cost,
+        overhead=cost,
         problem=problem,
     )
 
@@ -122,7 +122,7 @@ class Meter:
     """
 
     def __init__(self) -> None:
-        self.value: Cost | None = None
+        self.value: Overhead | None = None
         self._before: Costs | None = None
         self._since: Ms = 0.0
 
@@ -134,13 +134,13 @@ class Meter:
         self._before, self._since = costs, now
         if before is None or passed < 0:
             return False
-        value = Cost(
+        value = Overhead(
             watches=costs.watches,
             requests=round((costs.requests - before.requests) * SECOND / passed, 1),
-            received=round((costs.received - before.received) * SECOND / passed),
+            received_bytes=round((costs.received - before.received) * SECOND / passed),
             checked=costs.checked,
             mismatches=costs.mismatches,
-            last_mismatch=costs.last_mismatch,
+            last_mismatch_at=costs.last_mismatch,
         )
         differs, self.value = value != self.value, value
         return differs

@@ -19,7 +19,7 @@ import type { Store } from "../lib/store";
 import type { Toasts } from "../lib/toasts";
 import type { Intent, Selection, View } from "../lib/view";
 import type { FullView } from "../znode/dialog";
-import type { Beat, Classroom, Ensemble, Groups, Hello, Lab, Problem, Scenarios, Stage, Status, Story, Timeline } from "../protocol";
+import type { Heartbeat, Classroom, Ensemble, Groups, Hello, Lab, Problem, Scenarios, Stage, Status, Story, Timeline } from "../protocol";
 import type { ZnodeController } from "../znode/controller";
 import { shownTarget } from "../znode/selection";
 import { elsewhere } from "./topbar";
@@ -143,7 +143,7 @@ export class App {
   private role: View["role"];
   private user = "";
   private readOnly = false;
-  private beat: { frame: Beat; received: number } | null = null;
+  private beat: { frame: Heartbeat; received: number } | null = null;
   private readonly group: GroupChoice;
   private followsLab = false;
   private readonly mine: Taking;
@@ -206,7 +206,7 @@ export class App {
     switch (frame.type) {
       case "hello":
         this.hello = frame;
-        this.may = new Set(frame.may ?? []);
+        this.may = new Set(frame.permissions ?? []);
         this.role = frame.role || this.role;
         void this.parts.znodes.learn(this.may, (frame.clusters ?? []).length > 1);
         this.user = frame.user || this.user;
@@ -217,9 +217,9 @@ export class App {
         this.parts.clock.heard(frame.at, received);
         this.parts.redraw();
         break;
-      case "beat":
+      case "heartbeat":
         this.parts.clock.heard(frame.at, received);
-        if (this.beat?.frame.bridge === "gone" && frame.bridge !== "gone") {
+        if (this.beat?.frame.bridge === "down" && frame.bridge !== "down") {
           this.parts.store.outdate();
           this.parts.toasts.recovered();
         }
@@ -311,7 +311,7 @@ export class App {
       user: this.user,
       readOnly: this.readOnly,
       viewers: this.beat?.frame.viewers ?? 0,
-      away: (at === null && this.beat?.frame.away) || [],
+      away: (at === null && this.beat?.frame.bridges_down) || [],
       busy: this.parts.actions.busy,
       width: innerWidth,
       height: innerHeight,

@@ -8,7 +8,7 @@ import { count, narrow, plural, timeOfDay, visible } from "../lib/format";
 import { icon } from "../lib/icons";
 import type { Selection, View } from "../lib/view";
 import type { FullView } from "../znode/dialog";
-import type { Cost, Group } from "../protocol";
+import type { Overhead, Group } from "../protocol";
 import { znodePane } from "../znode/pane";
 import { nodePane } from "./node_pane";
 import { serverPane } from "./server_pane";
@@ -45,7 +45,7 @@ export function overview(view: View): TemplateResult {
             <dd>${stage.layout}</dd>`
         : nothing}
     </dl>
-    ${status.cost ? cost(status.cost) : nothing}
+    ${status.overhead ? cost(status.overhead) : nothing}
     ${groups.length ? html`<h3 class="part">${status.lab ? "Groups in the tree" : "What runs here"}</h3><ul class="groups">${groups.slice(0, SHOWN).map((group) => row(view, group, paths))}</ul>` : nothing}
     ${groups.length > SHOWN ? html`<p class="aside">and ${groups.length - SHOWN} more</p>` : nothing}
     <p class="aside">${listed ? nothing : `Select ${view.page === "tree" ? "a znode" : "a node, a server or a znode"} to see it here. `}<kbd>?</kbd> shows the keyboard shortcuts.</p>
@@ -53,12 +53,12 @@ export function overview(view: View): TemplateResult {
 }
 
 /** What Zooscope itself asks of the ensemble, and how the check of its own tree went. */
-function cost(cost: Cost): TemplateResult {
+function cost(cost: Overhead): TemplateResult {
   return html`<p class="aside">Load on the ensemble: ${plural(cost.watches ?? 0, "watch", "watches")}, ${plural(Math.round(cost.requests ?? 0), "request")}/s</p>
     <p class="aside">Self-check: ${checkWords(cost)}</p>`;
 }
 
-function checkWords({ checked = 0, mismatches = 0, last_mismatch: last }: Cost): string {
+function checkWords({ checked = 0, mismatches = 0, last_mismatch_at: last }: Overhead): string {
   if (!checked) return "no samples yet";
   const samples = `${plural(checked, "sample")} of the tree compared with ZooKeeper`;
   if (!mismatches || last === undefined) return `${samples}, none wrong`;

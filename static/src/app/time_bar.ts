@@ -94,7 +94,7 @@ const LOW: Heights = { whole: 32, base: 17, tallest: 9, times: 30 };
 const heightsOf = ({ width, height }: View): Heights => (width >= 700 && height <= 800 ? LOW : ROOMY);
 
 /** While nobody can answer. */
-const SILENT: ReadonlySet<string> = new Set(["OFFLINE", "BRIDGE GONE"]);
+const SILENT: ReadonlySet<string> = new Set(["OFFLINE", "BRIDGE DOWN"]);
 
 /** Events that somebody has to look at. */
 const GRAVE = new Set(["quorum", "alert", "fault"]);

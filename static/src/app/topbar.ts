@@ -15,7 +15,7 @@ import { placesWords } from "../lib/permissions";
 import { switchTimeZone, timeZone, type TimeZone } from "../lib/time_zone";
 import type { Elsewhere, Liveness, PageName, View } from "../lib/view";
 import type { FullView } from "../znode/dialog";
-import type { Beat, Hello } from "../protocol";
+import type { Heartbeat, Hello } from "../protocol";
 import { trayButton } from "../znode/jobs";
 import { type Page, pageNamed, pagesOf } from "./pages";
 import { spell } from "./router";
@@ -67,7 +67,7 @@ export function pillWords(liveness: Liveness, clock: number): string {
   switch (liveness.word) {
     case "STALE":
     case "CATCHING UP":
-    case "BRIDGE GONE":
+    case "BRIDGE DOWN":
       return `${liveness.word} ${age(clock - liveness.since)}`;
     case "OFFLINE":
       return liveness.retryAt === null ? "OFFLINE" : `OFFLINE, next try in ${untilRetry(liveness.retryAt, clock)} s`;
@@ -88,7 +88,7 @@ const STATES: Record<Liveness["word"], PillState> = {
   "CATCHING UP": "stale",
   "READ-ONLY": "read-only",
   "NO QUORUM": "no-quorum",
-  "BRIDGE GONE": "gone",
+  "BRIDGE DOWN": "gone",
   OFFLINE: "gone",
 };
 
@@ -128,7 +128,7 @@ function pastPill(view: View, live: Liveness | null): TemplateResult {
 // The name of the cluster. If there are several, it opens a list of all with their states.
 
 /** All of them, as the last hello and beat told; none where there is but one. */
-export function elsewhere(hello: Hello | null, beat: Beat | null): Elsewhere[] {
+export function elsewhere(hello: Hello | null, beat: Heartbeat | null): Elsewhere[] {
   return (hello?.clusters ?? []).map(({ name, title, label }) => ({
     name,
     title,
@@ -280,7 +280,7 @@ export function whereLine({ clusters, label }: View): TemplateResult | typeof no
 
 const TITLES: Record<Exclude<Liveness["word"], "LIVE">, string> = {
   OFFLINE: "Offline",
-  "BRIDGE GONE": "Zooscope’s bridge has been gone",
+  "BRIDGE DOWN": "Zooscope’s bridge has been gone",
   CONNECTING: "Connecting",
   "NO QUORUM": "No quorum",
   STALE: "Not live",

@@ -379,6 +379,6 @@ function ensembleLine(view: View, ensemble: Ensemble): TemplateResult {
     <h2>Ensemble</h2>
     <span class="squares" aria-hidden="true">${servers.slice(0, 9).map((server) => html`<s class="is-${server.role}" title="server ${visible(server.id)}: ${roleWord(server, ROLE_WORDS)}">${visible(server.id).slice(0, 3)}</s>`)}</span>
     <p>${view.liveness.held ? `As of ${timeOfDay(view.now)}: ` : nothing}${alone ? html`<b>${ensembleNotes(ensemble)[0]!.replace(/^has /, "Has ")}</b>` : html`<b>${quorumLine(ensemble)}</b> ${leader ? `Server ${visible(leader.id)} leads${latency < 0.1 ? "" : `, ${duration(latency)} per request${leader.recent === undefined ? " (lifetime average)" : ""}`}.` : nothing}`}
-      ${alerts.length ? html`<b class="bad">${plural(alerts.length, "alert")}: ${visible(alerts[0]!.words)}</b>` : nothing}</p>
+      ${alerts.length ? html`<b class="bad">${plural(alerts.length, "alert")}: ${visible(alerts[0]!.message)}</b>` : nothing}</p>
   </a></div>`;
 }

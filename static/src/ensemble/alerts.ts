@@ -1,9 +1,9 @@
-// Alerts: the Alerts page, and the badge in the header.
+// The Alerts page, and the badge in the header.
 import { html, nothing, type TemplateResult } from "lit-html";
 import { isAsked } from "../class/question";
 import type { View } from "../lib/view";
-import { ago, duration, plural, timeOfDay, visible } from "../lib/format";
-import type { Alert, AlertRule, Alerts, Delivery, PastAlert } from "../protocol";
+import { ago, capital, duration, moment, plural, visible } from "../lib/format";
+import type { Alert, AlertRule, Alerts, Delivery, ResolvedAlert } from "../protocol";
 import { ALERTS, firingIn, wrongNow } from "../lib/alerts";
 import { icon } from "../lib/icons";
 import { momentLink } from "../lib/moment";
@@ -11,108 +11,114 @@ import type { FullView } from "../znode/dialog";
 import { rulesButton } from "./rules";
 import "./alerts.css";
 
-/** Of the past ones, how many are shown at first. */
-const SHOWN = 5;
+const STATE_LABELS: Record<NonNullable<AlertRule["state"]>, string> = { inactive: "OK", pending: "Pending", firing: "Firing", unknown: "No data" };
 
-const STATES: Record<NonNullable<AlertRule["state"]>, string> = { quiet: "ok", pending: "condition met, waiting before it alerts", firing: "firing", unknown: "not known" };
+const note = (text: string): TemplateResult => html`<p class="alerts-note">${text}</p>`;
+const warning = (title: string, text: string): TemplateResult => html`<p class="alerts-note" data-tone="problem">${icon("i-warn")}<span><b>${title}</b> ${text}</span></p>`;
 
-const SENDERS: Record<NonNullable<Alerts["sender"]>, TemplateResult | typeof nothing> = {
+const SENDER_NOTES: Record<NonNullable<Alerts["sender"]>, TemplateResult | typeof nothing> = {
   "": nothing,
   this: nothing,
-  another: html`<p class="alerts-note">Another Zooscope sends the alerts.</p>`,
-  nobody: html`<p class="alerts-note" data-tone="problem">${icon("i-warn")}<span><b>No alerts are sent:</b> no Zooscope could take part in the election. The log of its bridge says why.</span></p>`,
-  unknown: html`<p class="alerts-note">It is not known at the moment which Zooscope sends the alerts.</p>`,
+  another: note("Another Zooscope instance sends the notifications."),
+  nobody: warning("Notifications are not being sent:", "no instance could join the sender election. Check the bridge log."),
+  unknown: note("It is currently unknown which Zooscope instance sends the notifications."),
 };
 
-const HEAD = html`<h1 class="ens-headline">Alerts</h1>`;
+const TITLE = html`<h1 class="ens-headline">Alerts</h1>`;
 
-/** In the bar on top, while something is wrong; it leads to the page that says what. */
+/** Shown in the header while alerts are firing. Opens the Alerts page. */
 export function alertBadge(view: View): TemplateResult | typeof nothing {
   const firing = wrongNow(view);
   const first = firing[0];
-  // That the ensemble can lose no more servers may be the answer.
+  // An alert could reveal the answer to an open classroom question.
   if (!first || isAsked(view)) return nothing;
-  const words = `${firing.map((alert) => `${visible(alert.words)} Since ${timeOfDay(alert.since)}.`).join("\n")}`;
-  return html`<button class="alert-badge" data-severity=${first.severity} title=${words} @click=${() => view.send({ want: "go", to: "alerts" })}>
+  const tooltip = firing.map((alert) => `${visible(alert.message)} Since ${moment(alert.since, view.now)}.`).join("\n");
+  return html`<button class="alert-badge" data-severity=${first.severity} title=${tooltip} @click=${() => view.send({ want: "go", to: "alerts" })}>
     ${icon("i-warn")}<b>${firing.length}</b><span>${firing.length === 1 ? "alert" : "alerts"}</span>
   </button>`;
 }
 
 export function alertsPage(view: FullView): TemplateResult {
-  // An alert could reveal the answer to an open classroom question.
-  return html`<div class="ens-page">${isAsked(view) ? html`${HEAD}<p class="alerts-quiet">Alerts are hidden while a classroom question is open.</p>` : alertsSection(view, rulesButton(view))}</div>`;
+  return isAsked(view) ? placeholder("Alerts are hidden while a classroom question is open.") : alertsSection(view, rulesButton(view));
 }
 
-/** `change`: the button that opens the rules. */
-export function alertsSection(view: View, change: unknown = nothing): TemplateResult {
+const placeholder = (text: string): TemplateResult => html`<div class="ens-page"><div>${TITLE}<p class="alerts-quiet">${text}</p></div></div>`;
+
+export function alertsSection(view: View, editButton: unknown = nothing): TemplateResult {
   const alerts = view.store.value<Alerts>(ALERTS);
-  if (!alerts) return html`<section class="alerts" aria-label="Alerts">${HEAD}<p class="alerts-quiet">No data yet.</p></section>`;
+  if (!alerts) return placeholder("No data yet.");
   const firing = firingIn(alerts);
   const rules = Object.entries(alerts.rules ?? {});
-  const past = Object.entries(alerts.past ?? {}).sort(([a], [b]) => Number(b) - Number(a)).map(([, one]) => one);
-  return html`<section class="alerts" aria-label="Alerts">
-    ${HEAD}
-    ${firing.length
-      ? html`<ul class="alerts-list">${firing.map((alert) => row(view, alert))}</ul>`
-      : html`<p class="alerts-quiet">${quiet(rules)}</p>`}
-    ${SENDERS[alerts.sender ?? ""]}
-    ${view.away.length
-      ? html`<p class="alerts-note" data-tone="problem">${icon("i-warn")}<span><b>No bridge answers at ${view.away.join(", ")}.</b> If the last one ends too, Zooscope sees nothing of this cluster, and sends no alerts.</span></p>`
-      : nothing}
-    ${alerts.delivery ? delivery(view, alerts.delivery, "the webhook") : nothing}
-    ${alerts.notices ? delivery(view, alerts.notices, "Apprise") : nothing}
-    ${past.length ? history(view, past) : nothing}
-    ${rules.length
-      ? html`<details class="alerts-rules" open><summary>${plural(rules.length, "rule")}</summary>
-          <dl>${rules.map(([name, rule]) => html`<div data-state=${rule.state ?? "quiet"}><dt>${visible(name)} <small>${rule.severity}</small></dt><dd>${visible(rule.words)}: <b>${STATES[rule.state ?? "quiet"]}</b></dd></div>`)}</dl>
-        </details>`
-      : nothing}
-    ${change}
-  </section>`;
-}
-
-function quiet(rules: [string, AlertRule][]): string {
-  if (!rules.length) return "No alert rules apply to this cluster.";
-  const unknown = rules.filter(([, rule]) => rule.state === "unknown").map(([name]) => visible(name));
-  const pending = rules.filter(([, rule]) => rule.state === "pending").map(([name]) => visible(name));
-  const said = [`No alerts. ${plural(rules.length - unknown.length, "rule")} checked.`];
-  if (pending.length) said.push(`${pending.join(", ")}: condition met, waiting before it alerts.`);
-  if (unknown.length) said.push(`${unknown.join(", ")}: cannot be checked at the moment.`);
-  return unknown.length === rules.length ? "The rules cannot be checked at the moment." : said.join(" ");
-}
-
-function row(view: View, alert: Alert): TemplateResult {
-  return html`<li class="alerts-row" data-severity=${alert.over ? "info" : alert.severity}>
-    ${icon(alert.over || alert.severity === "info" ? "i-info" : "i-warn")}
+  const resolved = Object.entries(alerts.resolved ?? {}).sort(([a], [b]) => Number(b) - Number(a)).map(([, alert]) => alert);
+  return html`<div class="ens-page">
     <div>
-      <p class="alerts-words">${visible(alert.words)}</p>
+      ${TITLE}
+      ${firing.length
+        ? html`<ul class="alerts-list" aria-label="Firing alerts">${firing.map((alert) => firingRow(view, alert))}</ul>`
+        : html`<p class="alerts-quiet">${describeInactive(rules)}</p>`}
+      ${SENDER_NOTES[alerts.sender ?? ""]}
+      ${view.away.length ? warning(`Bridge down: ${view.away.join(", ")}.`, "If the last bridge also fails, this cluster is not monitored and no alerts are sent.") : nothing}
+      ${alerts.webhook ? deliveryNote(view, alerts.webhook, "Webhook") : nothing}
+      ${alerts.notifications ? deliveryNote(view, alerts.notifications, "Apprise") : nothing}
+    </div>
+    <section class="alerts-rules" aria-labelledby="alerts-rules">
+      <header class="ens-head"><h2 id="alerts-rules">Rules</h2>${editButton}</header>
+      ${rules.length ? rulesTable(rules) : note("No rules.")}
+    </section>
+    ${resolved.length
+      ? html`<section class="alerts-past" aria-labelledby="alerts-resolved">
+          <header class="ens-head"><h2 id="alerts-resolved">Recently resolved</h2></header>
+          ${resolvedTable(view, resolved)}
+        </section>`
+      : nothing}
+  </div>`;
+}
+
+function describeInactive(rules: [string, AlertRule][]): string {
+  if (!rules.length) return "This cluster has no alert rules.";
+  const namesIn = (state: AlertRule["state"]) => rules.filter(([, rule]) => rule.state === state).map(([name]) => visible(name));
+  const [unknown, pending] = [namesIn("unknown"), namesIn("pending")];
+  if (unknown.length === rules.length) return "The rules cannot be evaluated because there is no data.";
+  const sentences = [`No alerts are firing. ${plural(rules.length - unknown.length, "rule")} evaluated.`];
+  if (pending.length) sentences.push(`Pending: ${pending.join(", ")}.`);
+  if (unknown.length) sentences.push(`No data: ${unknown.join(", ")}.`);
+  return sentences.join(" ");
+}
+
+const startedAt = (view: View, at: number): unknown => momentLink(view, at, moment(at, view.now));
+
+function firingRow(view: View, alert: Alert): TemplateResult {
+  const severity = alert.recovering ? "info" : alert.severity;
+  return html`<li class="alerts-row" data-severity=${severity}>
+    ${icon(severity === "info" ? "i-info" : "i-warn")}
+    <div>
+      <p class="alerts-words">${visible(alert.message)}</p>
       <p class="alerts-when">
-        <b>${alert.severity}</b> · ${visible(alert.rule)} · since ${momentLink(view, alert.since)}, ${ago(view.now - alert.since)}${alert.unknown ? html` · <b>current state not known</b>` : alert.over ? html` · <b>over; ends soon if it stays so</b>` : nothing}
+        <b>${alert.severity}</b> · ${visible(alert.rule)} · since ${startedAt(view, alert.since)}, ${ago(view.now - alert.since)}${alert.unknown ? html` · <b>no current data</b>` : alert.recovering ? html` · <b>recovering</b>` : nothing}
       </p>
     </div>
   </li>`;
 }
 
-function history(view: View, past: PastAlert[]): TemplateResult {
-  const line = (one: PastAlert) => html`<li>
-    <span class="alerts-time">${momentLink(view, one.since)}</span>
-    <span>${visible(one.words)} <small>${one.severity}, lasted ${duration(one.ended - one.since)}</small></span>
-  </li>`;
-  const old = view.now - (past[0]?.ended ?? 0);
-  return html`<details class="alerts-past" ?open=${old < 600_000}>
-    <summary>${plural(past.length, "alert")} ended; the last one ${ago(old)}</summary>
-    <ul>${past.slice(0, SHOWN).map(line)}</ul>
-    ${past.length > SHOWN ? html`<details><summary>${past.length - SHOWN} older</summary><ul>${past.slice(SHOWN).map(line)}</ul></details>` : nothing}
-  </details>`;
+const table = (columns: string[], rows: TemplateResult[]): TemplateResult =>
+  html`<table class="alerts-table"><thead><tr>${columns.map((name) => html`<th scope="col">${name}</th>`)}</tr></thead><tbody>${rows}</tbody></table>`;
+
+function rulesTable(rules: [string, AlertRule][]): TemplateResult {
+  const rows = rules.map(([name, { state = "inactive", severity, description }]) => html`<tr data-state=${state}>
+    <th scope="row">${visible(name)}</th><td class="alerts-state">${STATE_LABELS[state]}</td><td>${severity}</td><td>${capital(visible(description))}</td>
+  </tr>`);
+  return table(["Name", "State", "Severity", "Condition"], rows);
 }
 
-function delivery(view: View, told: Delivery, to: string): TemplateResult {
-  const lost = told.lost ? ` ${plural(told.lost, "message")} could not be delivered.` : "";
-  if (told.state === "unknown" && !told.waiting)
-    return html`<p class="alerts-note">Alerts go to ${to}. None was sent since Zooscope started, so it is not known whether this works.${lost}</p>`;
-  if (told.state !== "failing")
-    return html`<p class="alerts-note">${told.waiting ? `${plural(told.waiting, "message")} being sent to ${to}.` : `Alerts are sent to ${to}.`}${lost}</p>`;
-  return html`<p class="alerts-note" data-tone="problem">
-    ${icon("i-warn")}<span><b>${to.replace("the", "The")} does not accept alerts:</b> ${visible(told.words ?? "")}${told.since ? html`, since ${timeOfDay(told.since)}, ${ago(view.now - told.since)}` : nothing}. ${plural(told.waiting ?? 0, "message")} ${told.waiting === 1 ? "is" : "are"} waiting. Zooscope tries again.${lost}</span>
-  </p>`;
+function resolvedTable(view: View, alerts: ResolvedAlert[]): TemplateResult {
+  const rows = alerts.map((alert) => html`<tr>
+    <td>${startedAt(view, alert.since)}</td><td>${duration(alert.ended_at - alert.since)}</td><td>${alert.severity}</td><td>${visible(alert.message)}</td>
+  </tr>`);
+  return table(["Started", "Duration", "Severity", "Message"], rows);
+}
+
+function deliveryNote(view: View, { state, queued = 0, dropped = 0, since, reason = "" }: Delivery, receiver: string): TemplateResult {
+  const counts = `${queued ? ` ${plural(queued, "notification")} queued.` : ""}${dropped ? ` ${plural(dropped, "notification")} dropped.` : ""}`;
+  if (state === "failing") return warning(`${receiver} delivery is failing:`, `${visible(reason)}${since ? `, since ${moment(since, view.now)}` : ""}. Retrying.${counts}`);
+  return note(`${receiver}: ${state === "ok" ? "the last delivery succeeded" : "untested, because nothing has been delivered since Zooscope started"}.${counts}`);
 }

@@ -4,7 +4,7 @@ import { ref } from "lit-html/directives/ref.js";
 import { sized, type Local, type Size } from "../cluster/stage_layout";
 import type { View } from "../lib/view";
 import { timeOfDay, visible } from "../lib/format";
-import type { Plots } from "../protocol";
+import type { Charts } from "../protocol";
 import type { Chart } from "./chart";
 import {
   threeDigits,
@@ -20,7 +20,7 @@ import {
 } from "./series";
 import "./plots.css";
 
-type Span = Plots["span"];
+type Span = Charts["span"];
 
 const SPANS: readonly { span: Span; words: string; brief: string }[] = [
   { span: "10m", words: "the last 10 minutes", brief: "10 min" },
@@ -29,12 +29,12 @@ const SPANS: readonly { span: Span; words: string; brief: string }[] = [
 ];
 
 const TITLES: Record<Kind, { title: string; unit: string; says: string }> = {
-  rate: { title: "Changes", unit: "per second", says: "Changes of the tree per second." },
-  latency: { title: "Latency", unit: "ms, of the last 5 s", says: "The average latency of requests in the last five seconds, as each server reports it (mntr or AdminServer)." },
-  average: { title: "Latency", unit: "ms, average since the server got its role", says: "The average latency since the server got its role (leader, follower or observer), as it reports to srvr. Short spikes hardly show. The last five seconds need the readlatency and updatelatency metrics from mntr or AdminServer." },
-  lag: { title: "Lag", unit: "transactions", says: "How far each server is behind the ensemble’s leader." },
-  connections: { title: "Connections", unit: "", says: "Clients that are connected to each server. Without cons and AdminServer, other monitoring tools may be counted too." },
-  outstanding: { title: "Waiting", unit: "requests", says: "Requests that each server has not answered yet." },
+  rate: { title: "Changes", unit: "per second", says: "Znode changes per second." },
+  latency: { title: "Latency", unit: "ms, 5 s average", says: "Average request latency over the last 5 seconds, from mntr or the AdminServer." },
+  average: { title: "Latency", unit: "ms, average since the last role change", says: "Average latency since the server became leader, follower or observer, from srvr. Short spikes barely show. The 5-second average requires the readlatency and updatelatency metrics from mntr or the AdminServer." },
+  lag: { title: "Lag", unit: "transactions", says: "How far each server is behind the leader." },
+  connections: { title: "Connections", unit: "", says: "Client connections per server. Without cons or the AdminServer, this can include other monitoring tools." },
+  outstanding: { title: "Outstanding", unit: "requests", says: "Requests that each server has received but not yet processed." },
   sessions: { title: "Session churn", unit: "sessions ended per minute", says: "Sessions that were closed or expired in the preceding minute. Local sessions are estimated." },
 };
 
@@ -45,14 +45,14 @@ const TOKENS = ["ink-2", "band", "rule", "ink-3", "paper", "hatch", ...Array.fro
 let chosen: Span = "10m";
 
 export function plotsSection(view: View): TemplateResult {
-  return html`<section class="plots" aria-label="Over time">${sized({ width: Math.min(view.width - 32, 1200), height: 600 }, () => new Board(), (size, board) => board.draw(view, size))}</section>`;
+  return html`<section class="plots" aria-label="Charts">${sized({ width: Math.min(view.width - 32, 1200), height: 600 }, () => new Board(), (size, board) => board.draw(view, size))}</section>`;
 }
 
 class Board implements Local {
   private view: View | null = null;
   private topic = "";
   private leave: () => void = () => {};
-  private value: Plots | null = null;
+  private value: Charts | null = null;
   private picture: Picture | null = null;
   private shownAt = 0;
   private chunk: typeof import("./chart") | null = null;
@@ -70,7 +70,7 @@ class Board implements Local {
   draw(view: View, size: Size): unknown {
     this.view = view;
     this.follow(view);
-    const value = view.store.value<Plots>(this.topic);
+    const value = view.store.value<Charts>(this.topic);
     // While nothing comes, the axis goes on: the time since is a gap.
     const bucket = value ? Math.floor(view.now / value.step) : 0;
     if (value && (value !== this.value || bucket !== this.shownAt)) this.picture = pictureOf(value, view.now);
@@ -91,7 +91,7 @@ class Board implements Local {
   }
 
   private follow(view: View): void {
-    const topic = `plots?span=${chosen}`;
+    const topic = `charts?span=${chosen}`;
     if (topic === this.topic) return;
     this.leave();
     this.topic = topic;
@@ -105,8 +105,8 @@ class Board implements Local {
       view.send({ want: "redraw" });
     };
     return html`<header class="ens-head plots-head">
-      <h2>Over time</h2>
-      <div class="spans" role="radiogroup" aria-label="Period">
+      <h2>Charts</h2>
+      <div class="spans" role="radiogroup" aria-label="Time range">
         ${SPANS.map(
           ({ span, brief: words }) =>
             html`<label><input type="radio" name="plots-span" value=${span} .checked=${span === chosen} @change=${() => choose(span)} /><span>${words}</span></label>`,
@@ -129,14 +129,14 @@ class Board implements Local {
         class="plots-set"
         role="group"
         tabindex="0"
-        aria-label=${`Plots of ${words(chosen)}. Use the left and right arrow keys to move the cursor. A table with the same data follows.`}
+        aria-label=${`Charts for ${words(chosen)}. Use the left and right arrow keys to move the cursor. A table with the same data follows.`}
         @keydown=${(event: KeyboardEvent) => this.key(event)}
         @blur=${() => this.point(null)}
       >
         ${panels.map((panel) => this.plot(panel))}
       </div>
-      ${this.failed ? html`<p class="plots-say">The plots could not be loaded. The table shows the same data.</p>` : nothing}
-      ${quiet ? html`<p class="plots-note">No waiting requests were observed in ${words(chosen)}.</p>` : nothing}
+      ${this.failed ? html`<p class="plots-say">The charts failed to load. The table shows the same data.</p>` : nothing}
+      ${quiet ? html`<p class="plots-note">No outstanding requests were observed in ${words(chosen)}.</p>` : nothing}
       ${kept(value)} ${table(picture, chosen)}
     `;
   }
@@ -265,7 +265,7 @@ function reading(panel: Panel, strokes: ReadonlyMap<string, Stroke>, value: (tra
     const figure = document.createElement("b");
     figure.textContent = found === null ? "–" : threeDigits(found);
     part.append(figure);
-    if (peak !== null) part.append(`, up to ${threeDigits(peak)}`);
+    if (peak !== null) part.append(`, max ${threeDigits(peak)}`);
     return part;
   });
 }
@@ -296,23 +296,23 @@ function said(panel: Panel): string {
   const { title, unit } = TITLES[panel.kind];
   const parts = panel.tracks.flatMap((track) => {
     const found = summaryOf(track);
-    return found ? [`${named(track)} ${found.last === null ? "not known now" : `${threeDigits(found.last)} now`}, from ${threeDigits(found.least)} to ${threeDigits(found.most)}`] : [];
+    return found ? [`${named(track)} ${found.last === null ? "no current data" : `${threeDigits(found.last)} now`}, from ${threeDigits(found.least)} to ${threeDigits(found.most)}`] : [];
   });
   return `${title}${unit ? `, ${unit}` : ""}: ${parts.join("; ")}.`;
 }
 
-function kept(value: Plots) {
+function kept(value: Charts) {
   if (value.problem) return html`<p class="plots-note" data-tone="problem"><b>${value.problem.message}</b> ${value.problem.hint ?? ""}</p>`;
-  return value.kept ? nothing : html`<p class="plots-note">This data is lost when Zooscope restarts.</p>`;
+  return value.persistent ? nothing : html`<p class="plots-note">Chart data is stored in memory and is lost when Zooscope restarts.</p>`;
 }
 
 function table(picture: Picture, span: Span): TemplateResult {
   return html`<details class="plots-table">
-    <summary>Show as a table</summary>
+    <summary>Show as table</summary>
     <table>
-      <caption class="sr">Figures of ${words(span)}</caption>
+      <caption class="sr">Metrics for ${words(span)}</caption>
       <thead>
-        <tr><th scope="col">Figure</th><th scope="col">Of</th><th scope="col">now</th><th scope="col">least</th><th scope="col">mean</th><th scope="col">most</th></tr>
+        <tr><th scope="col">Metric</th><th scope="col">Server</th><th scope="col">Last</th><th scope="col">Min</th><th scope="col">Mean</th><th scope="col">Max</th></tr>
       </thead>
       ${picture.panels.map(
         (panel) => html`<tbody>

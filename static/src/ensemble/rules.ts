@@ -3,7 +3,7 @@ import "./rules.css";
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { Outcome } from "../lib/api";
 import { choices, closeButton, field, message, note, problemNote, type Submit, tick } from "../lib/form";
-import { plural, timeOfDay, visible } from "../lib/format";
+import { capital, formatTimestamp, plural, visible } from "../lib/format";
 import { icon } from "../lib/icons";
 import type { AlertRule, Alerts, Problem } from "../protocol";
 import { type Dialog, type DialogContext, FormDialog, type FullView } from "../znode/dialog";
@@ -17,33 +17,33 @@ type Rule = Record<string, unknown> & { kind: Kind; severity?: AlertRule["severi
 interface Known {
   rules: Record<string, Rule>;
   receivers: string[];
-  by?: string;
-  at?: number;
+  user?: string;
+  changed_at?: number;
 }
 
 /** What each kind looks at, and the settings that it needs. */
 const KINDS: Record<Kind, { label: string; words: string; needs?: readonly Setting[] }> = {
-  "no-quorum": { label: "No quorum", words: "Nothing can be written." },
-  "no-spare": { label: "Can lose none", words: "There is a quorum, but it ends if one more server fails." },
+  "no-quorum": { label: "No quorum", words: "The ensemble cannot process writes." },
+  "no-fault-tolerance": { label: "No fault tolerance", words: "One more server failure would break the quorum." },
   "server-down": { label: "Server down", words: "A server has failed." },
-  "outside-quorum": { label: "Outside the quorum", words: "A voter has not joined the quorum, although it is not known to be down." },
-  "separate-installations": { label: "Separate installations", words: "The connect string leads to servers that do not share their data." },
-  lag: { label: "Server behind", words: "A server is many transactions behind the leader.", needs: ["above"] },
-  latency: { label: "Server slow", words: "A server answers slowly.", needs: ["above"] },
-  members: { label: "Too few members", words: "A group has fewer members than it needs.", needs: ["path", "fewer"] },
-  sessions: { label: "Sessions end", words: "Many sessions end within a minute.", needs: ["above"] },
+  "outside-quorum": { label: "Voter outside the quorum", words: "A voter has not joined the quorum, although it is not known to be down." },
+  "separate-installations": { label: "Separate installations", words: "The connect string includes servers that do not share their data." },
+  lag: { label: "Replication lag", words: "A server is too many transactions behind the leader.", needs: ["above"] },
+  latency: { label: "High latency", words: "A server’s average request latency is too high.", needs: ["above"] },
+  members: { label: "Too few members", words: "A group has fewer members than required.", needs: ["path", "below"] },
+  sessions: { label: "Session churn", words: "Too many sessions close or expire per minute.", needs: ["above"] },
   application: { label: "Application critical", words: "Solr shards or Kafka partitions have no leader." },
-  stale: { label: "Zooscope is cut off", words: "Zooscope has no connection to the ensemble." },
+  stale: { label: "Zooscope disconnected", words: "Zooscope has no connection to the ensemble." },
 };
 
-const ABOVE: Partial<Record<Kind, string>> = { lag: "More transactions behind than", latency: "Slower than, in ms", sessions: "More sessions in a minute than" };
+const ABOVE: Partial<Record<Kind, string>> = { lag: "Threshold (transactions)", latency: "Threshold (ms)", sessions: "Threshold (sessions per minute)" };
 
-type Setting = "above" | "path" | "fewer" | "for" | "clear_for";
+type Setting = "above" | "path" | "below" | "for" | "clear_for";
 
 const SEVERITIES = [
-  { value: "critical" as const, label: "Critical", words: "Somebody must act now." },
-  { value: "warning" as const, label: "Warning", words: "Somebody should look soon." },
-  { value: "info" as const, label: "Info", words: "It is good to know." },
+  { value: "critical" as const, label: "Critical", words: "Needs immediate action." },
+  { value: "warning" as const, label: "Warning", words: "Needs attention soon." },
+  { value: "info" as const, label: "Info", words: "Needs no action." },
 ];
 
 /** All rules. */
@@ -58,20 +58,20 @@ class RulesDialog implements Dialog {
 
   content(view: FullView): TemplateResult {
     const { context, known } = this;
-    const title = "Rules of alerts";
-    if (!known) return message(title, this.problem ? problemNote(this.problem) : html`<p>Loading the rules.</p>`, () => context.close());
+    const title = "Alert rules";
+    if (!known) return message(title, this.problem ? problemNote(this.problem) : html`<p>Loading…</p>`, () => context.close());
     const states = view.store.value<Alerts>(ALERTS)?.rules;
     return html`<h2 id="dialog-title">${title}</h2>
       <ul class="rules">${Object.entries(known.rules).map(([name, rule]) => html`<li>
-        <p><b>${visible(name)}</b> <span>${rule.severity ?? "warning"}</span><br />${visible(states?.[name]?.words ?? KINDS[rule.kind].words)}${rule.to?.length ? html`<br />to ${visible(rule.to.join(", "))}` : nothing}</p>
-        <button type="button" class="btn-line" @click=${() => context.open(new RuleDialog(context, known, name))}>Change<span class="sr"> ${visible(name)}</span></button>
+        <p><b>${visible(name)}</b> <span>${rule.severity ?? "warning"}</span><br />${capital(visible(states?.[name]?.description ?? KINDS[rule.kind].words))}${rule.to?.length ? html`<br />Receivers: ${visible(rule.to.join(", "))}` : nothing}</p>
+        <button type="button" class="btn-line" @click=${() => context.open(new RuleDialog(context, known, name))}>Edit<span class="sr"> ${visible(name)}</span></button>
       </li>`)}</ul>
-      ${Object.keys(known.rules).length ? nothing : note("plain", "There are no rules, so no alerts.")}
-      <button type="button" class="btn-small" @click=${() => context.open(new RuleDialog(context, known, ""))}>${icon("i-plus")}Add a rule</button>
-      ${known.at === undefined
-        ? html`<p class="rules-origin">These are the rules of the configuration. If you change one here, Zooscope ignores these rules there. All other settings of the configuration still apply.</p>`
-        : html`<p class="rules-origin">Changed by ${visible(known.by ?? "")} at ${timeOfDay(known.at)}. <button type="button" class="zn-quiet" @click=${() => void this.read("DELETE")}>Use the rules of the configuration again</button></p>`}
-      ${known.receivers.length ? nothing : html`<p class="rules-origin">Alerts are only shown on this page: the configuration names no webhook and no other receivers. To get them by mail, chat or pager, see <code>docs/operations/alerts.md</code>.</p>`}
+      ${Object.keys(known.rules).length ? nothing : note("plain", "There are no rules, so no alerts can fire.")}
+      <button type="button" class="btn-small" @click=${() => context.open(new RuleDialog(context, known, ""))}>${icon("i-plus")}Add rule</button>
+      ${known.changed_at === undefined
+        ? html`<p class="rules-origin">These rules come from the configuration. Once you edit them here, the edited rules override the configured ones.</p>`
+        : html`<p class="rules-origin">Edited by ${visible(known.user ?? "")} on ${formatTimestamp(known.changed_at)}. <button type="button" class="zn-quiet" @click=${() => void this.read("DELETE")}>Reset to configured rules</button></p>`}
+      ${known.receivers.length ? nothing : html`<p class="rules-origin">No receivers are configured, so alerts appear only in the dashboard. To send them to Slack, email, PagerDuty or a webhook, see <code>docs/operations/alerts.md</code>.</p>`}
       ${problemNote(this.problem)}
       <div class="answers">${closeButton(() => context.close())}</div>`;
   }
@@ -85,10 +85,10 @@ class RulesDialog implements Dialog {
 }
 
 interface Tried {
-  words: string;
-  known: boolean;
-  now?: string[];
-  sent?: Record<string, string>;
+  description: string;
+  has_data: boolean;
+  messages?: string[];
+  deliveries?: Record<string, string>;
 }
 
 /** One rule. `name` is '' for a new one. */
@@ -108,42 +108,42 @@ class RuleDialog extends FormDialog {
   ) {
     super(context);
     this.called = old;
-    this.rule = { ...(known.rules[old] ?? { kind: "no-spare", severity: "warning" }) };
+    this.rule = { ...(known.rules[old] ?? { kind: "no-fault-tolerance", severity: "warning" }) };
     this.texts = Object.fromEntries(Object.entries(this.rule).filter(([, value]) => typeof value === "number" || typeof value === "string"));
   }
 
   protected get name(): string {
-    return this.old ? `Change the rule ${this.old}` : "Add a rule";
+    return this.old ? `Edit rule ${this.old}` : "Add rule";
   }
 
   protected fields(): TemplateResult {
     const { rule, known, tried } = this;
     const kind = KINDS[rule.kind];
     return html`<h2 id="dialog-title">${visible(this.name)}</h2>
-      ${field({ label: "Name", value: this.called, first: true, mono: false, hint: "Messages begin with it.", input: (name) => this.edit(() => (this.called = name)) })}
+      ${field({ label: "Name", value: this.called, first: true, mono: false, hint: "Appears in the title of notifications.", input: (name) => this.edit(() => (this.called = name)) })}
       ${this.old
         ? html`<p class="rules-origin">${kind.label}: ${kind.words}</p>`
-        : choices("kind", "It fires if", rule.kind, (Object.keys(KINDS) as Kind[]).map((value) => ({ value, label: KINDS[value].label, words: KINDS[value].words })), (value) => this.edit(() => (this.rule = { ...rule, kind: value })))}
-      ${kind.needs?.includes("path") ? this.setting("path", "Path of the group", "Such as /registry/web.") : nothing}
-      ${kind.needs?.includes("fewer") ? this.setting("fewer", "Fewer members than") : nothing}
+        : choices("kind", "Condition", rule.kind, (Object.keys(KINDS) as Kind[]).map((value) => ({ value, label: KINDS[value].label, words: KINDS[value].words })), (value) => this.edit(() => (this.rule = { ...rule, kind: value })))}
+      ${kind.needs?.includes("path") ? this.setting("path", "Group path", "For example, /registry/web.") : nothing}
+      ${kind.needs?.includes("below") ? this.setting("below", "Minimum members") : nothing}
       ${kind.needs?.includes("above") ? this.setting("above", ABOVE[rule.kind]!) : nothing}
-      <div class="rules-times">${this.setting("for", "Seconds until it fires", "The condition has to hold for so long.", "10")} ${this.setting("clear_for", "Seconds until it ends", "The condition has to be over for so long.", "10")}</div>
-      ${choices("severity", "It is", rule.severity ?? "warning", SEVERITIES, (severity) => this.edit(() => (this.rule = { ...rule, severity })))}
+      <div class="rules-times">${this.setting("for", "Pending period (seconds)", "How long the condition must hold before the alert fires.", "10")} ${this.setting("clear_for", "Recovery period (seconds)", "How long it must be clear before the alert resolves.", "10")}</div>
+      ${choices("severity", "Severity", rule.severity ?? "warning", SEVERITIES, (severity) => this.edit(() => (this.rule = { ...rule, severity })))}
       ${known.receivers.length > 1
-        ? html`<fieldset class="choices"><legend>It goes to</legend>${known.receivers.map((name) => tick(visible(name), "", rule.to?.includes(name) ?? false, (on) => this.edit(() => this.sendTo(name, on))))}
-            <p class="said">${rule.to?.length ? nothing : "All of them."}</p></fieldset>`
+        ? html`<fieldset class="choices"><legend>Receivers</legend>${known.receivers.map((name) => tick(visible(name), "", rule.to?.includes(name) ?? false, (on) => this.edit(() => this.sendTo(name, on))))}
+            <p class="said">${rule.to?.length ? nothing : "With none selected, all receivers are notified."}</p></fieldset>`
         : nothing}
-      ${field({ label: "Messages also say", value: rule.text ?? "", mono: false, hint: "Such as what to do, or whom to call.", input: (text) => this.edit(() => (this.rule = { ...rule, text })) })}
+      ${field({ label: "Additional text", value: rule.text ?? "", mono: false, hint: "Appended to notifications, for example a runbook link.", input: (text) => this.edit(() => (this.rule = { ...rule, text })) })}
       <div class="rules-test">
-        <button type="button" class="btn-small" ?disabled=${!this.ready()} aria-busy=${this.testing} @click=${() => void this.test(false)}>Check it now</button>
-        ${known.receivers.length ? html`<button type="button" class="btn-small" ?disabled=${!this.ready()} aria-busy=${this.testing} @click=${() => void this.test(true)}>Send a test message</button>` : nothing}
-        ${this.old ? html`<button type="button" class="btn-small" @click=${() => void this.remove()}>Remove the rule</button>` : nothing}
+        <button type="button" class="btn-small" ?disabled=${!this.ready()} aria-busy=${this.testing} @click=${() => void this.test(false)}>Evaluate now</button>
+        ${known.receivers.length ? html`<button type="button" class="btn-small" ?disabled=${!this.ready()} aria-busy=${this.testing} @click=${() => void this.test(true)}>Send test notification</button>` : nothing}
+        ${this.old ? html`<button type="button" class="btn-small" @click=${() => void this.remove()}>Delete rule</button>` : nothing}
       </div>
       ${tried ? this.result(tried) : nothing}`;
   }
 
   protected submit(): Submit {
-    return { label: this.old ? "Save the rule" : "Add the rule" };
+    return { label: "Save rule" };
   }
 
   protected ready(): boolean {
@@ -211,13 +211,13 @@ class RuleDialog extends FormDialog {
     this.context.redraw();
   }
 
-  private result({ words, known, now = [], sent = {} }: Tried): TemplateResult {
+  private result({ description, has_data: hasData, messages = [], deliveries: sent = {} }: Tried): TemplateResult {
     const failed = Object.entries(sent).filter(([, why]) => why);
     const reached = Object.keys(sent).length - failed.length;
     return html`<div role="status">
-      ${note("plain", html`Fires if ${visible(words)}. ${known ? (now.length ? html`Now: <b>${visible(now.join(" "))}</b>` : "Nothing is wrong now.") : "It is not known if this is so now."}`)}
-      ${reached ? note("plain", `The test message was accepted by ${plural(reached, "receiver")}.`) : nothing}
-      ${failed.map(([name, why]) => note("problem", html`<b>${visible(name)}</b> did not accept the test message: ${visible(why)}.`))}
+      ${note("plain", html`Fires if ${visible(description)}. ${hasData ? (messages.length ? html`The condition is met: <b>${visible(messages.join(" "))}</b>` : "The condition is not met.") : "There is no data to evaluate it."}`)}
+      ${reached ? note("plain", `Test notification delivered to ${plural(reached, "receiver")}.`) : nothing}
+      ${failed.map(([name, why]) => note("problem", html`Delivery to <b>${visible(name)}</b> failed: ${visible(why)}.`))}
     </div>`;
   }
 }
@@ -225,5 +225,5 @@ class RuleDialog extends FormDialog {
 /** Opens the rules; nothing for those who may not change them. */
 export function rulesButton(view: FullView): TemplateResult | typeof nothing {
   if (!view.may.has(CHANGE_RULES)) return nothing;
-  return html`<button class="btn-small" ?disabled=${view.liveness.held} @click=${() => view.znodes.open(new RulesDialog(view.znodes))}>Change the rules…</button>`;
+  return html`<button class="btn-small" ?disabled=${view.liveness.held} @click=${() => view.znodes.open(new RulesDialog(view.znodes))}>Edit rules…</button>`;
 }

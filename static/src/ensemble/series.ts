@@ -1,9 +1,9 @@
-import type { Plots } from "../protocol";
+import type { Charts } from "../protocol";
 import { count } from "../lib/format";
 
 // The values of topic `plots`, ready for drawing. Each bucket has a place, which is empty if nothing is known. Pure.
 
-export type Kind = NonNullable<Plots["lines"]>[number]["kind"];
+export type Kind = NonNullable<Charts["lines"]>[number]["kind"];
 type Values = (number | null)[];
 
 /** One line of a plot. `server` is '' for the whole ensemble. */
@@ -32,7 +32,7 @@ export interface Picture {
 const KINDS: readonly Kind[] = ["rate", "latency", "average", "lag", "connections", "outstanding", "sessions"];
 
 /** The span that ends at `now`, ms on the bridge's clock. */
-export function pictureOf(plots: Plots, now: number): Picture {
+export function pictureOf(plots: Charts, now: number): Picture {
   const { step } = plots;
   const rows = plots.rows ?? {};
   const lines = plots.lines ?? [];

@@ -1,5 +1,5 @@
 // Decides how current the page is, from the socket, the beats, topic `status` and the time. Pure.
-import type { Beat, Status } from "../protocol";
+import type { Heartbeat, Status } from "../protocol";
 import type { Liveness } from "./view";
 import { count } from "./format";
 
@@ -15,13 +15,13 @@ export type SocketState =
 
 /** What a beat says of the bridge where it sends nothing. */
 const BRIDGE = {
-  gone: "Zooscope’s bridge, which watches ZooKeeper, cannot be reached.",
-  silent: "Zooscope’s bridge, which watches ZooKeeper, does not answer.",
+  down: "Zooscope’s bridge, which watches ZooKeeper, cannot be reached.",
+  unresponsive: "Zooscope’s bridge, which watches ZooKeeper, does not answer.",
   up: "",
 } as const;
 
 /** Why a page that heard something last at `heard` has no current data; '' if it has, or has never had a connection. A browser does not notice a lost network by itself. `bridge`: of the last beat. */
-export function whyLost(socket: SocketState, heard: number, now: number, bridge: Beat["bridge"] = "up"): string {
+export function whyLost(socket: SocketState, heard: number, now: number, bridge: Heartbeat["bridge"] = "up"): string {
   if (socket.kind === "open") return now - heard > BEAT_DEADLINE ? "Nothing comes from Zooscope." : BRIDGE[bridge];
   return socket.kind === "connecting" && !socket.before ? "" : socket.why;
 }
@@ -29,7 +29,7 @@ export function whyLost(socket: SocketState, heard: number, now: number, bridge:
 export interface Signs {
   socket: SocketState;
   /** The last beat of this connection, and when it came. */
-  beat: { frame: Beat; received: number } | null;
+  beat: { frame: Heartbeat; received: number } | null;
   /** Topic `status`, and whether it came over this connection. */
   status: Status | null;
   fresh: boolean;
@@ -61,18 +61,18 @@ export function livenessOf({ socket, beat, status, fresh, outdated, offset, now 
       why: "Zooscope is connected but sends no data.",
       held: true,
     };
-  if (beat?.frame.bridge === "gone")
+  if (beat?.frame.bridge === "down")
     return {
-      word: "BRIDGE GONE",
+      word: "BRIDGE DOWN",
       since: beat.frame.since ?? heard + offset,
-      why: `${BRIDGE.gone} ${beat.frame.command ? `It has not answered yet. If nothing else starts it, use: ${beat.frame.command}` : "The state of the cluster is unknown until it is back."}`,
+      why: `${BRIDGE.down} ${beat.frame.command ? `It has not answered yet. If nothing else starts it, use: ${beat.frame.command}` : "The state of the cluster is unknown until it is back."}`,
       held: true,
     };
-  if (beat?.frame.bridge === "silent")
+  if (beat?.frame.bridge === "unresponsive")
     return {
       word: "STALE",
       since: beat.frame.since ?? heard + offset,
-      why: BRIDGE.silent,
+      why: BRIDGE.unresponsive,
       held: true,
     };
   const begun = Math.max(socket.since + offset, beat?.frame.since ?? 0);
@@ -98,7 +98,7 @@ export const WORDS = {
   stale: "STALE",
   "read-only": "READ-ONLY",
   "no-quorum": "NO QUORUM",
-  gone: "BRIDGE GONE",
+  down: "BRIDGE DOWN",
 } as const;
 
 /** Where the changes come from, and what that leaves out. */

@@ -1,9 +1,9 @@
-import type { Ack, Beat, Delta, Hello, Snapshot, Subscribe, Trouble, Unsubscribe } from "../protocol";
+import type { Ack, Heartbeat, Delta, Hello, Snapshot, Subscribe, ErrorFrame, Unsubscribe } from "../protocol";
 import { BEAT_DEADLINE, type SocketState } from "./liveness";
 
 // The page's WebSocket to the web process. It reconnects by itself after random pauses, and acknowledges each frame.
 
-export type ServerFrame = Hello | Beat | Snapshot | Delta | Trouble;
+export type ServerFrame = Hello | Heartbeat | Snapshot | Delta | ErrorFrame;
 
 export interface SocketEvents {
   /** The socket is connected. The caller must subscribe again. */
@@ -136,7 +136,7 @@ export class LiveSocket {
       return;
     }
     // A problem without a topic is about the page itself. If the page is closed next, this is the reason.
-    if (frame.type === "trouble" && !frame.topic) this.said = `${frame.problem.message} ${frame.problem.hint ?? ""}`.trim();
+    if (frame.type === "error" && !frame.topic) this.said = `${frame.problem.message} ${frame.problem.hint ?? ""}`.trim();
     // Only a frame proves that the attempt succeeded. A proxy can accept a connection and close it at once.
     if (frame.type === "hello") {
       this.tries = 0;

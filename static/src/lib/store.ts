@@ -1,7 +1,7 @@
 import { nothing } from "lit-html";
 import { AsyncDirective } from "lit-html/async-directive.js";
 import { directive, type Part } from "lit-html/directive.js";
-import type { Delta, Problem, Snapshot, Trouble } from "../protocol";
+import type { Delta, Problem, Snapshot, ErrorFrame } from "../protocol";
 
 // JSON merge patches (RFC 7396), the counterpart of zkbridge/protocol/patch.py.
 
@@ -159,10 +159,10 @@ export class Store {
   }
 
   /** Handle a frame. It is ignored if nobody listens to its topic. */
-  take(frame: Snapshot | Delta | Trouble): void {
+  take(frame: Snapshot | Delta | ErrorFrame): void {
     const entry = frame.topic === undefined ? undefined : this.entries.get(frame.topic);
     if (!entry || frame.topic === undefined) return;
-    if (frame.type === "trouble") {
+    if (frame.type === "error") {
       entry.problem = frame.problem;
       if (frame.problem.code !== "failed") this.end(frame.topic, entry);
       this.tell(entry);

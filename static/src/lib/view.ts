@@ -10,7 +10,7 @@ import type { Classroom, Ensemble, Groups, Lab, Stage, Status, Story, Timeline }
  */
 export type Liveness =
   | { word: "OFFLINE"; since: number; retryAt: number | null; why: string; held: boolean }
-  | { word: "BRIDGE GONE"; since: number; why: string; held: boolean }
+  | { word: "BRIDGE DOWN"; since: number; why: string; held: boolean }
   | { word: "CONNECTING"; since: number; why: string; held: boolean }
   | { word: "NO QUORUM"; since: number; why: string; held: boolean }
   | { word: "STALE"; since: number; why: string; held: boolean }

@@ -37,7 +37,7 @@ function submit(): void {
 }
 
 const snapshot = (topic: string, data: object, seq = 1) => app.take({ type: "snapshot", topic, epoch: 1, seq, data });
-const beat = (received = Date.now()) => app.take({ type: "beat", at: received, viewers: 4 }, received);
+const beat = (received = Date.now()) => app.take({ type: "heartbeat", at: received, viewers: 4 }, received);
 
 beforeEach(() => {
   history.replaceState(null, "", "/");
@@ -65,14 +65,14 @@ beforeEach(() => {
     role: "",
   });
   app.start();
-  app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "operator", may: MAY });
+  app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "operator", permissions: MAY });
   beat();
   snapshot("status", { state: "live", since: Date.now() - 1_000, cluster: "demo", epoch: 1, lab: true });
   snapshot("stage", stage([node(0), node(1)]));
 });
 
 it("does not show who is next in line while a question is open", () => {
-  app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "operator", may: MAY, lab: true });
+  app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "operator", permissions: MAY, lab: true });
   snapshot("stage", { ...stage([node(0), node(1)]), next: "node-2" }, 2);
   const question = { id: "q", text: "Who is the next leader?", options: { a: "node-2" } };
   snapshot("classroom", { admission: "open", question: { ...question, open: true } });
@@ -155,7 +155,7 @@ describe("App", () => {
   });
 
   it("dismisses all graves by a request each, and stops at the first that is refused", async () => {
-    app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "operator", may: ["node.dismiss"] });
+    app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "operator", permissions: ["node.dismiss"] });
     app.send({ want: "dismiss", ids: ["node-1", "node-2"] });
     await vi.waitFor(() => expect(posts).toEqual(["/api/nodes/node-1/dismiss", "/api/nodes/node-2/dismiss"]));
     posts.length = 0;
@@ -199,7 +199,7 @@ describe("App", () => {
     const COST = "At most 1 of 3 servers could still reach each other, and a quorum needs 2.";
     const body = { from: "server-1", to: "ensemble", both: true, seconds: 30 };
     beforeEach(() => {
-      app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "operator", lab: true, may: [...MAY, "link.cut"] });
+      app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "operator", lab: true, permissions: [...MAY, "link.cut"] });
     });
 
     it("says so and asks, once, and only then", () => {
@@ -226,7 +226,7 @@ describe("App", () => {
   });
 
   it("says what was healed and what stays as it is", async () => {
-    app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "operator", lab: true, may: [...MAY, "lab.heal"] });
+    app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "operator", lab: true, permissions: [...MAY, "lab.heal"] });
     snapshot("lab", { faults: {}, links: {}, processes: {}, ended: { "node-2": { at: 1, how: "killed" } } });
     answer = () => Promise.resolve(new Response(JSON.stringify({ result: "ok", links: 2, resumed: 1, started: 0 })));
     app.send({ want: "act", method: "lab.heal", id: "" });
@@ -248,7 +248,7 @@ describe("App", () => {
     await vi.waitFor(() => expect(toasts.shown).toHaveLength(1));
     status(2, "stale");
     refuse("not-live");
-    app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "operator", may: [...MAY, "node.dismiss"] });
+    app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "operator", permissions: [...MAY, "node.dismiss"] });
     app.send({ want: "dismiss", ids: ["node-3"] });
     await vi.waitFor(() => expect(toasts.shown).toHaveLength(2));
     status(3, "live");
@@ -310,7 +310,7 @@ describe("App", () => {
   });
 
   it("goes with the lecturer through the past, and stops where the lecturer stops", async () => {
-    app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "viewer", may: [], lab: true });
+    app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "viewer", permissions: [], lab: true });
     app.timeBar.draw(app.view(), false);
     await vi.waitFor(() => expect(app.view().recording).not.toBeNull());
     app.send({ want: "follow", on: true });
@@ -392,9 +392,9 @@ describe("App", () => {
   });
 
   it("never calls the state of an older run live", () => {
-    app.take({ type: "beat", at: Date.now(), bridge: "gone", since: Date.now() });
-    expect(app.view().liveness.word).toBe("BRIDGE GONE");
-    app.take({ type: "hello", run: "r2", cluster: "demo", at: Date.now(), role: "operator", may: MAY });
+    app.take({ type: "heartbeat", at: Date.now(), bridge: "down", since: Date.now() });
+    expect(app.view().liveness.word).toBe("BRIDGE DOWN");
+    app.take({ type: "hello", run: "r2", cluster: "demo", at: Date.now(), role: "operator", permissions: MAY });
     beat();
     expect(app.view().liveness).toMatchObject({ word: "CONNECTING", held: true });
     snapshot("stage", stage([node(0)]));
@@ -406,7 +406,7 @@ describe("App", () => {
   });
 
   it("believes nothing from before the bridge was gone, be it the same run", () => {
-    app.take({ type: "beat", at: Date.now(), bridge: "gone", since: Date.now() });
+    app.take({ type: "heartbeat", at: Date.now(), bridge: "down", since: Date.now() });
     beat();
     expect(app.view().liveness.word).toBe("CONNECTING");
     snapshot("status", { state: "live", since: Date.now(), cluster: "demo", epoch: 1 });
@@ -473,7 +473,7 @@ describe("keys", () => {
   it("are listed as far as they do something for this person", () => {
     const listed = (): string[] => keysFor(app.view()).flatMap(({ keys }) => keys.map((one) => one.keys[0] ?? ""));
     expect(listed()).toContain("a");
-    app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "viewer", may: [] });
+    app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "viewer", permissions: [] });
     expect(listed()).not.toContain("a");
     for (const key of ["n", "e", "m", "F2", "Del", "Insert"]) expect(listed()).not.toContain(key);
   });
@@ -519,7 +519,7 @@ describe("the group on the stage", () => {
   it("gives way to the one that a new scenario is about, and can be chosen again", () => {
     const scenario = (seq: number, began: number) => snapshot("scenario", { available: {}, order: [], current: { name: "kill-leader", title: "Kill the leader", user: "ann", started_at: began, state: "running" } }, seq);
     const chosen = "subscribe stage?group=%2Fstudents%2Felection";
-    app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "operator", may: MAY, lab: true });
+    app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "operator", permissions: MAY, lab: true });
     groups(1, "/election", "/students/election");
     app.send({ want: "group", path: "/students/election" });
     scenario(1, 100);

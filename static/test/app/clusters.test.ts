@@ -5,13 +5,13 @@ import { at, ofCluster, within } from "../../src/lib/addresses";
 import { Actions } from "../../src/lib/api";
 import { clusterName, elsewhere, whereLine } from "../../src/app/topbar";
 import { parse, spell } from "../../src/app/router";
-import type { Beat, Hello } from "../../src/protocol";
+import type { Heartbeat, Hello } from "../../src/protocol";
 
 const hello: Hello = {
   type: "hello", run: "r", cluster: "Production", at: 0, name: "prod",
   clusters: [{ name: "prod", title: "Production", label: "production" }, { name: "test-1", title: "<b>Test</b>" }, { name: "old", title: "Old" }],
 };
-const beat: Beat = { type: "beat", at: 0, states: { prod: "live", "test-1": "no-quorum" } };
+const beat: Heartbeat = { type: "heartbeat", at: 0, states: { prod: "live", "test-1": "no-quorum" } };
 const drawn = (clusters = elsewhere(hello, beat), page: "cluster" | "tree" = "cluster") => {
   const root = document.createElement("div");
   document.body.replaceChildren(root);

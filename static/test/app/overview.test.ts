@@ -12,7 +12,7 @@ const text = (what: unknown): string => (render(html`${what}`, root), root.textC
 it("says in an outage who led then, not who leads", () => {
   const view = sample("healthy");
   expect(text(overview(view))).toMatch(/ leads \d/);
-  for (const word of ["NO QUORUM", "STALE", "OFFLINE", "BRIDGE GONE"] as const) {
+  for (const word of ["NO QUORUM", "STALE", "OFFLINE", "BRIDGE DOWN"] as const) {
     const cut = { ...view, liveness: { ...view.liveness, word } } as FullView;
     expect(text(overview(cut))).toMatch(/At the last update, .* led \d/);
     expect(text(overview(cut))).not.toMatch(/ leads \d/);
@@ -46,7 +46,7 @@ it("can be closed where it tells of a node that is not there any more", () => {
 
 it("says what came of the self-check, and what a mismatch means", () => {
   const view = sample("healthy");
-  const told = (cost: object): string => text(overview({ ...view, status: { ...view.status!, cost } }));
+  const told = (cost: object): string => text(overview({ ...view, status: { ...view.status!, overhead: cost } }));
   expect(told({ checked: 640 })).toContain("640 samples of the tree compared with ZooKeeper, none wrong");
-  expect(told({ checked: 640, mismatches: 1, last_mismatch: view.now })).toMatch(/1 was wrong, at \d\d:\d\d.* corrected.* Please report it/);
+  expect(told({ checked: 640, mismatches: 1, last_mismatch_at: view.now })).toMatch(/1 was wrong, at \d\d:\d\d.* corrected.* Please report it/);
 });

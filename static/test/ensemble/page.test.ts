@@ -127,11 +127,11 @@ test("the topics are subscribed to while the page is open, and no longer", () =>
   const view: FullView = { ...viewOf(ENSEMBLES["ens-3"]!()), store };
   asked.length = 0;
   for (let i = 0; i < 3; i++) render(ensemblePage(view), host);
-  const begun = ["subscribe servers", "subscribe plots?span=10m"];
+  const begun = ["subscribe servers", "subscribe charts?span=10m"];
   expect(asked).toEqual(begun);
   render(null, host);
   const ended = asked.slice(2);
-  expect([...ended].sort()).toEqual(["unsubscribe plots?span=10m", "unsubscribe servers"]);
+  expect([...ended].sort()).toEqual(["unsubscribe charts?span=10m", "unsubscribe servers"]);
   render(ensemblePage(view), host);
   expect(asked).toEqual([...begun, ...ended, ...begun]);
 });

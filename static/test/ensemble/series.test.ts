@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { short, spread, together } from "../../src/ensemble/chart";
 import { ceiling, gaps, pictureOf, summaryOf, type Track, threeDigits } from "../../src/ensemble/series";
-import type { Plots } from "../../src/protocol";
+import type { Charts } from "../../src/protocol";
 
-const PLOTS: Plots = {
+const PLOTS: Charts = {
   span: "10m",
   step: 1_000,
   length: 10_000,

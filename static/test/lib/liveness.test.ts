@@ -8,7 +8,7 @@ const NOW = 1_000_000;
 const status = (state: Status["state"], more: Partial<Status> = {}): Status => ({ state, since: NOW - 5_000, cluster: "demo", epoch: 1, ...more });
 const signs = (more: Partial<Signs> = {}): Signs => ({
   socket: { kind: "open", since: NOW - 60_000 },
-  beat: { frame: { type: "beat", at: NOW }, received: NOW - 400 },
+  beat: { frame: { type: "heartbeat", at: NOW }, received: NOW - 400 },
   status: status("live"),
   fresh: true,
   outdated: false,
@@ -21,7 +21,7 @@ it("calls a phone's connection lost 3 s after the last beat, though its browser 
   const open = { kind: "open", since: 0 } as const;
   expect(whyLost(open, NOW - 2_900, NOW)).toBe("");
   expect(whyLost(open, NOW - 3_100, NOW)).toBe("Nothing comes from Zooscope.");
-  expect(whyLost(open, NOW, NOW, "gone")).toBe("Zooscope’s bridge, which watches ZooKeeper, cannot be reached.");
+  expect(whyLost(open, NOW, NOW, "down")).toBe("Zooscope’s bridge, which watches ZooKeeper, cannot be reached.");
   expect(whyLost({ kind: "connecting", since: 0, before: false, why: "" }, 0, NOW)).toBe("");
   expect(whyLost({ kind: "waiting", since: 0, retryAt: NOW, why: "The connection timed out." }, 0, NOW)).toBe("The connection timed out.");
 });
@@ -41,7 +41,7 @@ describe("livenessOf", () => {
 
   it.each(["live", "catching-up", "read-only"] as const)("says of status %s that it connects while anything shown is old", (state) => {
     const since = NOW - 300;
-    const beat = { frame: { type: "beat" as const, at: NOW, since }, received: NOW - 100 };
+    const beat = { frame: { type: "heartbeat" as const, at: NOW, since }, received: NOW - 100 };
     expect(livenessOf(signs({ status: status(state), outdated: true, beat }))).toMatchObject({ word: "CONNECTING", since, held: true });
   });
 
@@ -63,8 +63,8 @@ describe("livenessOf", () => {
   });
 
   it("calls nothing live without a beat for 3 s, since the last one", () => {
-    expect(livenessOf(signs({ beat: { frame: { type: "beat", at: 0 }, received: NOW - 3_000 } })).word).toBe("LIVE");
-    const late = livenessOf(signs({ beat: { frame: { type: "beat", at: 0 }, received: NOW - 3_001 } }));
+    expect(livenessOf(signs({ beat: { frame: { type: "heartbeat", at: 0 }, received: NOW - 3_000 } })).word).toBe("LIVE");
+    const late = livenessOf(signs({ beat: { frame: { type: "heartbeat", at: 0 }, received: NOW - 3_001 } }));
     expect(late).toMatchObject({ word: "STALE", since: NOW - 3_001, held: true });
   });
 
@@ -78,18 +78,18 @@ describe("livenessOf", () => {
   });
 
   it("says that the bridge is gone, since the hub lost it", () => {
-    const said = livenessOf(signs({ beat: { frame: { type: "beat", at: NOW, bridge: "gone", since: NOW - 9_000 }, received: NOW } }));
-    expect(said).toMatchObject({ word: "BRIDGE GONE", since: NOW - 9_000, held: true });
+    const said = livenessOf(signs({ beat: { frame: { type: "heartbeat", at: NOW, bridge: "down", since: NOW - 9_000 }, received: NOW } }));
+    expect(said).toMatchObject({ word: "BRIDGE DOWN", since: NOW - 9_000, held: true });
   });
 
   it("says how a bridge is started that has never answered", () => {
-    const why = (command: string) => livenessOf(signs({ beat: { frame: { type: "beat", at: NOW, bridge: "gone", since: NOW, command }, received: NOW } })).why;
+    const why = (command: string) => livenessOf(signs({ beat: { frame: { type: "heartbeat", at: NOW, bridge: "down", since: NOW, command }, received: NOW } })).why;
     expect(why("zooscope bridge --cluster prod")).toMatch(/It has not answered yet\..*: zooscope bridge --cluster prod$/);
     expect(why("")).not.toContain("yet");
   });
 
   it("calls a silent bridge stale", () => {
-    const said = livenessOf(signs({ beat: { frame: { type: "beat", at: NOW, bridge: "silent", since: NOW - 9_000 }, received: NOW } }));
+    const said = livenessOf(signs({ beat: { frame: { type: "heartbeat", at: NOW, bridge: "unresponsive", since: NOW - 9_000 }, received: NOW } }));
     expect(said).toMatchObject({ word: "STALE", since: NOW - 9_000 });
   });
 
@@ -114,7 +114,7 @@ describe("pillWords", () => {
   it("ages what is stale", () => {
     expect(pillWords({ word: "STALE", since: NOW - 3_240, why: "", held: true }, NOW)).toBe("STALE 3 s");
     expect(pillWords({ word: "CATCHING UP", since: NOW - 2_000, why: "", held: false }, NOW)).toBe("CATCHING UP 2 s");
-    expect(pillWords({ word: "BRIDGE GONE", since: NOW - 75_000, why: "", held: true }, NOW)).toBe("BRIDGE GONE 1 min");
+    expect(pillWords({ word: "BRIDGE DOWN", since: NOW - 75_000, why: "", held: true }, NOW)).toBe("BRIDGE DOWN 1 min");
     expect(pillWords({ word: "LIVE", since: 0, why: "", held: false }, NOW)).toBe("LIVE");
   });
 });

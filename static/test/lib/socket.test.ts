@@ -59,15 +59,15 @@ describe("LiveSocket", () => {
 
   it("acknowledges at once after 16 frames", () => {
     last().open();
-    for (let i = 0; i < 15; i++) last().say({ type: "beat", at: 0 });
+    for (let i = 0; i < 15; i++) last().say({ type: "heartbeat", at: 0 });
     expect(last().sent).toEqual([]);
-    last().say({ type: "beat", at: 0 });
+    last().say({ type: "heartbeat", at: 0 });
     expect(last().sent).toEqual([{ op: "ack", n: 16 }]);
   });
 
   it("acknowledges fewer within half a second, and nothing twice", () => {
     last().open();
-    last().say({ type: "beat", at: 0 });
+    last().say({ type: "heartbeat", at: 0 });
     vi.advanceTimersByTime(500);
     expect(last().sent).toEqual([{ op: "ack", n: 1 }]);
     vi.advanceTimersByTime(2_000);
@@ -84,7 +84,7 @@ describe("LiveSocket", () => {
     expect(FakeSocket.all).toHaveLength(2);
     expect(socket.state).toMatchObject({ kind: "connecting", before: true, since: 1_000_000 });
     last().open();
-    last().say({ type: "beat", at: 0 });
+    last().say({ type: "heartbeat", at: 0 });
     vi.advanceTimersByTime(500);
     expect(last().sent).toEqual([{ op: "ack", n: 1 }]);
     expect(events.opened).toHaveBeenCalledTimes(2);
@@ -123,7 +123,7 @@ describe("LiveSocket", () => {
 
   it("does not try again where it is not let in, and says why in the hub's words", () => {
     last().open();
-    last().say({ type: "trouble", problem: { code: "not-authenticated", message: "Your session has ended.", hint: "Open a join link again." } });
+    last().say({ type: "error", problem: { code: "not-authenticated", message: "Your session has ended.", hint: "Open a join link again." } });
     last().drop(4401);
     expect(socket.state).toMatchObject({ kind: "refused", why: "Your session has ended. Open a join link again." });
     vi.advanceTimersByTime(60_000);
@@ -132,7 +132,7 @@ describe("LiveSocket", () => {
 
   it("says in the web process' words that the address is not one of its own, and does not try again", () => {
     last().open();
-    last().say({ type: "trouble", problem: { code: "bad-request", message: "Not this address.", hint: "See ZOOSCOPE_ORIGINS." } });
+    last().say({ type: "error", problem: { code: "bad-request", message: "Not this address.", hint: "See ZOOSCOPE_ORIGINS." } });
     last().drop(4403);
     expect(socket.state).toMatchObject({ kind: "refused", why: "Not this address. See ZOOSCOPE_ORIGINS." });
   });
@@ -151,7 +151,7 @@ describe("LiveSocket", () => {
     last().open();
     last().say({ type: "hello", run: "a", cluster: "c", at: 0 });
     const turnedAway = () => {
-      last().say({ type: "trouble", problem: { code: "not-authenticated", message: "Your session has ended.", hint: "" } });
+      last().say({ type: "error", problem: { code: "not-authenticated", message: "Your session has ended.", hint: "" } });
       last().drop(4401);
     };
     turnedAway();
@@ -179,7 +179,7 @@ describe("LiveSocket", () => {
   it("passes a frame on, and lets one that is no JSON go by", () => {
     last().open();
     last().onmessage?.({ data: "{" });
-    last().say({ type: "beat", at: 5 });
-    expect(events.frame.mock.calls).toEqual([[{ type: "beat", at: 5 }]]);
+    last().say({ type: "heartbeat", at: 5 });
+    expect(events.frame.mock.calls).toEqual([[{ type: "heartbeat", at: 5 }]]);
   });
 });

@@ -109,7 +109,7 @@ describe("Store", () => {
 
   it("keeps why a topic is refused, until it is served", () => {
     store.subscribe("stage", listener);
-    store.take({ type: "trouble", topic: "stage", problem: { code: "bad-topic", message: "No." } });
+    store.take({ type: "error", topic: "stage", problem: { code: "bad-topic", message: "No." } });
     expect(store.problem("stage")?.message).toBe("No.");
     store.take(snapshot({}));
     expect(store.problem("stage")).toBeNull();
@@ -119,7 +119,7 @@ describe("Store", () => {
     vi.useFakeTimers();
     store.subscribe("stage", listener);
     store.take(snapshot({ a: 1 }));
-    store.take({ type: "trouble", topic: "stage", problem: { code: "too-many", message: "Others need the room." } });
+    store.take({ type: "error", topic: "stage", problem: { code: "too-many", message: "Others need the room." } });
     expect(store.value("stage")).toBeNull();
     expect(seen).toEqual([{ a: 1 }, null]);
     store.take(delta({ a: 2 }, 2));
@@ -210,7 +210,7 @@ describe("Store", () => {
     store.take(snapshot({ a: 1 }));
     store.outdate();
     store.subscribe("groups", () => {});
-    store.take({ type: "trouble", topic: "stage", problem: { code: "too-many", message: "Too many." } });
+    store.take({ type: "error", topic: "stage", problem: { code: "too-many", message: "Too many." } });
     expect(store.outdated).toBe(false);
   });
 });
