@@ -37,6 +37,8 @@ nav:
   - Home: index.md
   - Get started: get-started.md
   - User guide:
+      - guide/overview.md
+      - guide/time-travel.md
       - guide/applications.md
       - guide/znodes.md
       - guide/history.md

@@ -91,7 +91,7 @@ LOOKED = 1.0
 HELD = 2.0
 """Seconds that a page waits for this. Then it gets the topic without data."""
 
-NAMING = frozenset({"groups", "stage", "story", "timeline", "sessions", "session", "changes"})
+NAMING = frozenset({"groups", "diagram", "summary", "timeline", "sessions", "session", "changes"})
 """Topics that show names of clients, or what is said of systems."""
 
 WHOLE = 8

@@ -191,7 +191,7 @@ class RecordingFileQuery(Schema):
 @router.get("/file", summary="Export a time range as a standalone HTML file", openapi_extra=file_of("text/html"))
 async def file(request: HttpRequest, wanted: Query[RecordingFileQuery]) -> StreamingHttpResponse:
     """Requires `subtree.export` on the whole tree. The file contains only znodes that have been world-readable since
-    the start of the range. The Zooscope-Left-Out header gives the number of excluded subtrees."""
+    the start of the range. The Zooscope-Omitted-Count header gives the number of excluded subtrees."""
     await permissions.check(request.auth, "subtree.export", "/")
     asked = {"since": wanted.since, "until": max(wanted.until, wanted.since + 1), "parts": 1}
     overview = await lately(request).overview(request, asked)
@@ -243,7 +243,7 @@ async def file(request: HttpRequest, wanted: Query[RecordingFileQuery]) -> Strea
         headers={
             "Content-Disposition": f'attachment; filename="{name}"',
             "Content-Security-Policy": "sandbox; default-src 'none'",
-            "Zooscope-Left-Out": str(len(tree.scope.excluded_roots)),
+            "Zooscope-Omitted-Count": str(len(tree.scope.excluded_roots)),
         },
     )
 

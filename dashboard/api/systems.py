@@ -1,4 +1,4 @@
-"""/api/systems: the systems that run on the ensemble, as its first page shows them."""
+"""/api/applications: the applications that run on the ensemble, as listed on the Overview page."""
 
 from typing import Annotated
 
@@ -19,32 +19,30 @@ PATIENCE = 5.0
 """Seconds that the bridge may take to tell."""
 
 
-class RunningSystem(Schema):
-    """``system``: Patroni, Kafka …; '' where sessions hold ephemerals in a layout that Zooscope does not know."""
+class Application(Schema):
+    """An application instance. `application` is its type, such as Kafka, or empty for an unrecognized layout."""
 
-    system: str
+    application: str
     name: str
-    """What its operators call it."""
+    """The name of the instance."""
     path: str
     leader: str
-    """A member's name; '' while nobody leads, or where no member leads the others."""
+    """The leader's member name, or '' if there is no leader."""
     members: list[str]
     state: Annotated[Condition, Field(description="broken: a required leader is missing, or data is unavailable")]
-    says: str
-    """How it is, in one or two sentences."""
-    wrong: list[str]
+    message: str
+    """The status, in one or two sentences."""
+    problems: list[str]
     """What needs attention, a sentence each."""
-    away: list[str]
-    """Names of members that went away in the last 24 hours, as far as Zooscope saw it."""
-    since: Annotated[float | None, Field(description="since when the leader leads, in ms; null where not known")]
+    missing: list[str]
+    """Members that were seen leaving in the last 24 hours and have not rejoined."""
+    since: Annotated[float | None, Field(description="when the leader was elected (Unix ms); null if unknown")]
 
 
-@router.get(
-    "", response=list[RunningSystem], summary="The systems that run on the ensemble, who leads, and how they are"
-)
+@router.get("", response=list[Application], summary="List applications with their leader and status")
 async def running(request: HttpRequest) -> HttpResponse:
-    """Refused while the bridge does not know what the ensemble holds now. Where there are too many, the header
-    `Zooscope-Left-Out` says how many are missing. Those that need attention come first."""
+    """Returns 503 without a live connection to the ensemble. If the list is truncated, applications that need
+    attention come first, and the `Zooscope-Omitted-Count` header gives the number omitted."""
     try:
         known = await actions.hub(request).shown(("status", "groups"), PATIENCE)
     except CallFailed as failed:
@@ -59,24 +57,24 @@ async def running(request: HttpRequest) -> HttpResponse:
     return JsonResponse(
         [
             {
-                "system": group.layout,
+                "application": group.layout,
                 "name": group.name,
                 "path": group.path,
                 "leader": group.leads,
                 "members": [member.called for member in group.members],
                 "state": group.state,
-                "says": group.says,
-                "wrong": group.wrong,
-                "away": [one.name for one in group.away],
-                "since": _since(group, groups.led.get(group.path, [])),
+                "message": group.message,
+                "problems": group.problems,
+                "missing": [one.name for one in group.missing],
+                "since": _since(group, groups.leader_history.get(group.path, [])),
             }
             for group in groups.groups.values()
         ],
         safe=False,
-        headers={"Zooscope-Left-Out": str(groups.more)} if groups.more else None,
+        headers={"Zooscope-Omitted-Count": str(groups.omitted_count)} if groups.omitted_count else None,
     )
 
 
 def _since(group: Group, led: list[Leadership]) -> float | None:
     last = led[-1] if led and group.leader else None
-    return last.since if last is not None and last.until is None and not last.found else None
+    return last.since if last is not None and last.until is None and not last.since_or_earlier else None

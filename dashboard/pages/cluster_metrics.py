@@ -145,10 +145,12 @@ def _sessions(found: _Families, cluster: str, sessions: dict[str, Any]) -> None:
 
 def _systems(found: _Families, cluster: str, groups: Groups) -> None:
     known = [group for group in groups.groups.values() if group.kind]
-    since = {path: leaderships[0].since for path, leaderships in groups.led.items()}
+    since = {path: leaderships[0].since for path, leaderships in groups.leader_history.items()}
     known.sort(key=lambda group: (_KINDS.index(group.kind), since.get(group.path, inf), group.path))
     words = "Applications without metrics because of the cardinality limit."
-    found.gauge("applications_omitted", words, max(0, len(known) - MOST_SYSTEMS) + groups.more, cluster=cluster)
+    found.gauge(
+        "applications_omitted", words, max(0, len(known) - MOST_SYSTEMS) + groups.omitted_count, cluster=cluster
+    )
     for group in known[:MOST_SYSTEMS]:
         labels = {"cluster": cluster, "application": group.layout, "name": group.name, "path": group.path}
         for state in get_args(Condition):

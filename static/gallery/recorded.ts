@@ -22,8 +22,8 @@ export function recorded(now: number, frames: readonly Frame[] = [], marks: Over
 }
 
 const MARKS = (now: number): Overview["marks"] => [
-  { at: now - 19 * HOUR, kind: "leader", text: "node-3 leads", group: "/election" },
-  { at: now - 12.5 * HOUR, kind: "session", text: "node-5 was killed", group: "" },
-  { at: now - 8.1 * HOUR, kind: "quorum", text: "The quorum was lost", group: "" },
-  { at: now - 2 * HOUR, kind: "leader", text: "node-2 leads", group: "/election" },
+  { at: now - 19 * HOUR, kind: "leader", message: "node-3 leads", group: "/election" },
+  { at: now - 12.5 * HOUR, kind: "session", message: "node-5 was killed", group: "" },
+  { at: now - 8.1 * HOUR, kind: "quorum", message: "The quorum was lost", group: "" },
+  { at: now - 2 * HOUR, kind: "leader", message: "node-2 leads", group: "/election" },
 ];

@@ -5,7 +5,7 @@ import { SYSTEMS } from "./systems";
 import { znodeActionsOf } from "./office";
 import { recorded } from "./recorded";
 import type { Liveness, Selection } from "../src/lib/view";
-import type { Change, Changes, Chapter, Ensemble, Groups, Lane, Mark, Moment, Node, Part, Quorum, Server, Span, Stage, Status, Story, Timeline, Workload } from "../src/protocol";
+import type { Change, Changes, SummaryEntry, Ensemble, Groups, Lane, Mark, TimelineEvent, Node, Part, Quorum, Server, Span, Diagram, Status, Summary, Timeline, Workload } from "../src/protocol";
 import type { FullView } from "../src/znode/dialog";
 
 /** The moment at which all samples are drawn. */
@@ -22,9 +22,9 @@ export function node(slot: number, more: Some<Node> = {}): Node {
   const name = more.name ?? `node-${slot + 1}`;
   const number = more.number ?? slot;
   return {
-    id: `node-${slot + 1}`, name, slot, numeral: String(slot + 1), state: "alive", since: NOW - 240_000, joined: NOW - 240_000 + slot * 800,
-    session: `0x20003a7c5e${(slot + 16).toString(16).padStart(4, "0")}`, timeout: TIMEOUT, asked: 3000, server: String((slot % 3) + 1),
-    heard: NOW - 400 - slot * 90, group: ELECTION, znode: `${ELECTION}/c_${pad(number)}`, number, connection: "connected",
+    id: `node-${slot + 1}`, name, slot, numeral: String(slot + 1), state: "alive", since: NOW - 240_000, joined_at: NOW - 240_000 + slot * 800,
+    session: `0x20003a7c5e${(slot + 16).toString(16).padStart(4, "0")}`, timeout: TIMEOUT, requested_timeout: 3000, server: String((slot % 3) + 1),
+    last_seen_at: NOW - 400 - slot * 90, group: ELECTION, znode: `${ELECTION}/c_${pad(number)}`, number, connection: "connected",
     owns: [`${ELECTION}/c_${pad(number)}`, `/service_registry/n_${pad(number)}`], pid: 4100 + slot, lab: true,
     actions: ["stop", "kill", "pause"], ...more,
   };
@@ -41,12 +41,12 @@ export function chain(nodes: Node[]): Node[] {
     return {
       ...one, place,
       ...(leader && one.state === "alive" ? { acknowledges: leader.id } : {}),
-      ...(ahead ? { watches: [ahead.id] } : { leads: true, leads_since: one.leads_since ?? NOW - 190_000, elected: one.elected ?? NOW - 189_990 }),
+      ...(ahead ? { watches: [ahead.id] } : { leads: true, leads_since: one.leads_since ?? NOW - 190_000, elected_at: one.elected_at ?? NOW - 189_990 }),
     };
   });
 }
 
-export function stage(nodes: Node[], more: Some<Stage> = {}): Stage {
+export function stage(nodes: Node[], more: Some<Diagram> = {}): Diagram {
   const line = nodes.filter((one) => one.place).sort((a, b) => a.place! - b.place!);
   return {
     nodes: Object.fromEntries(nodes.map((one) => [one.id, one])), group: ELECTION, layout: "course",
@@ -96,7 +96,7 @@ const who = (id: string): Part => ({ text: id, kind: "node", ref: id });
 const numeral = (n: number): Part => ({ text: String(n), kind: "numeral" });
 const path = (text: string): Part => ({ text: text.split("/").pop()!, kind: "znode", ref: text });
 
-function moments(list: Moment[]): Record<string, Moment> {
+function moments(list: TimelineEvent[]): Record<string, TimelineEvent> {
   return Object.fromEntries(list.map((one) => [one.id, one]));
 }
 
@@ -106,8 +106,8 @@ function spans(list: Span[]): Record<string, Span> {
 }
 
 /** Writes elsewhere in the tree over ten minutes, so that the histogram has a shape. */
-function background(from: number, to: number): Moment[] {
-  const found: Moment[] = [];
+function background(from: number, to: number): TimelineEvent[] {
+  const found: TimelineEvent[] = [];
   let seed = 7;
   const random = (): number => (seed = (seed * 16_807) % 2_147_483_647) / 2_147_483_647;
   for (let at = from, i = 0; at < to; i++) {
@@ -125,8 +125,8 @@ function lanes(nodes: Node[]): Lane[] {
 
 function quiet(nodes: Node[]): Timeline {
   return {
-    lanes: lanes(nodes), start: NOW - 600_000, moments: moments(background(NOW - 600_000, NOW)),
-    spans: spans(nodes.map((one) => ({ id: `s-${one.id}`, lane: one.id, start: one.joined ?? NOW - 240_000, kind: one.leads ? "leading" : "alive" } as Span))),
+    lanes: lanes(nodes), start: NOW - 600_000, events: moments(background(NOW - 600_000, NOW)),
+    spans: spans(nodes.map((one) => ({ id: `s-${one.id}`, lane: one.id, start: one.joined_at ?? NOW - 240_000, kind: one.leads ? "leading" : "alive" } as Span))),
   };
 }
 
@@ -136,19 +136,19 @@ const KILLED = EXPIRED - 4_212;
 /** node-2 led and was killed 11 s ago; its session expired after 4.2 s; node-5 leads now. */
 function failoverNodes(): Node[] {
   return chain([
-    node(0, { number: 9, joined: NOW - 2_900, since: NOW - 2_900, server: "1" }),
-    { ...node(1, { number: 3 }), state: "dead", cause: "kill -9", ended: KILLED, since: EXPIRED, detected: 4_212, server: "", connection: "", actions: ["dismiss"] },
+    node(0, { number: 9, joined_at: NOW - 2_900, since: NOW - 2_900, server: "1" }),
+    { ...node(1, { number: 3 }), state: "dead", cause: "kill -9", ended_at: KILLED, since: EXPIRED, detection_ms: 4_212, server: "", connection: "", actions: ["dismiss"] },
     node(2, { number: 8, server: "1" }),
     node(3, { number: 6, server: "2" }),
-    node(4, { number: 4, server: "3", leads_since: EXPIRED + 2, elected: EXPIRED + 14, fired: { on: "node-2", path: `${ELECTION}/c_${pad(3)}`, at: EXPIRED + 6 } }),
-    node(5, { number: 5, server: "2", state: "paused", since: NOW - 2_100, expires: NOW + 1_900, expiry: "server", heard: NOW - 2_100, connection: "connected", actions: ["resume", "kill"] }),
+    node(4, { number: 4, server: "3", leads_since: EXPIRED + 2, elected_at: EXPIRED + 14, fired: { on: "node-2", path: `${ELECTION}/c_${pad(3)}`, at: EXPIRED + 6 } }),
+    node(5, { number: 5, server: "2", state: "paused", since: NOW - 2_100, expires_at: NOW + 1_900, expiry: "server", last_seen_at: NOW - 2_100, connection: "connected", actions: ["resume", "kill"] }),
     node(6, { number: 7, server: "3" }),
   ]);
 }
 
 function failoverTimeline(nodes: Node[]): Timeline {
   const zxid = (n: number): string => `0x500001a${n.toString(16).padStart(2, "0")}`;
-  const all: Moment[] = [
+  const all: TimelineEvent[] = [
     { id: "m1", lane: "node-2", at: KILLED, kind: "killed", label: "killed" },
     { id: "m2", lane: "ensemble", at: EXPIRED, kind: "expired", label: "session expired", zxid: zxid(0x26), delta: 4_212, cause: "m1" },
     { id: "m3", lane: "znodes", at: EXPIRED + 2, kind: "deleted", label: "c_…3 deleted", zxid: zxid(0x26), delta: 2, cause: "m2", path: `${ELECTION}/c_${pad(3)}` },
@@ -175,18 +175,18 @@ function failoverTimeline(nodes: Node[]): Timeline {
     { id: "a6", lane: "node-6", start: NOW - 236_000, end: NOW - 2_100, kind: "alive" },
     { id: "a6p", lane: "node-6", start: NOW - 2_100, kind: "paused" },
   ];
-  return { lanes: lanes(nodes), start, moments: moments([...background(start, KILLED - 700), ...all]), spans: spans(list) };
+  return { lanes: lanes(nodes), start, events: moments([...background(start, KILLED - 700), ...all]), spans: spans(list) };
 }
 
-function failoverStory(): Story {
+function failoverStory(): Summary {
   const marks: Mark[] = [
-    { n: 1, at: KILLED, on: "node", ref: "node-2", moment: "m1", label: "killed" },
-    { n: 2, at: EXPIRED, on: "server", ref: "2", moment: "m2", label: "session expired" },
-    { n: 3, at: EXPIRED + 2, on: "znode", ref: `${ELECTION}/c_${pad(3)}`, moment: "m3", path: `${ELECTION}/c_${pad(3)}`, label: "znode deleted" },
-    { n: 4, at: EXPIRED + 6, on: "node", ref: "node-5", moment: "m4", label: "watch fired" },
-    { n: 5, at: EXPIRED + 14, on: "node", ref: "node-5", moment: "m5", label: "leads" },
+    { n: 1, at: KILLED, on: "node", ref: "node-2", event: "m1", label: "killed" },
+    { n: 2, at: EXPIRED, on: "server", ref: "2", event: "m2", label: "session expired" },
+    { n: 3, at: EXPIRED + 2, on: "znode", ref: `${ELECTION}/c_${pad(3)}`, event: "m3", path: `${ELECTION}/c_${pad(3)}`, label: "znode deleted" },
+    { n: 4, at: EXPIRED + 6, on: "node", ref: "node-5", event: "m4", label: "watch fired" },
+    { n: 5, at: EXPIRED + 14, on: "node", ref: "node-5", event: "m5", label: "leads" },
   ];
-  const failover: Chapter = {
+  const failover: SummaryEntry = {
     id: "c7", at: KILLED, end: EXPIRED + 26, marks,
     parts: [
       who("node-2"), words(" was killed "), numeral(1), words(". Its session lived on for 4.2 s "), numeral(2),
@@ -194,25 +194,25 @@ function failoverStory(): Story {
       words("’s watch fired "), numeral(4), words(", and it now leads "), numeral(5), words("."),
     ],
   };
-  const joined: Chapter = {
+  const joined: SummaryEntry = {
     id: "c6", at: NOW - 236_000, end: NOW - 235_980, parts: [who("node-7"), words(" joined and stands last in line "), numeral(1), words(".")],
     marks: [{ n: 1, at: NOW - 236_000, on: "node", ref: "node-7", label: "joined" }],
   };
-  return { chapters: { c6: joined, c7: failover }, order: ["c6", "c7"] };
+  return { entries: { c6: joined, c7: failover }, order: ["c6", "c7"] };
 }
 
-function dyingStory(id: string): Story {
-  const chapter: Chapter = {
+function dyingStory(id: string): Summary {
+  const chapter: SummaryEntry = {
     id: "c1", at: NOW - 2_100, open: true, parts: [who(id), words(" was paused "), numeral(1), words(". Its session lives on until it expires.")],
     marks: [{ n: 1, at: NOW - 2_100, on: "node", ref: id, label: "paused" }],
   };
-  return { chapters: { c1: chapter }, order: ["c1"] };
+  return { entries: { c1: chapter }, order: ["c1"] };
 }
 
-const NO_STORY: Story = { chapters: {}, order: [] };
+const NO_STORY: Summary = { entries: {}, order: [] };
 
 function changesOf(timeline: Timeline | null): Changes {
-  const written = Object.values(timeline?.moments ?? {}).filter((one) => one.path && ["created", "deleted", "data", "gap"].includes(one.kind)).sort((a, b) => a.at - b.at);
+  const written = Object.values(timeline?.events ?? {}).filter((one) => one.path && ["created", "deleted", "data", "gap"].includes(one.kind)).sort((a, b) => a.at - b.at);
   const list = written.map((one, i): Change => ({
     id: i + 1, at: one.at, kind: one.kind as Change["kind"], path: one.path!, zxid: one.zxid ?? "", certain: i % 9 !== 0,
     ...(one.kind === "data" ? { version: i, writes: i % 11 === 0 ? 3 : 1 } : {}),
@@ -222,10 +222,10 @@ function changesOf(timeline: Timeline | null): Changes {
 }
 
 export interface Parts {
-  stage?: Stage | null;
+  stage?: Diagram | null;
   ensemble?: Ensemble | null;
   timeline?: Timeline | null;
-  story?: Story | null;
+  story?: Summary | null;
   status?: Status | null;
   groups?: Groups | null;
   liveness?: Liveness;
@@ -250,7 +250,7 @@ export function view(parts: Parts, size: { width: number; height: number } = { w
     status: parts.status === undefined ? status() : parts.status,
     ensemble: parts.ensemble === undefined ? three() : parts.ensemble,
     stage: parts.stage === undefined ? stage([]) : parts.stage,
-    groups: parts.groups ?? { groups: { [ELECTION]: { path: ELECTION, kind: "election", layout: "course", members: [], leader: "", sure: true, line: true } } },
+    groups: parts.groups ?? { groups: { [ELECTION]: { path: ELECTION, kind: "election", layout: "course", members: [], leader: "", certain: true, line: true } } },
     story: parts.story ?? NO_STORY, timeline, store, now: parts.now ?? NOW, clock: NOW, liveness: parts.liveness ?? live, past: parts.past ?? null, still: false, recording: recorded(parts.now ?? NOW),
     group: "", chapter: null, selection: parts.selection ?? null, page: "cluster", present: false,
     may: new Set(["node.add", "node.stop", "node.kill", "node.pause", "node.resume", "node.dismiss", "server.kill", "server.start", "session.expire", "watches.read", "ensemble.accept"]),
@@ -273,7 +273,7 @@ function links(): Parts {
     { ...node(4, { number: 7 }), link: "partly cut off" },
   ]);
   const timeline = quiet(nodes);
-  const list: Moment[] = [
+  const list: TimelineEvent[] = [
     { id: "k1", lane: "node-2", at: NOW - 3_000, kind: "cut", label: "link cut" },
     { id: "k2", lane: "node-2", at: NOW - 1_300, kind: "suspended", label: "connection lost" },
     { id: "k3", lane: "node-4", at: NOW - 6_000, kind: "cut", label: "link slow" },
@@ -285,7 +285,7 @@ function links(): Parts {
   return {
     stage: stage(nodes),
     ensemble: { ...servers, servers: { ...servers.servers, "1": with_("1", "partly cut off"), "2": with_("2", "slow") } },
-    timeline: { ...timeline, moments: { ...timeline.moments, ...Object.fromEntries(list.map((one) => [one.id, one])) } },
+    timeline: { ...timeline, events: { ...timeline.events, ...Object.fromEntries(list.map((one) => [one.id, one])) } },
   };
 }
 
@@ -294,43 +294,43 @@ function crowd(count: number): Parts {
   const last = `node-${count}`;
   const at = NOW - 3_000;
   const nodes = chain(Array.from({ length: count }, (_, i) =>
-    i === 3 || i === 8 ? { ...node(i, { number: i + 3 }), state: "dead" as const, cause: "kill -9", ended: NOW - 90_000, since: NOW - 86_000, detected: 4_000, server: "", connection: "" as const, actions: ["dismiss"] }
-      : node(i, { number: i + 3, ...(i === count - 1 ? { joined: at, since: at } : {}) })));
+    i === 3 || i === 8 ? { ...node(i, { number: i + 3 }), state: "dead" as const, cause: "kill -9", ended_at: NOW - 90_000, since: NOW - 86_000, detected: 4_000, server: "", connection: "" as const, actions: ["dismiss"] }
+      : node(i, { number: i + 3, ...(i === count - 1 ? { joined_at: at, since: at } : {}) })));
   const timeline = quiet(nodes);
-  const list: Moment[] = [
+  const list: TimelineEvent[] = [
     { id: "j1", lane: last, at, kind: "started", label: "process started" },
     { id: "j2", lane: last, at: at + 22, kind: "created", label: "c_ created", path: `${ELECTION}/c_${pad(count + 2)}` },
     { id: "j3", lane: last, at: at + 25, kind: "other", label: "watches", delta: 3, cause: "j2" },
     { id: "j4", lane: "ensemble", at: at + 30, kind: "reconnected", label: "connection back" },
   ];
-  for (const one of list) timeline.moments[one.id] = one;
+  for (const one of list) timeline.events[one.id] = one;
   const marks: Mark[] = [
-    { n: 1, at, on: "node", ref: last, moment: "j1", label: "started" },
-    { n: 2, at: at + 22, on: "znode", ref: `${ELECTION}/c_${pad(count + 2)}`, moment: "j2", path: `${ELECTION}/c_${pad(count + 2)}`, label: "joined" },
-    { n: 3, at: at + 25, on: "node", ref: last, moment: "j3", label: "watches" },
-    { n: 4, at: at + 30, on: "server", ref: "1", moment: "j4", label: "connection back" },
+    { n: 1, at, on: "node", ref: last, event: "j1", label: "started" },
+    { n: 2, at: at + 22, on: "znode", ref: `${ELECTION}/c_${pad(count + 2)}`, event: "j2", path: `${ELECTION}/c_${pad(count + 2)}`, label: "joined" },
+    { n: 3, at: at + 25, on: "node", ref: last, event: "j3", label: "watches" },
+    { n: 4, at: at + 30, on: "server", ref: "1", event: "j4", label: "connection back" },
     { n: 5, at: at + 30, on: "znode", ref: "/lab", path: "/lab", label: "changes" },
   ];
-  const chapter: Chapter = { id: "c1", at, end: at + 40, marks, parts: [
+  const chapter: SummaryEntry = { id: "c1", at, end: at + 40, marks, parts: [
     who(last), words(" was started "), numeral(1), words(" and joined the election as "), path(`${ELECTION}/c_${pad(count + 2)}`), words(" "), numeral(2),
     words(": last in line, it watches the one ahead "), numeral(3), words(". Zooscope saw nothing for 5 ms "), numeral(4), words("."),
   ] };
-  return { stage: stage(nodes), timeline, story: { chapters: { c1: chapter }, order: ["c1"] } };
+  return { stage: stage(nodes), timeline, story: { entries: { c1: chapter }, order: ["c1"] } };
 }
 
 function failover(): Parts {
   const nodes = failoverNodes();
   return {
-    stage: stage(nodes, { failover: { at: EXPIRED + 14, before: "node-2", after: "node-5", detect: 4_212, elect: 14 } }),
+    stage: stage(nodes, { failover: { at: EXPIRED + 14, before: "node-2", after: "node-5", detection_ms: 4_212, election_ms: 14 } }),
     timeline: failoverTimeline(nodes), story: failoverStory(), selection: { kind: "node", id: "node-4" },
   };
 }
 
 function paused(expiry: "server" | "estimated"): Parts {
   const nodes = chain([0, 1, 2, 3, 4].map((i) =>
-    i === 0 ? node(0, { state: "paused", since: NOW - 2_100, expires: NOW + 1_900, expiry, actions: ["resume", "kill"] }) : node(i)));
+    i === 0 ? node(0, { state: "paused", since: NOW - 2_100, expires_at: NOW + 1_900, expiry, actions: ["resume", "kill"] }) : node(i)));
   const timeline = quiet(nodes);
-  timeline.moments["p1"] = { id: "p1", lane: "node-1", at: NOW - 2_100, kind: "paused", label: "paused" };
+  timeline.events["p1"] = { id: "p1", lane: "node-1", at: NOW - 2_100, kind: "paused", label: "paused" };
   timeline.spans["s-node-1"] = { id: "s-node-1", lane: "node-1", start: NOW - 240_000, end: NOW - 2_100, kind: "leading" };
   timeline.spans["p"] = { id: "p", lane: "node-1", start: NOW - 2_100, kind: "paused" };
   return { stage: stage(nodes), timeline, story: dyingStory("node-1") };
@@ -338,18 +338,18 @@ function paused(expiry: "server" | "estimated"): Parts {
 
 function dead(): Parts {
   const gone = (cause: string, detected: number | undefined): Some<Node> => ({
-    state: "dead", cause, ended: NOW - 60_000, since: NOW - 56_000, connection: "", server: "", actions: ["dismiss"], ...(detected === undefined ? {} : { detected }),
+    state: "dead", cause, ended_at: NOW - 60_000, since: NOW - 56_000, connection: "", server: "", actions: ["dismiss"], ...(detected === undefined ? {} : { detection_ms: detected }),
   });
   const nodes = chain([node(0, gone("kill -9", 4_212)), node(1, gone("stopped", 9)), node(2), node(3, { ...gone("paused too long", 4_800), actions: ["resume", "kill"] }), node(4),
-    node(5, { state: "silent", cause: "kill -9", since: NOW - 800, ended: NOW - 800, expires: NOW + 3_400, expiry: "estimated", actions: [] }),
-    node(6, { state: "starting", znode: "", number: undefined as never, session: "", server: "", connection: "", since: NOW - 600, joined: NOW - 600, actions: [] })]);
+    node(5, { state: "silent", cause: "kill -9", since: NOW - 800, ended_at: NOW - 800, expires_at: NOW + 3_400, expiry: "estimated", actions: [] }),
+    node(6, { state: "starting", znode: "", number: undefined as never, session: "", server: "", connection: "", since: NOW - 600, joined_at: NOW - 600, actions: [] })]);
   return { stage: stage(nodes), timeline: quiet(nodes.filter((one) => one.state === "alive")) };
 }
 
 function noQuorum(): Parts {
   const since = NOW - 42_000;
   const gone: Some<Server> = { role: "down", since, process: "killed", reason: "killed at 10:41:36", actions: ["start"], latency: undefined as never, connections: undefined as never };
-  const nodes = chain([0, 1, 2, 3, 4].map((i) => node(i, { connection: "suspended", heard: since })));
+  const nodes = chain([0, 1, 2, 3, 4].map((i) => node(i, { connection: "suspended", last_seen_at: since })));
   return {
     stage: stage(nodes),
     ensemble: ensemble([server(1, { ...gone }), server(2, { ...gone }), server(3, { role: "looking", since, reason: "no leader is known to it", behind: undefined as never })]),
@@ -376,7 +376,7 @@ function foreign(): Parts {
   return {
     stage: stage(nodes, { group: "/app/lock", layout: "kazoo lock" }), timeline: quiet(nodes), status: status({ lab: false, cluster: "zk1:2181" }),
     groups: { groups: {
-      "/app/lock": { path: "/app/lock", kind: "lock", layout: "kazoo lock", members: [], sure: false, line: true },
+      "/app/lock": { path: "/app/lock", kind: "lock", layout: "kazoo lock", members: [], certain: false, line: true },
       "/services/orders": { path: "/services/orders", kind: "registry", layout: "Curator ServiceDiscovery", members: [] },
       "/workers": { path: "/workers", kind: "membership", layout: "Party", members: [] },
     } },
@@ -389,7 +389,7 @@ function hostile(): Parts {
   const nodes = chain(names.map((name, i) => node(i, { id: `h${i}`, name, numeral: i === 3 ? "工" : i === 0 ? "123" : String(i + 1), number: i === 1 ? 2_147_483_647 : i,
     znode: i === 2 ? `/election/${"x".repeat(180)}${pad(i)}` : i === 5 ? "/election/</text><script>" : `/election/c_${pad(i === 1 ? 2_147_483_647 : i)}` })));
   const timeline = quiet(nodes);
-  timeline.moments["x"] = { id: "x", lane: "h1", at: NOW - 4_000, kind: "other", label: "<b>bold</b> ".repeat(20), zxid: "0x1" };
+  timeline.events["x"] = { id: "x", lane: "h1", at: NOW - 4_000, kind: "other", label: "<b>bold</b> ".repeat(20), zxid: "0x1" };
   return { stage: stage(nodes), timeline, ensemble: ensemble([server(1, { id: "zk-very-long-host-name.example.internal:2181", address: "zk-very-long-host-name.example.internal:2181" }), server(2, { role: "leading" }), server(3)]) };
 }
 
@@ -398,19 +398,19 @@ function gap(): Parts {
   const timeline = parts.timeline!;
   const gap = NOW - 8_200;
   timeline.spans["g"] = { id: "g", lane: "znodes", start: gap - 3_200, end: gap, kind: "gap" };
-  timeline.moments["g1"] = { id: "g1", lane: "znodes", at: gap, kind: "gap", label: "connection lost 3.2 s; 2 changes found after reconnecting" };
+  timeline.events["g1"] = { id: "g1", lane: "znodes", at: gap, kind: "gap", label: "connection lost 3.2 s; 2 changes found after reconnecting" };
   return parts;
 }
 
 function bursts(): Parts {
   const parts = failover();
   const timeline = parts.timeline!;
-  [0, 3, 7, 12, 30].forEach((ms, i) => (timeline.moments[`b${i}`] = { id: `b${i}`, lane: i % 2 ? "ensemble" : "znodes", at: NOW - 1_400 + ms, kind: i % 2 ? "other" : "created", label: `task-${i} created`, delta: ms, zxid: `0x500001b0${i}`, path: `/tasks/task-${i}` }));
+  [0, 3, 7, 12, 30].forEach((ms, i) => (timeline.events[`b${i}`] = { id: `b${i}`, lane: i % 2 ? "ensemble" : "znodes", at: NOW - 1_400 + ms, kind: i % 2 ? "other" : "created", label: `task-${i} created`, delta: ms, zxid: `0x500001b0${i}`, path: `/tasks/task-${i}` }));
   return parts;
 }
 
 /** A workload at work: what stands before each node of `stage`; the dead left something behind. */
-export function workload(stage: Stage | null, more: Some<Workload> = {}): Workload {
+export function workload(stage: Diagram | null, more: Some<Workload> = {}): Workload {
   const nodes = Object.values(stage?.nodes ?? {}).filter((one) => one.id !== stage?.leader);
   const workers = Object.fromEntries(
     nodes.map((one, at) => [`n_${pad(at + 2)}`, { node: one.id, queue: one.state === "dead" ? 9 : (at * 7 + 5) % 25, done: 30 + ((at * 37) % 90), rate: one.state === "dead" ? 0 : 20 + ((at * 13) % 29) / 2, ...(one.state === "dead" ? { gone: true } : {}) }]),

@@ -21,7 +21,7 @@ from tests.integration.stack import Page
 
 SECONDS = 12.0
 PAGES = 3
-TOPICS = ("status", "ensemble", "stage", "groups", "story", "timeline", "changes", "children?path=%2F")
+TOPICS = ("status", "ensemble", "diagram", "groups", "summary", "timeline", "changes", "children?path=%2F")
 
 
 def rounds() -> Rounds:

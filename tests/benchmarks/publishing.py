@@ -25,7 +25,7 @@ from zkbridge.publisher.server import StreamServer
 from zkbridge.publisher.subscriptions import Values
 
 HUBS = 50
-TOPICS = ("status", "ensemble", "groups", "story", "timeline")
+TOPICS = ("status", "ensemble", "groups", "summary", "timeline")
 VALUES = dict.fromkeys(map(str, range(100)), 0)
 """What a page shows at a time, and the value of each topic. One part of it changes at a time."""
 

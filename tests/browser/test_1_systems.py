@@ -99,7 +99,7 @@ def test_an_operator_follows_a_failover(page: Page, session: Session) -> None:
     expect(pane).to_contain_text("pg2 is the primary")
     expect(pane.locator(".failovers li").first).to_contain_text("pg1 to pg2")
     expect(orders.locator(".led")).to_have_attribute("aria-label", re.compile("^pg2 since .* before that"))
-    answer = page.request("GET", "/api/systems").value
+    answer = page.request("GET", "/api/applications").value
     assert [(one["leader"], one["members"]) for one in answer if one["path"] == PG] == [("pg2", ["pg2", "pg3"])]
 
     # Back leads to the list, and so does Escape.

@@ -78,7 +78,7 @@ class Lab:
 
     def nodes(self) -> dict[str, Any]:
         """Those that stand in line, by their places."""
-        found = {name: node for name, node in self.topic("stage")["nodes"].items() if node.get("place")}
+        found = {name: node for name, node in self.topic("diagram")["nodes"].items() if node.get("place")}
         return dict(sorted(found.items(), key=lambda item: item[1]["place"]))
 
     def all_in_line(self, count: int) -> list[str]:
@@ -98,7 +98,7 @@ class Lab:
         """When the timeline shows that something happened to a node."""
 
         def there() -> list[float]:
-            moments = self.topic("timeline")["moments"].values()
+            moments = self.topic("timeline")["events"].values()
             return [one["at"] for one in moments if (one["lane"], one["kind"]) == (node, kind) and one["at"] >= since]
 
         wait_for(f"the timeline shows {kind!r} of {node}", there)
@@ -161,7 +161,7 @@ def test_an_ensembles_leader_that_is_paused_is_missed_and_another_elected(lab: L
     lab.heal()
     page.sees("all three serve", lambda: sorted(roles(page).values()) == ["follower", "follower", "quorum leader"], 40)
     lab.all_in_line(len(sessions))
-    story = lab.topic("story")["chapters"].values()
+    story = lab.topic("summary")["entries"].values()
     told = " ".join("".join(part["text"] for part in chapter["parts"]) for chapter in story).lower()
     assert "was paused" in told and "was seen leading" in told
 
@@ -286,7 +286,7 @@ def test_outages_longer_than_the_session(lab: Lab) -> None:
     elected = lab.own_word(line[1], "elected", since)
     assert abs(lab.moment(line[1], "leads", since) - elected) <= CLOCKS
     lab.page.sees("the page shows who leads", lambda: lab.page.leader() == line[1])
-    story = lab.topic("story")["chapters"].values()
+    story = lab.topic("summary")["entries"].values()
     told = ["".join(part["text"] for part in chapter["parts"] if part.get("kind") != "numeral") for chapter in story]
     link = f"{line[0]} was partitioned"
     whole = [one for one in told if link in one and "session expired" in one and f"{line[1]} leads" in one]

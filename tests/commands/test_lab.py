@@ -18,7 +18,7 @@ from zkbridge.protocol.calls import ALLOWED, CHANGES, READS
 from zkbridge.protocol.editing import Whole
 from zkbridge.protocol.ensemble import Ensemble, Quorum, Server
 from zkbridge.protocol.frames import Call, Result
-from zkbridge.protocol.groups import Node, Stage
+from zkbridge.protocol.groups import Diagram, Node
 from zkbridge.protocol.lab import Lab as LabTopic
 from zkbridge.protocol.lab import Link
 from zkbridge.protocol.topics import Topic
@@ -51,8 +51,8 @@ class ClusterState:
         """One-way links that are cut."""
 
     def value(self, topic: Topic, now: Ms) -> Message:
-        if topic.name == "stage":
-            return Stage({node.id: node for node in self.nodes})
+        if topic.name == "diagram":
+            return Diagram({node.id: node for node in self.nodes})
         if topic.name == "lab":
             links = {f"{a}>{b}": Link(a, b, "cut") for a, b in self.cuts}
             return LabTopic({}, links, {})

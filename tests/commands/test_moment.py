@@ -78,7 +78,11 @@ async def test_data_of_a_moment_are_shown_only_where_they_may_be_read_today(past
 
 
 async def test_a_moment_before_the_record_and_other_topics_are_refused(past: Past) -> None:
-    for topic, at, code in (("children", 4, "no-recording"), ("stage", 9, "bad-request"), ("znode", 9, "bad-request")):
+    for topic, at, code in (
+        ("children", 4, "no-recording"),
+        ("diagram", 9, "bad-request"),
+        ("znode", 9, "bad-request"),
+    ):
         with pytest.raises(Refused) as refused:
             await past.ask(topic, at, **({"path": "/"} if topic == "children" else {}))
         assert refused.value.problem.code == code

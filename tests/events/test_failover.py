@@ -33,7 +33,7 @@ def elect_successor(world: World) -> FailoverTiming | None:
 
 
 def get_timing(world: World) -> FailoverTiming | None:
-    timing: FailoverTiming | None = world.value("groups").led[PATRONI.path][-1].failover
+    timing: FailoverTiming | None = world.value("groups").leader_history[PATRONI.path][-1].failover
     return timing
 
 

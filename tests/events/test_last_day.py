@@ -19,7 +19,7 @@ MEMBERS = {f"{DB}/members/pg{number}": number for number in (1, 2)}
 
 def led(world: World, path: str = DB) -> list[tuple[str, float, float | None]]:
     """Who, and from when to when in seconds since Zooscope's start."""
-    known = world.value("groups").led.get(path, [])
+    known = world.value("groups").leader_history.get(path, [])
     return [(one.leader, one.since - START, one.until and one.until - START) for one in known]
 
 
@@ -94,8 +94,8 @@ def test_since_when_it_leads_is_known_after_a_start_where_a_znode_tells() -> Non
     world.cluster_state.on_session(SessionFacts("live", world.now, 1), world.now)
     assert led(world) == [("pg1", 0, None)]
     assert [since for _, since, _ in led(world, "/app/leader")] == [60_000]
-    known = world.value("groups").led
-    assert (known[DB][0].found, known["/app/leader"][0].found) == (False, True)
+    known = world.value("groups").leader_history
+    assert (known[DB][0].since_or_earlier, known["/app/leader"][0].since_or_earlier) == (False, True)
 
 
 def test_who_is_still_first_in_line_after_a_gap_may_have_led_before() -> None:
@@ -104,7 +104,7 @@ def test_who_is_still_first_in_line_after_a_gap_may_have_led_before() -> None:
     world.wait(1_000).cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
     world.wait(1_000).cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
     assert led(world, "/app/leader") == [("first", 0, 1_000), ("first", 2_000, None)]
-    assert [one.found for one in world.value("groups").led["/app/leader"]] == [False, True]
+    assert [one.since_or_earlier for one in world.value("groups").leader_history["/app/leader"]] == [False, True]
 
 
 def test_it_is_bounded_by_changes_and_by_time() -> None:
@@ -137,7 +137,7 @@ def test_readers_hold_a_lock_together_and_nobody_is_said_to_hold_it() -> None:
 
 
 def missing(world: World) -> list[tuple[str, float | None]]:
-    return [(one.name, one.since and one.since - START) for one in world.value("groups").groups[DB].away]
+    return [(one.name, one.since and one.since - START) for one in world.value("groups").groups[DB].missing]
 
 
 def test_a_member_that_does_not_come_back_is_away_under_its_name() -> None:
@@ -147,7 +147,7 @@ def test_a_member_that_does_not_come_back_is_away_under_its_name() -> None:
     world.wait(5_000)
     assert missing(world) == [("pg1", 1_000)]
     group = world.value("groups").groups[DB]
-    assert (group.state, group.says, group.wrong) == (
+    assert (group.state, group.message, group.problems) == (
         "attention",
         "pg2 is the primary. pg1 is missing.",
         ["pg1 is missing."],
@@ -176,13 +176,13 @@ def test_a_declaration_that_fails_tells_nobody_gone(monkeypatch: pytest.MonkeyPa
         patch.setattr("zkbridge.systems.patroni._WELL", None)
         world.put(f"{DB}/members/pg2", b"{}", owner=2)
     group = world.value("groups").groups[DB]
-    assert (group.state, group.leader, group.away, group.says) == (
+    assert (group.state, group.leader, group.missing, group.message) == (
         "unknown",
         "",
         [],
         "Its declaration raised an error. See the bridge's log.",
     )
-    assert DB not in world.value("groups").led
+    assert DB not in world.value("groups").leader_history
     world.put(f"{DB}/members/pg1", b"{}", owner=1)  # it had read this before it failed
     world.wait(5_000)
     assert (led(world), world.story) == before and missing(world) == []
@@ -221,7 +221,7 @@ def test_all_members_that_are_away_are_counted() -> None:
     for number in range(3, 63):
         world.put(f"{DB}/members/pg{number}", b"{}", owner=number)
     world.delete(*(f"{DB}/members/pg{number}" for number in range(3, 63)))
-    assert world.value("groups").groups[DB].wrong == ["60 members are missing."]
+    assert world.value("groups").groups[DB].problems == ["60 members are missing."]
 
 
 STEPS = ("take 1", "take 2", "lose", "expire 1", "expire 2", "join 1", "join 2", "cut", "mend")

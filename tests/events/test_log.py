@@ -57,7 +57,7 @@ def test_a_burst_counts_from_its_beginning() -> None:
     reading = Reading()
     for at in (1000.0, 1030.0, 1070.0, 2000.0):
         reading.log.add(ev.ZnodeChanged(at, path="/x"))
-    assert [moment.delta for moment in reading.value(3000.0).moments.values()] == [None, 30.0, 70.0, None]
+    assert [moment.delta for moment in reading.value(3000.0).events.values()] == [None, 30.0, 70.0, None]
 
 
 def test_it_is_bounded_says_what_it_cut_and_keeps_what_goes_on() -> None:
@@ -67,7 +67,7 @@ def test_it_is_bounded_says_what_it_cut_and_keeps_what_goes_on() -> None:
         reading.log.add(ev.ClientReconnected(float(number), "node-a"))
         reading.log.add(ev.ZnodeChanged(float(number), path="/x"))
     value = reading.value(1000.0)
-    assert len(value.moments) == 2 * MOST and value.cut == 2001 - 2 * MOST
+    assert len(value.events) == 2 * MOST and value.omitted_count == 2001 - 2 * MOST
     assert [(span.kind, span.start, span.end) for span in value.spans.values()] == [("alive", 0.0, None)]
 
 
@@ -76,4 +76,4 @@ def test_it_goes_back_ten_minutes() -> None:
     reading.log.add(ev.ZnodeChanged(5.0, path="/old"))
     reading.log.add(ev.ZnodeChanged(REACH + 100_000, path="/new"))
     value = reading.value(REACH + 105_000)
-    assert ([moment.path for moment in value.moments.values()], value.start) == (["/new"], 100_000)
+    assert ([moment.path for moment in value.events.values()], value.start) == (["/new"], 100_000)

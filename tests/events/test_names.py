@@ -12,7 +12,7 @@ from zkbridge.protocol.groups import Group, Kind, Member
 
 
 def group(path: str, kind: Kind, name: str, *, lasting: bool = False) -> Group:
-    return Group(path, kind, "", [Member(f"{path}/m", "0x1", label=name)], lasting=lasting)
+    return Group(path, kind, "", [Member(f"{path}/m", "0x1", label=name)], stable_names=lasting)
 
 
 GROUPS = [
@@ -48,13 +48,13 @@ def test_a_member_has_one_name_on_all_pages_also_after_its_end() -> None:
     world.probe()
     assert world.value("children?path=/service/db").rows["leader"].owner_name == "pg1"
     assert [one.name for one in world.value("sessions").sessions.values()] == ["pg1"]
-    assert world.value("stage?group=/locks").nodes["0x1"].name == "pg1"
+    assert world.value("diagram?group=/locks").nodes["0x1"].name == "pg1"
     world.wait(10_000).delete(*sorted(world.tree.owners[1]))
     world.wait(1_000)
     assert world.last.startswith("pg1's session ended")
     assert [one.name for one in world.value("sessions").gone.values()] == ["pg1"]
     assert [node.name for node in world.stage.nodes.values()] == ["pg1"]
-    assert [one.leader for one in world.value("groups").led[db]] == ["pg1", ""]
+    assert [one.leader for one in world.value("groups").leader_history[db]] == ["pg1", ""]
     assert "pg1" in [lane.name for lane in world.timeline.lanes]
     assert {one.owner_name for one in world.value("changes").changes.values() if one.owner} == {"pg1"}
 

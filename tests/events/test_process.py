@@ -34,7 +34,7 @@ def test_all_pages_agree_on_how_a_process_ended(asked: str, end: dict[str, Any],
     assert world.ensemble.servers["3"].process == state
     told = {"killed": "killed", "stopped": "stopped"}.get(state, how)
     assert told in next(
-        one.label for one in world.timeline.moments.values() if one.lane == "node-2" and told in one.label
+        one.label for one in world.timeline.events.values() if one.lane == "node-2" and told in one.label
     )
 
 

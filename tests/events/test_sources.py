@@ -15,7 +15,7 @@ def test_lab_records_declare_paths_and_no_data() -> None:
     assert world.chapters[-1].sources == Sources(["/", "/config"])
     timeline = world.value("timeline")
     assert timeline.lanes[0].sources == Sources([world.candidates["node-1"]])
-    assert all(record.sources and not record.sources.data for record in timeline.moments.values())
+    assert all(record.sources and not record.sources.data for record in timeline.events.values())
 
 
 def test_member_name_declares_the_znode_it_was_read_from() -> None:
@@ -27,7 +27,7 @@ def test_member_name_declares_the_znode_it_was_read_from() -> None:
     world.put(BROKER, b'{"host": "kafka-1", "port": 9092}', 0x1001)
     world.wait(5_000)
     timeline = world.value("timeline")
-    records = [*world.chapters, *timeline.lanes, *timeline.moments.values()]
+    records = [*world.chapters, *timeline.lanes, *timeline.events.values()]
     named = [record for record in records if "broker 1" in repr(record).lower()]
     assert len(named) >= 3
     assert all(BROKER in record.sources.data for record in named)

@@ -71,7 +71,7 @@ async def test_a_stretch_begins_with_all_topics_and_goes_on_with_what_changes(tm
     assert [frame["topic"] for frame in await recorded.frames(begin)] == list(TOPICS)
     recorded.world.say("node-1", "exited", signal=9)
     await recorded.pass_by(50)
-    *_, last = [frame for frame in await recorded.frames(begin) if frame["topic"] == "stage"]
+    *_, last = [frame for frame in await recorded.frames(begin) if frame["topic"] == "diagram"]
     assert last["patch"]["nodes"]["node-1"]["state"] == "silent" and last["at"] == int(recorded.world.now)
 
 
@@ -120,7 +120,7 @@ async def test_a_long_stretch_is_followed_by_another_without_a_gap(
 async def test_where_nothing_is_recorded_the_overview_says_so(tmp_path: Path) -> None:
     world = World()
     off = Recording(Kept(), Values(world.cluster_state), NOTHING, lambda: world.now, lambda problem: None, lab=True)
-    assert not (await off.overview(ReadOverview())).records
+    assert not (await off.overview(ReadOverview())).enabled
     with pytest.raises(Refused, match="Recording is disabled"):
         await off.read(world.now)
 

@@ -24,8 +24,8 @@ from zkbridge.launcher import run_dir
 from zkbridge.launcher.process_log import Tail
 from zkbridge.launcher.run_dir import Registry, end
 from zkbridge.model.observations import LabFacts
-from zkbridge.protocol.events import Story
-from zkbridge.protocol.groups import Stage
+from zkbridge.protocol.events import Summary
+from zkbridge.protocol.groups import Diagram
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import parse
 from zkbridge.protocol.workload import Workload
@@ -94,9 +94,9 @@ class Labour:
             await asyncio.sleep(0.05)
 
     @property
-    def stage(self) -> Stage:
-        value = self.cluster_state.value(parse("stage"), clock())
-        assert isinstance(value, Stage)
+    def stage(self) -> Diagram:
+        value = self.cluster_state.value(parse("diagram"), clock())
+        assert isinstance(value, Diagram)
         return value
 
     @property
@@ -107,9 +107,9 @@ class Labour:
 
     @property
     def told(self) -> list[str]:
-        story = self.cluster_state.value(parse("story"), clock())
-        assert isinstance(story, Story)
-        return [plain(story.chapters[ident].parts) for ident in story.order]
+        story = self.cluster_state.value(parse("summary"), clock())
+        assert isinstance(story, Summary)
+        return [plain(story.entries[ident].parts) for ident in story.order]
 
     @property
     def journal(self) -> list[dict[str, Any]]:

@@ -216,7 +216,7 @@ def assert_readable(area: Area, outputs: canary.Outputs) -> None:
         name, outputs, "children", "search", "tracing", "/api/history", "/api/export", "/api/recording/topic"
     )
     assert_present(value, outputs, "znode", "search", "/api/history", "/api/export", "/api/data")
-    assert_present(label, outputs, "groups", "stage", "/api/history/sessions", "/api/usage", "/api/recording")
+    assert_present(label, outputs, "groups", "diagram", "/api/history/sessions", "/api/usage", "/api/recording")
 
 
 @pytest.mark.thorough

@@ -40,7 +40,7 @@ async def test_crash_and_graceful_stop_are_distinguished(ensemble: RunningEnsemb
 
     async def fail_over(page: Page, successor: KazooClient, *, crash: bool) -> dict[str, Any]:
         def get_last_term() -> dict[str, Any]:
-            terms = page.values.get("groups", {}).get("led", {}).get(CLUSTER, [{}])
+            terms = page.values.get("groups", {}).get("leader_history", {}).get(CLUSTER, [{}])
             return dict(terms[-1])
 
         command = [sys.executable, "-c", LEADER_PROGRAM, ensemble.hosts]

@@ -106,7 +106,7 @@ async def test_servers_that_answer_late_have_lost_no_quorum(make_ensemble: Facto
     leader = ensemble.leader()
     late = [member for member in ensemble.plan.members if member.id != leader]
     with Stack(late[0].address) as stack:
-        async with Page(stack, "status", "ensemble", "servers", "story") as page:
+        async with Page(stack, "status", "ensemble", "servers", "summary") as page:
             await told(page, "live", "needs 2 of 3, can lose 1", "3 of 3 up: can lose 1")
             epoch = page.values["ensemble"]["epoch"]
             for member in late:

@@ -68,7 +68,7 @@ async def test_what_is_said_of_a_system_goes_with_the_right_to_read(
     db = "/service/db"
 
     def says(page: Page) -> str:
-        return str(page.values.get("groups", {}).get("groups", {}).get(db, {}).get("says"))
+        return str(page.values.get("groups", {}).get("groups", {}).get(db, {}).get("message"))
 
     with shared_ensemble.client() as client:
         client.add_auth("digest", BOB)

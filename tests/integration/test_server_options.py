@@ -48,7 +48,7 @@ async def test_skip_acl_produces_no_phantom_acl_change(make_ensemble: Factory) -
     stack.environment |= {"ZOOSCOPE_LEARNER": "plain", "ZOOSCOPE_HISTORY_DIR": str(stack.folder / "history")}
     with stack, ensemble.client(20) as client:
         caller = Caller(stack)
-        async with Page(stack, "changes", "status", "story", "znode?path=%2Fa") as page:
+        async with Page(stack, "changes", "status", "summary", "znode?path=%2Fa") as page:
             await page.until("the learner runs", lambda: page.values.get("status", {}).get("transactions"), 40)
             wait_for("the history runs", lambda: "problem" not in caller.get("/api/history", path="/"))
             client.create("/a", b"1", acl=LOCKED)

@@ -157,16 +157,16 @@ async def test_a_foreign_clusters_watches_are_drawn_once_somebody_has_asked(make
         second, third = (hexadecimal(one.session) for one in found[1:])
         for client, path in ((found[1], paths[0]), (found[2], paths[0]), (found[0], unheld)):
             client.kazoo.exists(path, watch=print)
-        async with Page(stack, "stage") as page:
+        async with Page(stack, "diagram") as page:
 
             def stage() -> dict[str, Any]:
-                return dict(page.values.get("stage", {}))
+                return dict(page.values.get("diagram", {}))
 
             def watches() -> dict[str, list[str]]:
                 return {name: node["watches"] for name, node in stage()["nodes"].items() if "watches" in node}
 
             await page.until("all stand in line", lambda: len(stage().get("nodes", {})) == 4)
-            assert (stage().get("leader", ""), stage()["unheld"], watches()) == ("", unheld, {})
+            assert (stage().get("leader", ""), stage()["blocked_by"], watches()) == ("", unheld, {})
             await asyncio.to_thread(Person(stack.links["operator"]).get, "/api/watches")
             first = hexadecimal(found[0].session)
             drawn = {first: [unheld], second: [first], third: [first]}
@@ -198,7 +198,7 @@ def stack(shared_ensemble: RunningEnsemble) -> Iterator[Stack]:
 
 @pytest.fixture
 async def page(stack: Stack, ensemble: RunningEnsemble) -> AsyncIterator[Page]:
-    async with Page(stack, "sessions", "status", "story") as page:
+    async with Page(stack, "sessions", "status", "summary") as page:
         await page.until(
             "the list",
             lambda: (
@@ -243,7 +243,7 @@ async def test_somebody_ends_a_session_with_a_name_and_everybody_is_told(
         wait_for("its owner comes back", lambda: "LOST" in first.states() and first.kazoo.connected)
         _, again = await asyncio.to_thread(person.post, f"/api/sessions/{ident}/expire", {})
         assert again["problem"]["code"] == "no-such-session"
-        await page.until("the story tells it", lambda: f"was expired by {name}" in str(page.values.get("story")))
+        await page.until("the story tells it", lambda: f"was expired by {name}" in str(page.values.get("summary")))
         for client in found[1:]:
             assert "LOST" not in client.states(), client.states()
 

@@ -130,7 +130,7 @@ def test_file_excludes_everything_derived_from_protected_znodes(ensemble: Runnin
             register(second, protected_group, f"{HUSH}-protected", ANYONE)
             member = register(third, deleted_group, f"{HUSH}-deleted", ANYONE)
             wait_until_recorded(
-                f"{HUSH}-protected", f"{HUSH}-deleted", "stage?group=" + quote(protected_group, safe="")
+                f"{HUSH}-protected", f"{HUSH}-deleted", "diagram?group=" + quote(protected_group, safe="")
             )
             third.set_acls(member, HERE)
             third.delete(member)
@@ -142,7 +142,7 @@ def test_file_excludes_everything_derived_from_protected_znodes(ensemble: Runnin
             first.delete(root, recursive=True)
     finally:
         stack.stop()
-    assert all(expected in text for expected in ("public-member", '"topic":"story"', '"topic":"timeline"'))
+    assert all(expected in text for expected in ("public-member", '"topic":"summary"', '"topic":"timeline"'))
     for secret in (HUSH.encode(), KEY, f"{HUSH}-protected".encode(), f"{HUSH}-deleted".encode()):
         assert secret.decode() not in text.lower()
         assert base64.b64encode(secret).decode() not in text

@@ -19,7 +19,7 @@ from zkbridge.lab.servers import TICK
 from zkbridge.launcher.process_log import Tail, Writer
 from zkbridge.model.observations import LabFacts
 from zkbridge.model.process_log import Record
-from zkbridge.protocol.events import Story, Timeline
+from zkbridge.protocol.events import Summary, Timeline
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import parse
 from zkbridge.topics.cluster import ClusterState
@@ -76,9 +76,9 @@ class Watching:
 
     @property
     def told(self) -> list[str]:
-        story = self.cluster_state.value(parse("story"), clock())
-        assert isinstance(story, Story)
-        return [plain(story.chapters[ident].parts) for ident in story.order]
+        story = self.cluster_state.value(parse("summary"), clock())
+        assert isinstance(story, Summary)
+        return [plain(story.entries[ident].parts) for ident in story.order]
 
     async def tells(self, pattern: str) -> None:
         try:
@@ -132,7 +132,7 @@ async def test_a_stand_alone_server_is_said_neither_to_elect_nor_to_lead(tmp_pat
             await watching.tells(r".* resumed serving.*")
             timeline = watching.cluster_state.value(parse("timeline"), clock())
             assert isinstance(timeline, Timeline)
-            said = [*watching.told[1:], *(moment.label for moment in timeline.moments.values())]
+            said = [*watching.told[1:], *(moment.label for moment in timeline.events.values())]
             assert not [words for words in said if re.search("lead|elect", words)], said
     finally:
         alone.stop()

@@ -92,16 +92,16 @@ async def test_a_leader_under_the_same_path_is_another_one(
         bob.delete(backup)
 
     await asyncio.to_thread(begin)
-    async with Page(stack, "stage", "groups") as page:
+    async with Page(stack, "diagram", "groups") as page:
 
         def leader() -> str:
-            stage = page.values.get("stage", {})
+            stage = page.values.get("diagram", {})
             return str(stage.get("nodes", {}).get(stage.get("leader"), {}).get("session"))
 
         await page.until("ann leads", lambda: leader() == f"{ann.client_id[0]:#x}" if ann.client_id else False)
         await asyncio.to_thread(take_over)
         await page.until("bob leads", lambda: leader() == f"{bob.client_id[0]:#x}")
-        states = {node["session"]: node["state"] for node in page.values["stage"]["nodes"].values()}
+        states = {node["session"]: node["state"] for node in page.values["diagram"]["nodes"].values()}
         assert sorted(states.values()) == ["alive", "dead"], "bob is who he was"
 
 
@@ -125,7 +125,7 @@ async def test_data_that_a_system_needs_are_read_whole(
         ann.create(path, state("active"), makepath=True)
 
     def says(page: Page) -> str:
-        return str(page.values.get("groups", {}).get("groups", {}).get("/solr", {}).get("says"))
+        return str(page.values.get("groups", {}).get("groups", {}).get("/solr", {}).get("message"))
 
     await asyncio.to_thread(begin)
     async with Page(stack, "groups") as page:
@@ -150,14 +150,14 @@ async def test_a_failover_is_told_in_the_words_of_the_system(
         ann.create(f"{db}/leader", b"pg1", ephemeral=True)
 
     await asyncio.to_thread(begin)
-    async with Page(stack, "groups", "story", "sessions") as page:
+    async with Page(stack, "groups", "summary", "sessions") as page:
 
         def led() -> list[str]:
-            return [one["leader"] for one in page.values.get("groups", {}).get("led", {}).get(db, [])]
+            return [one["leader"] for one in page.values.get("groups", {}).get("leader_history", {}).get(db, [])]
 
         def story() -> str:
-            told = page.values["story"]
-            return "".join(part["text"] for part in told["chapters"][told["order"][-1]]["parts"])
+            told = page.values["summary"]
+            return "".join(part["text"] for part in told["entries"][told["order"][-1]]["parts"])
 
         await page.until("pg1 leads", lambda: led()[-1:] == ["pg1"])
         await asyncio.to_thread(ann.stop)
@@ -167,7 +167,7 @@ async def test_a_failover_is_told_in_the_words_of_the_system(
         told = r"(pg1's session ended|pg1 closed its session) 1 and pg2 became the primary of orders-db .+ later 2\."
         told += r"( The election took .+ If the previous leader crashed, .+)?"  # Only if no server lists sessions.
         await page.until("the story tells it", lambda: re.fullmatch(told, story()))
-        (away,) = page.values["groups"]["groups"][db]["away"]
+        (away,) = page.values["groups"]["groups"][db]["missing"]
         assert away["name"] == "pg1" and away["since"]
 
         def names() -> set[str]:

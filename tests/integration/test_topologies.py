@@ -89,7 +89,7 @@ class View(Page):
 @asynccontextmanager
 async def watch(*ports: int) -> AsyncIterator[View]:
     stack = Stack(",".join(f"{HOST}:{port}" for port in ports))
-    topics = ("status", "ensemble", "servers", "alerts", "story", "children?path=/")
+    topics = ("status", "ensemble", "servers", "alerts", "summary", "children?path=/")
     try:
         # In a thread, because the proxies share this event loop.
         await asyncio.to_thread(stack.start)

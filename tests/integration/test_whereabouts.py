@@ -51,7 +51,7 @@ def words(page: Page) -> str:
 async def test_servers_are_found_and_nothing_false_is_said_of_them(static: Static) -> None:
     # In another order than that of their numbers.
     stack = Stack(",".join(reversed(static.hosts.split(","))))
-    topics = ("status", "ensemble", "servers", "story", "alerts", "charts?span=10m")
+    topics = ("status", "ensemble", "servers", "summary", "alerts", "charts?span=10m")
     with stack:
         async with Page(stack, *topics) as page:
 

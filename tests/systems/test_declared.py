@@ -465,15 +465,15 @@ def test_who_takes_part_who_leads_and_what_is_said_of_it(case: Case) -> None:
     group = finder.get(case.path)
     assert [(one.path, one.layout) for one in finder.all()] == [(case.path, case.title)], "it has its whole subtree"
     assert group is not None
-    assert (told(group), group.says) == (case.members, case.says)
+    assert (told(group), group.message) == (case.members, case.says)
     finder.note(fail_over(tree, case))
     finder.refresh(1.0)
     group = finder.get(case.path)
-    assert group is not None and group.says == case.then
+    assert group is not None and group.message == case.then
     assert hexadecimal(A) not in {one.session for one in group.members}
     if group.kind == "election":
         leader = next(one for one in group.members if one.path == group.leader)
-        assert leader.session == group.leading == hexadecimal(B)
+        assert leader.session == group.leader_session == hexadecimal(B)
     assert group == find(tree).get(case.path), "a restart changes nothing"
 
 
@@ -537,7 +537,7 @@ def test_all_systems_run_side_by_side() -> None:
         for path, (owner, data) in case.before.items():
             grow(tree, path.removeprefix(top), Znode(owner=owner, data=data, data_length=len(data)))
         said[homes.get(case.title, case.path)] = case.title, case.says
-    assert {group.path: (group.layout, group.says) for group in find(tree).all()} == said
+    assert {group.path: (group.layout, group.message) for group in find(tree).all()} == said
 
 
 STRAYS = {
@@ -575,13 +575,13 @@ def test_consumers_without_a_provider_need_attention() -> None:
     tree = build((consumer.format("Shop"), A, b""), (consumer.format("Cart"), A, b""))
     assert find(tree).main() == "/dubbo"
     group = find(tree).get("/dubbo")
-    assert group is not None and (group.state, group.wrong) == (
+    assert group is not None and (group.state, group.problems) == (
         "attention",
         ["2 interfaces have consumers, but no provider."],
     )
     grow(tree, "/dubbo/mapping/org.Cart", Znode(data=b"shop", data_length=4))
     group = find(tree).get("/dubbo")
-    assert group is not None and group.wrong == ["org.Shop has consumers, but no provider."]
+    assert group is not None and group.problems == ["org.Shop has consumers, but no provider."]
 
 
 def test_a_system_that_left_nothing_is_gone_at_once() -> None:
@@ -615,11 +615,11 @@ def test_the_leader_of_patroni_may_come_after_the_members() -> None:
     tree = build(("/svc/db/members/a", A, b"{}"), ("/svc/db/members/b", B, b"{}"), persistent=("/svc/db/initialize",))
     finder = find(tree)
     group = finder.get("/svc/db")
-    assert group is not None and (group.leader, group.says, group.state) == ("", "There is no primary.", "broken")
+    assert group is not None and (group.leader, group.message, group.state) == ("", "There is no primary.", "broken")
     finder.note([grown(tree, "/svc/db/leader", A)])
     finder.refresh(0.0)
     group = finder.get("/svc/db")
-    assert group is not None and group.says == "a is the primary."
+    assert group is not None and group.message == "a is the primary."
 
 
 def test_a_system_that_is_down_is_told_after_a_restart_too() -> None:
@@ -699,7 +699,7 @@ def test_a_system_is_declared_by_another_package(monkeypatch: pytest.MonkeyPatch
     finder.refresh(0.0)
     group = finder.get("/acme")
     assert group is not None and told(group) == ("*n1 version 3", "b version ?")
-    assert (group.layout, group.says) == ("Acme scheduler", "n1 is the master. 1 jobs wait.")
+    assert (group.layout, group.message) == ("Acme scheduler", "n1 is the master. Queued jobs: 1.")
 
 
 def test_a_declaration_that_fails_is_told_once_and_harms_nothing(caplog: pytest.LogCaptureFixture) -> None:
@@ -724,7 +724,7 @@ def test_a_collection_that_cannot_be_read_says_nothing_of_the_overseer() -> None
     finder = find(tree)
     group = finder.get("/solr")
     assert group is not None and (group.state, group.leads) == ("unknown", "a")
-    assert group.says == "a is the overseer. Its declaration raised an error. See the bridge's log."
+    assert group.message == "a is the overseer. Its declaration raised an error. See the bridge's log."
     tree.apply({"/solr/collections/c/state.json": None})
     finder.note([Change(1, 0.0, "deleted", "/solr/collections/c/state.json")])
     finder.refresh(0.0)
@@ -749,7 +749,7 @@ def test_a_znode_that_no_session_holds_is_no_member_and_no_session() -> None:
     group = finder.get("/db")
     assert group is not None and [(one.called, one.note) for one in group.members] == [("pg1", "replica")]
     group = finder.get("/y")
-    assert finder.get("/x") is None and group is not None and group.says == "2 sessions own ephemeral znodes here."
+    assert finder.get("/x") is None and group is not None and group.message == "2 sessions own ephemeral znodes here."
 
 
 def test_the_data_of_one_system_leave_room_for_those_of_others(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -780,8 +780,8 @@ def test_the_data_of_one_system_leave_room_for_those_of_others(monkeypatch: pyte
 
 
 @pytest.mark.parametrize(
-    "wrong",
-    [{"says": 5}, {"wrong": [5]}, {"wrong": "text"}, {"name": 5}, {"leader": "a"}, {"notes": None}],
+    "problems",
+    [{"message": 5}, {"problems": [5]}, {"problems": "text"}, {"name": 5}, {"leader": "a"}, {"notes": None}],
     ids=str,
 )
 def test_what_a_declaration_gives_of_a_wrong_type_harms_nothing(wrong: dict[str, Any]) -> None:
@@ -815,7 +815,7 @@ def test_a_system_is_unknown_until_all_data_are_read_that_it_needs() -> None:
         finder.refresh(0.0)
         group = finder.get("/solr")
         assert group is not None
-        return group.state, group.says.removeprefix("a is the overseer. ")
+        return group.state, group.message.removeprefix("a is the overseer. ")
 
     write(7)
     finder = find(tree)
@@ -880,7 +880,7 @@ def test_names_that_were_listed_are_not_listed_again_for_each_that_comes() -> No
         finder.refresh(now)
         group = finder.get("/flink")
         assert group is not None
-        said.append(group.says.partition(". ")[2])
+        said.append(group.message.partition(". ")[2])
     assert said == ["5,001 jobs.", "5,001 jobs.", "5,003 jobs.", "5,003 jobs."]
 
 
@@ -920,17 +920,22 @@ def test_of_ten_thousand_partitions_a_change_costs_what_it_touches() -> None:
 
     whole = took(finder.rescan)
     group = finder.get("/")
-    assert group is not None and (group.state, group.wrong) == ("unknown", []), "they are not all counted in one go"
+    assert group is not None and (group.state, group.problems) == ("unknown", []), "they are not all counted in one go"
     whole += sum(took(lambda: None) for _ in range(10_000 // MOST_COUNTED))
     single = sorted(took(lambda number=number: fail(number)) for number in range(50))[25]  # type: ignore[misc]
     group = finder.get("/")
-    assert group is not None and group.wrong == ["50 partitions have no leader.", "50 partitions are under-replicated."]
+    assert group is not None and group.problems == [
+        "50 partitions have no leader.",
+        "50 partitions are under-replicated.",
+    ]
     assert single < whole / 500, f"{single * 1000:.2f} ms of {whole * 1000:.0f} ms"
     tree.apply({"/brokers/topics/t1": Znode(data=json_of(partitions=dict.fromkeys(topics["t1"], [1, 2, 3])))})
     finder.note([Change(1, 0.0, "data", "/brokers/topics/t1")])
     finder.refresh(0.0)
     group = finder.get("/")
-    assert group is not None and group.wrong[1] == "149 partitions are under-replicated.", "they should be on a third"
+    assert group is not None and group.problems[1] == "149 partitions are under-replicated.", (
+        "they should be on a third"
+    )
 
 
 @settings(max_examples=50)

@@ -90,7 +90,7 @@ def test_each_recipe_is_recognised(case: tuple[str, str, list[str], bytes, str, 
     assert (group.kind, group.layout) == (kind, layout)
     assert [member.path for member in group.members] == [f"{path}/{name}" for name in names]
     assert group.leader == ("" if first is None else f"{path}/{names[first]}")
-    assert group.sure == (layout not in ("kazoo lock", "Curator LeaderSelector or InterProcessMutex"))
+    assert group.certain == (layout not in ("kazoo lock", "Curator LeaderSelector or InterProcessMutex"))
 
 
 @pytest.mark.parametrize(
@@ -110,7 +110,7 @@ def test_of_a_layout_that_nobody_declared_only_the_sessions_are_counted(names: l
     for path in ("/election", "/app/members"):
         group = read(build(*((f"{path}/{name}", 1 + i, b"{}") for i, name in enumerate(names))), path)
         assert (group.kind, group.layout, group.leader, group.line) == ("", "", "", False)
-        assert group.why == "2 sessions own ephemeral znodes here. No known application uses this layout."
+        assert group.reason == "2 sessions own ephemeral znodes here. No known application uses this layout."
 
 
 def test_a_semaphore_is_known_by_the_lock_beside_it() -> None:
@@ -257,7 +257,7 @@ def test_an_election_is_remembered_while_its_parent_exists() -> None:
         if still:
             empty = finder.get("/e")
             assert empty is not None and (empty.layout, empty.members) == ("course", [])
-            assert empty.says == "There are no members."
+            assert empty.message == "There are no members."
 
 
 def change(tree: Tree, finder: Finder, path: str, owner: int | None, now: float) -> None:
@@ -340,10 +340,10 @@ def test_members_of_an_unknown_layout_are_called_by_their_znodes() -> None:
 def test_a_crowd_is_cut_and_said_to_be() -> None:
     group = read(build(*((f"/m/c_{i:010d}", 1 + i, b"") for i in range(MOST_MEMBERS + 5))), "/m")
     assert len(group.members) == MOST_MEMBERS
-    assert "The first 1,000 of 1,005 members are listed." in group.why
+    assert "The first 1,000 of 1,005 members are listed." in group.reason
     unknown = read(build(*((f"/m/x{i:05d}", 1 + i, b"") for i in range(MOST_MEMBERS + 5))), "/m")
     assert len(unknown.members) == MOST_MEMBERS
-    assert unknown.why.startswith("1,005 sessions own ephemeral znodes here.")
+    assert unknown.reason.startswith("1,005 sessions own ephemeral znodes here.")
 
 
 @given(st.lists(st.tuples(st.integers(0, 4), st.integers(0, 3)), max_size=30))

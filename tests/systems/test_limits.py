@@ -72,7 +72,7 @@ def test_unusable_data_makes_the_status_incomplete(kind: str) -> None:
     finder = find(build_kafka({f"{TOPIC}/partitions/0/state": UNUSABLE_DATA[kind]()}))
     group = get_group(finder, "/k")
     assert (group.state, group.incomplete) == ("unknown", True)
-    assert group.says.endswith("malformed or too large to analyze.")
+    assert group.message.endswith("malformed or too large to analyze.")
     assert finder.wanted(0.0, 8) == [], "reading it again would not help"
 
 
@@ -100,7 +100,7 @@ def test_too_many_members_make_the_status_incomplete(monkeypatch: pytest.MonkeyP
     monkeypatch.setattr("zkbridge.systems.declaring.MAX_LISTED_ZNODES", 1)
     tree = build(("/d/shop/consumers/c%3A%2F%2Fa", A, b""), ("/d/shop/providers/p%3A%2F%2Fb", B, b""))
     group = get_group(find(tree), "/d")
-    assert (group.state, group.wrong) == ("unknown", []), "the provider was cut off, not missing"
+    assert (group.state, group.problems) == ("unknown", []), "the provider was cut off, not missing"
 
 
 def test_time_travel_does_not_decode_large_documents(parsed_sizes: list[int]) -> None:
@@ -135,7 +135,7 @@ def test_large_solr_state_is_analyzed(encode: Callable[[bytes], bytes]) -> None:
     )
     group = get_group(find(tree), "/solr")
     assert not group.incomplete
-    assert "9,000 replicas are on nodes that are not live." in group.wrong
+    assert "9,000 replicas are on nodes that are not live." in group.problems
 
 
 @pytest.mark.parametrize("limit", ["reading.MAX_TALLY_BYTES", "finder.MAX_TOTAL_TALLY_BYTES", "reading.MAX_TALLY_KEYS"])
@@ -144,7 +144,7 @@ def test_counts_that_exceed_a_memory_limit_are_dropped(limit: str, monkeypatch: 
     brokers = list(range(reading.SMALL_COUNTS_BYTES))
     znodes = {TOPIC: json_of(partitions={"0": brokers}), f"{TOPIC}/partitions/0/state": HEALTHY_PARTITION}
     group = get_group(find(build_kafka(znodes)), "/k")
-    assert (group.state, group.away) == ("unknown", [])
+    assert (group.state, group.missing) == ("unknown", [])
 
 
 @pytest.mark.parametrize(
@@ -200,7 +200,7 @@ class SlowApplications:
         return {"jobs": 1}
 
     def _read(self, at: Place, nodes: list[Place]) -> State:
-        return State([(node, node.name) for node in nodes], says=f"{at.counted.get('jobs')} jobs.")
+        return State([(node, node.name) for node in nodes], message=f"{at.counted.get('jobs')} jobs.")
 
 
 @pytest.mark.parametrize(("applications", "znodes"), [(1, 100), (100, 1)])
@@ -266,5 +266,5 @@ def test_unreadable_znode_makes_the_status_unknown_rather_than_healthy_or_broken
     finder.note(Change(1, 0.0, "acl" if change.new else "deleted", change.path) for change in removed)
     finder.refresh(0.0)
     for group in (get_group(finder, path[:2]), get_group(find(tree), path[:2])):
-        assert (group.state, group.incomplete, group.wrong) == ("unknown", True, [])
-        assert "ACL" in group.says
+        assert (group.state, group.incomplete, group.problems) == ("unknown", True, [])
+        assert "ACL" in group.message

@@ -57,7 +57,7 @@ def test_active_shard_without_a_live_leader_is_critical(leader: str, shard_state
     ids=["down on a dead node", "outdated entries", "leader down", "no entry"],
 )
 def test_per_replica_state_counts_each_replica_once(replica_states: list[str], problems: list[str]) -> None:
-    assert evaluate(make_state("a", perReplicaState=True), *replica_states).wrong == problems
+    assert evaluate(make_state("a", perReplicaState=True), *replica_states).problems == problems
 
 
 @pytest.mark.parametrize(("root", "group_path"), [("", "/live_nodes"), ("/solr", "/solr")])

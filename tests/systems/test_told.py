@@ -81,7 +81,7 @@ def test_a_primary_that_makes_its_member_anew_is_not_said_to_lead_again() -> Non
     world.wait(20_000)
     assert group(world, case).leader == member
     assert not any("became" in told for told in world.story), world.story
-    assert len(world.value("groups").led[case.path]) == 1
+    assert len(world.value("groups").leader_history[case.path]) == 1
 
 
 @pytest.mark.parametrize("owner", [B, C], ids=["with its session", "with another session"])
@@ -113,7 +113,7 @@ def test_another_leader_under_the_same_path_is_told() -> None:
     gone = world.delete(lock, tell=False)
     world.tell([*gone, world.put(lock, b"\x0a\x03nn2", owner=8, tell=False)])
     world.wait(1_000)
-    assert world.value("stage").leader == "0x8"
+    assert world.value("diagram").leader == "0x8"
     assert world.last.startswith("nn1 left ns (1) and nn2 became the active"), world.last
 
 
@@ -238,7 +238,7 @@ def test_what_is_wrong_elsewhere_takes_back_no_promise() -> None:
     world = lay(case)
     world.put("/kafka/brokers/topics/t/partitions/0/state", b'{"leader": 1, "isr": [1]}')
     world.wait(1_000)
-    assert group(world, case).wrong == ["1 partition is under-replicated."]
+    assert group(world, case).problems == ["1 partition is under-replicated."]
     (loss,) = world.value(f"session?id={A:#x}").losses
     assert loss.words == LOST["Kafka"]
 
@@ -269,7 +269,7 @@ def test_what_may_not_be_read_any_more_is_said_nowhere() -> None:
     world.wait(20_000)
     world.delete(line[0])
     world.wait(20_000)
-    shown = ("story", "groups", "timeline", "stage", "sessions")
+    shown = ("summary", "groups", "timeline", "diagram", "sessions")
     assert all("secret-8" in str(world.value(topic)) for topic in shown[:4])
     assert line[1] in world.cluster_state.used
     znode = world.tree.get(line[1])
@@ -284,11 +284,11 @@ def test_sentences_go_no_further_than_the_right_to_read_what_they_are_made_of() 
     (patroni,) = (case for case in CASES if case.title == "Patroni")
     world, config = lay(patroni), f"{patroni.path}/config"
     world.put(config, b'{"pause": true}')
-    assert group(world, patroni).wrong == ["Patroni is paused: it will not fail over."]
+    assert group(world, patroni).problems == ["Patroni is paused: it will not fail over."]
     assert config in world.cluster_state.used
     world.tree.apply({config: Znode(locked=True)})
     world.tell([Entry("acl", config, world.now)])
-    assert group(world, patroni).wrong == []
+    assert group(world, patroni).problems == []
     assert group(world, patroni).state == "unknown"
 
 
@@ -298,19 +298,19 @@ MISSED = {"Kafka": (B, "broker 2"), "SolrCloud": (C, "solr-3"), "HBase": (C, "rs
 @pytest.mark.parametrize("case", [case for case in CASES if case.title in MISSED], ids=lambda case: case.title)
 def test_after_a_restart_those_are_missed_whom_the_tree_names(case: Case) -> None:
     session, name = MISSED[case.title]
-    assert not group(lay(case), case).away
+    assert not group(lay(case), case).missing
     there = {path: (owner, data) for path, (owner, data) in case.before.items() if owner != session}
     parents = {path.rpartition("/")[0]: (0, b"") for path, (owner, _) in case.before.items() if owner == session}
     found = group(lay(case._replace(before=parents | there)), case)
-    assert [(one.name, one.since) for one in found.away] == [(name, None)]
-    assert found.state == "attention" and f"{begins(name)} is missing." in found.wrong
+    assert [(one.name, one.since) for one in found.missing] == [(name, None)]
+    assert found.state == "attention" and f"{begins(name)} is missing." in found.problems
 
 
 def test_a_replica_is_missed_whose_slot_patroni_keeps() -> None:
     (patroni,) = (case for case in CASES if case.title == "Patroni")
     world = lay(patroni)
     world.put(f"{patroni.path}/status", b'{"optime": 5, "retain_slots": ["pg1", "pg2", "pg3", "pg_4"]}')
-    assert [one.name for one in group(world, patroni).away] == ["pg3"], "pg_4 may be pg-4"
+    assert [one.name for one in group(world, patroni).missing] == ["pg3"], "pg_4 may be pg-4"
 
 
 def test_who_writes_no_name_is_called_by_the_host_that_servers_list() -> None:
@@ -320,7 +320,7 @@ def test_who_writes_no_name_is_called_by_the_host_that_servers_list() -> None:
     sessions = [SessionSeen(A, "10.0.0.7:50122", TIMEOUT), SessionSeen(B, "10.0.0.8:50122", TIMEOUT)]
     hear(world, *sessions)
     world.wait(200)
-    assert group(world, spark).says == "10.0.0.7 is the leading master, 10.0.0.8 is next in line. 1 worker."
+    assert group(world, spark).message == "10.0.0.7 is the leading master, 10.0.0.8 is next in line. 1 worker."
     assert [one.name for one in world.value("sessions").sessions.values()] == ["10.0.0.7", "10.0.0.8"]
     line = f"{spark.path}/leader_election/_c_c9c0fe03-1e4d-4f2b-9d3c-0a3b5f1d2e4f-latch-0000000003"
     world.put(line, owner=C)

@@ -48,10 +48,10 @@ def test_nobody_waits_for_znodes_that_are_gone() -> None:
     there = ["/a"]
     access_check = AccessCheck(ClusterState(), lambda topic: there)
     access_check.due(0)
-    assert not access_check.ready(parse("story"))
+    assert not access_check.ready(parse("summary"))
     there.clear()
     assert access_check.due(1) == set()
-    assert access_check.ready(parse("story"))
+    assert access_check.ready(parse("summary"))
 
 
 def test_what_is_shown_is_read_once_for_all_and_as_long_as_anybody_looks() -> None:

@@ -26,7 +26,7 @@ def test_a_cut_off_leader_lives_and_still_says_that_it_leads() -> None:
     node = cut_leader().stage.nodes["node-1"]
     assert (node.state, node.cause, node.link) == ("dead", "cut off too long", "cut off")
     assert node.pid is not None
-    assert node.elected is not None and node.connection == "suspended"
+    assert node.elected_at is not None and node.connection == "suspended"
     assert node.actions == ["stop", "kill", "pause"]
 
 
@@ -74,12 +74,12 @@ def test_a_failover_is_measured_by_each_way_of_losing_a_leader(
     inherit(world, "node-2", "node-1")
     failover = world.stage.failover
     assert failover is not None
-    assert (failover.way, failover.detect, failover.elect) == (way, pytest.approx(detect, abs=4), 7.0)
+    assert (failover.cause, failover.detection_ms, failover.election_ms) == (way, pytest.approx(detect, abs=4), 7.0)
 
 
 def test_a_registry_is_no_place_for_the_watches_of_an_election() -> None:
     world = cut_leader()
-    stage = world.value("stage?group=%2Fservice_registry")
+    stage = world.value("diagram?group=%2Fservice_registry")
     assert all(node.fired is None for node in stage.nodes.values())
     assert (stage.followed, stage.followed_leader) == ("/election", "node-2")
     assert world.stage.nodes["node-2"].fired is not None

@@ -193,7 +193,7 @@ def test_whatever_happens_it_tells_something_true_and_never_raises(steps: list[t
         act(world, step, who, number)
         known.add(who)
         fired = fired or step == "fired"
-        world.value("stage")
+        world.value("diagram")
         world.value("timeline")
         world.value("ensemble")
         world.value("status")

@@ -58,11 +58,11 @@ def test_summary_labels_counts_as_incomplete_after_a_bulk_load() -> None:
     for number in range(20):
         world.put(f"/bulk/{number}")
     world.wait(10_000)
-    assert "incomplete" not in repr(world.value("story"))
+    assert "incomplete" not in repr(world.value("summary"))
     world.tell([Entry("gap", "/", world.now, lost=10_000, held=True)])
     world.wait(1_000)
-    summary = world.value("story")
-    text = "".join(part.text for part in summary.chapters[summary.order[-1]].parts)
+    summary = world.value("summary")
+    text = "".join(part.text for part in summary.entries[summary.order[-1]].parts)
     assert "created" in text
     assert text.endswith(". These counts are incomplete: too many znodes changed at once.")
 
@@ -86,7 +86,7 @@ def test_only_what_is_touched_gets_a_new_stamp() -> None:
 def test_an_idle_scene_rests() -> None:
     world = World().nodes(3)
     world.wait(70_000)
-    restless = ("ensemble", "servers", "stage", "status", "charts", "sessions", "session")
+    restless = ("ensemble", "servers", "diagram", "status", "charts", "sessions", "session")
     topics = [name for name in TOPICS if name not in restless]
     before = [stamp(world, name + needed(name)) for name in topics]
     world.wait(5_000)

@@ -69,7 +69,7 @@ def test_of_servers_that_never_answered_nothing_is_claimed() -> None:
     assert not ensemble.answered
     assert ensemble.quorum.words == "is not known, because no server has responded yet"
     assert world.value("status").state == "connecting"
-    assert (world.timeline.moments, world.timeline.spans) == ({}, {})
+    assert (world.timeline.events, world.timeline.spans) == ({}, {})
     world.probe(s1="leader")
     assert world.ensemble.answered
     assert world.ensemble.quorum.words == "needs 2 of 2, has 1 confirmed and 1 server unreachable"

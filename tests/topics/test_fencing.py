@@ -94,6 +94,6 @@ def test_a_leader_that_is_cut_off_is_refused_before_its_link_is_healed() -> None
 def test_it_is_on_the_lane_of_whose_write_it_was() -> None:
     world = zombie()
     refuse(world, "node-1")
-    found = next(one for one in world.timeline.moments.values() if "rejected" in one.label)
+    found = next(one for one in world.timeline.events.values() if "rejected" in one.label)
     assert (found.lane, found.label) == ("node-1", REFUSED.replace("The", "the"))
-    assert found.id in [mark.moment for mark in world.chapters[-1].marks]
+    assert found.id in [mark.event for mark in world.chapters[-1].marks]

@@ -19,10 +19,10 @@ def test_of_too_many_groups_those_that_need_attention_are_sent(monkeypatch: pyte
     world.put("/zz/rs")
     world.put("/zz/master", b"", owner=99)
     whole = world.value("groups")
-    assert isinstance(whole, Groups) and (len(whole.groups), whole.more) == (31, 0)
+    assert isinstance(whole, Groups) and (len(whole.groups), whole.omitted_count) == (31, 0)
     monkeypatch.setattr(groups, "MOST_BYTES", len(msgspec.json.encode(whole)) // 3)
     cut = world.value("groups")
     assert "/zz" in cut.groups and cut.groups["/zz"].state == "attention"
-    assert cut.more == 31 - len(cut.groups) > 15
-    assert cut.led.keys() <= cut.groups.keys()
+    assert cut.omitted_count == 31 - len(cut.groups) > 15
+    assert cut.leader_history.keys() <= cut.groups.keys()
     assert len(msgspec.json.encode(cut)) <= groups.MOST_BYTES + 100

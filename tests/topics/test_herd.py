@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from tests.topics.world import World
 from zkbridge.model.observations import hexadecimal
-from zkbridge.protocol.groups import Stage
+from zkbridge.protocol.groups import Diagram
 from zkbridge.protocol.topics import parse, spell
 
 HERD = "/election_herd"
@@ -26,9 +26,9 @@ def herd(world: World, *names: str) -> None:
     world.wait(250)
 
 
-def stage_of(world: World) -> Stage:
-    value = world.cluster_state.value(parse(spell("stage", group=HERD)), world.now)
-    assert isinstance(value, Stage)
+def stage_of(world: World) -> Diagram:
+    value = world.cluster_state.value(parse(spell("diagram", group=HERD)), world.now)
+    assert isinstance(value, Diagram)
     return value
 
 
@@ -38,7 +38,7 @@ def test_a_herd_stands_beside_the_chain_and_not_in_it() -> None:
     herd(world, "node-4", "node-5", "node-6")
     assert world.stage.nodes.keys() == before.nodes.keys() and world.stage.slots == before.slots
     assert [lane.id for lane in world.timeline.lanes if lane.id.startswith("node-")] == list(before.nodes)
-    assert all(moment.lane not in ("node-4", "node-5") for moment in world.timeline.moments.values())
+    assert all(moment.lane not in ("node-4", "node-5") for moment in world.timeline.events.values())
     nodes = stage_of(world).nodes
     assert [node.watches for node in nodes.values()] == [[], ["node-4"], ["node-4"]], "each says whom it watches"
     assert [node.place for node in nodes.values()] == [1, 2, 3] and all(node.lab for node in nodes.values())

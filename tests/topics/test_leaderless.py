@@ -30,7 +30,7 @@ def test_no_session_is_counted_down_while_nobody_leads() -> None:
     stage = world.stage
     assert stage.leaderless
     assert stage.nodes["node-2"].state == "silent"
-    assert (stage.nodes["node-2"].expires, stage.nodes["node-2"].expiry) == (None, "")
+    assert (stage.nodes["node-2"].expires_at, stage.nodes["node-2"].expiry) == (None, "")
 
 
 def test_a_new_leader_gives_each_session_its_whole_timeout() -> None:
@@ -40,7 +40,7 @@ def test_a_new_leader_gives_each_session_its_whole_timeout() -> None:
     world.probe(6, s1="leader", s2="follower")
     stage = world.stage
     assert not stage.leaderless
-    due = stage.nodes["node-2"].expires
+    due = stage.nodes["node-2"].expires_at
     assert due is not None and world.now + TIMEOUT <= due <= world.now + TIMEOUT + 1_000
     listed = world.value("sessions").sessions[hexadecimal(world.sessions["node-2"])]
     assert (listed.expires, listed.expiry) == (due, "estimated"), "the list of sessions counts down to the same moment"
@@ -96,6 +96,6 @@ def test_a_session_that_could_not_be_closed_has_expired() -> None:
     world.expire("node-3")
     world.wait(1_000)
     assert world.last.startswith("node-3 was stopped by ada (1), its session expired 51.2 s later (2), ")
-    labels = [moment.label for moment in world.timeline.moments.values() if moment.lane == "node-3"]
+    labels = [moment.label for moment in world.timeline.events.values() if moment.lane == "node-3"]
     assert "session expired" in labels
     assert "closed its session" not in labels

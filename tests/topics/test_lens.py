@@ -487,7 +487,7 @@ def test_a_mistake_is_told(ensemble: Ensemble, mistake: Callable[[Client, str, l
     ensemble.wait(14)
     client.says("wrong", words)
     assert {client.judged.message} >= set(ensemble.blamed), "the others are right"
-    marked = [node.wrong for node in ensemble.world.value("stage?group=%2Felection").nodes.values() if node.wrong]
+    marked = [node.problem for node in ensemble.world.value("diagram?group=%2Felection").nodes.values() if node.problem]
     assert marked == [client.judged.message]
 
 

@@ -51,7 +51,7 @@ def test_a_node_that_is_cut_off_for_too_long_and_healed() -> None:
         "node-3 was partitioned from the ensemble by ann (1), its session expired 4.1 s later (2), node-4's watch "
         "fired (3), and node-3's link was healed automatically 5.0 s later (4). node-1 still leads /election."
     )
-    moments = {moment.kind: moment for moment in w.timeline.moments.values() if moment.lane == "node-3"}
+    moments = {moment.kind: moment for moment in w.timeline.events.values() if moment.lane == "node-3"}
     assert moments["cut"].label == "partitioned from the ensemble by ann"
     assert moments["healed"].label == "link was healed automatically"
     assert moments["expired"].delta == 4_100

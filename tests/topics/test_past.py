@@ -54,8 +54,8 @@ def test_the_first_chapter_says_that_the_bridge_was_killed() -> None:
         f"{killed} node-2 leads /election (3); 1 more is in line. The ensemble of 3 servers is led by server 2 (4)."
     ]
     assert world.chapters[0].at == START - 3_000
-    moments = world.timeline.moments
-    assert [moments[mark.moment].label for mark in world.chapters[0].marks[:2]] == [
+    moments = world.timeline.events
+    assert [moments[mark.event].label for mark in world.chapters[0].marks[:2]] == [
         "the bridge was killed",
         "the bridge was started again",
     ]
@@ -97,7 +97,7 @@ def test_the_timeline_is_rebuilt_from_the_records() -> None:
     world = live(restarted(), 2, 3).wait(1_000)
     assert world.timeline.start == START - 90_000
     told = {
-        lane: [one.label for one in sorted(world.timeline.moments.values(), key=lambda m: m.at) if one.lane == lane]
+        lane: [one.label for one in sorted(world.timeline.events.values(), key=lambda m: m.at) if one.lane == lane]
         for lane in ("node-1", "node-2", "node-3")
     }
     assert told["node-1"] == [
@@ -119,7 +119,7 @@ def test_the_timeline_is_rebuilt_from_the_records() -> None:
     assert (first.start, first.end) == (START - 69_850, START - 40_000)
     assert (then.start, then.end) == (START - 35_990, None)
     assert (span(world, "node-3", "alive").start, span(world, "node-3", "alive").end) == (START - 69_660, None)
-    assert not [one for one in world.timeline.moments.values() if one.kind in ("created", "deleted", "expired")]
+    assert not [one for one in world.timeline.events.values() if one.kind in ("created", "deleted", "expired")]
 
 
 def test_who_is_gone_from_the_tree_is_drawn_until_the_gap() -> None:
@@ -133,11 +133,11 @@ def test_when_a_node_was_found_dead_comes_from_the_history() -> None:
     silent, node = span(world, "node-1", "silent"), world.stage.nodes["node-1"]
     # Nothing says yet how long it was silent.
     assert (silent.start, silent.end) == (START - 40_000, START - 40_000)
-    assert (node.state, node.ended, node.detected) == ("dead", START - 40_000, None)
+    assert (node.state, node.ended_at, node.detection_ms) == ("dead", START - 40_000, None)
     [path] = world.cluster_state.unseen
     world.cluster_state.recalled(path, START - 36_010, "0x7")
     silent, node = span(world, "node-1", "silent"), world.stage.nodes["node-1"]
     assert (silent.start, silent.end) == (START - 40_000, START - 36_010)
-    assert (node.znode, node.number, node.detected) == ("/election/c_0000000001", 1, 3990)
+    assert (node.znode, node.number, node.detection_ms) == ("/election/c_0000000001", 1, 3990)
     assert not world.cluster_state.unseen
     assert len(world.story) == 1

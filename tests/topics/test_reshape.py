@@ -51,7 +51,7 @@ def test_members_that_come_and_go_are_told_with_what_it_means_for_the_quorum() -
         "Server 3 became a voter: 3 voters, quorum of 2, fault tolerance rises from 0 to 1",
         "Server 4 joined without a vote; 3 servers still vote",
     ]
-    assert told[0].replace("S", "s", 1) in {moment.label for moment in world.timeline.moments.values()}
+    assert told[0].replace("S", "s", 1) in {moment.label for moment in world.timeline.events.values()}
 
 
 def test_a_server_of_a_lab_that_is_started_and_joins_is_one_chapter() -> None:

@@ -367,7 +367,7 @@ def test_the_story_says_that_a_person_ended_it() -> None:
     world.wait(3_000)
     assert world.last.startswith("node-1's session was expired by ann"), world.last
     assert "session expired" not in world.last and "joined /election as" in world.last
-    words = [moment.label for moment in world.timeline.moments.values()]
+    words = [moment.label for moment in world.timeline.events.values()]
     assert any("session was expired by ann" in label for label in words), words
     assert listed(world).gone[hexadecimal(0x200000000001000)].by == "ann"
 
@@ -403,7 +403,7 @@ def test_the_list_and_the_timeline_agree_on_why_a_session_ended() -> None:
         world.expire(who)
         world.probe()
         assert world.value("sessions").gone[hexadecimal(world.sessions[who])].cause == cause
-        assert words in {one.label for one in world.timeline.moments.values() if one.lane == who}
+        assert words in {one.label for one in world.timeline.events.values() if one.lane == who}
 
 
 def test_the_timeline_tells_why_a_session_ended_as_soon_as_the_servers_do() -> None:
@@ -415,7 +415,7 @@ def test_the_timeline_tells_why_a_session_ended_as_soon_as_the_servers_do() -> N
     world.delete(*paths[:2])
 
     def labels() -> set[str]:
-        return {one.label for one in world.timeline.moments.values()}
+        return {one.label for one in world.timeline.events.values()}
 
     assert any("session ended" in label for label in labels()), labels()
     before = world.cluster_state.stamp(parse("timeline"))

@@ -33,10 +33,10 @@ def test_five_nodes_stand_in_a_line() -> None:
     assert (stage.leader, stage.next, stage.slots, stage.layout) == ("node-1", "node-2", 5, "course")
     assert (stage.expiry_low, stage.expiry_high) == (2667, 5500)
     leader = stage.nodes["node-1"]
-    assert leader.leads and leader.elected is not None and leader.leads_since is not None
+    assert leader.leads and leader.elected_at is not None and leader.leads_since is not None
     assert leader.actions == ["stop", "kill", "pause"]
     assert leader.server == "2"
-    assert (leader.timeout, leader.asked) == (TIMEOUT, TIMEOUT)
+    assert (leader.timeout, leader.requested_timeout) == (TIMEOUT, TIMEOUT)
 
 
 def test_nodes_stand_in_the_order_in_which_they_joined() -> None:
@@ -73,13 +73,13 @@ def test_a_killed_node_is_silent_then_dead_then_dismissed() -> None:
     silent = world.stage.nodes["node-1"]
     assert (silent.state, silent.cause, silent.since, silent.leads) == ("silent", "kill -9", ended, True)
     assert silent.expiry == "estimated"
-    assert silent.expires is not None and ended + TIMEOUT <= silent.expires <= ended + TIMEOUT + 1000
-    assert silent.expires % 1000 == 0
+    assert silent.expires_at is not None and ended + TIMEOUT <= silent.expires_at <= ended + TIMEOUT + 1000
+    assert silent.expires_at % 1000 == 0
     assert silent.actions == []
     world.wait(4200)
     world.expire("node-1")
     dead = world.stage.nodes["node-1"]
-    assert (dead.state, dead.znode, dead.detected, dead.slot) == ("dead", "/election/c_0000000000", 4200.0, 0)
+    assert (dead.state, dead.znode, dead.detection_ms, dead.slot) == ("dead", "/election/c_0000000000", 4200.0, 0)
     assert dead.actions == ["start", "dismiss"]
     assert world.cluster_state.dismiss("node-1", world.now)
     assert "node-1" not in world.stage.nodes
@@ -99,7 +99,7 @@ def test_the_leaders_word_on_an_expiry_beats_the_estimate() -> None:
         world.now,
     )
     node = world.stage.nodes["node-1"]
-    assert (node.expires, node.expiry) == (due, "server")
+    assert (node.expires_at, node.expiry) == (due, "server")
 
 
 def test_what_the_servers_heard_counts_for_the_estimate() -> None:
@@ -111,8 +111,8 @@ def test_what_the_servers_heard_counts_for_the_estimate() -> None:
     probe = Probe(Member("2", "127.0.0.1", 2182), heard, "leader", zxid=LED, sessions=sessions)
     world.cluster_state.on_probes((probe,), world.now)
     node = world.stage.nodes["node-2"]
-    assert (node.state, node.since, node.heard) == ("paused", paused - 3, heard)
-    assert node.expires is not None and node.expires >= heard + TIMEOUT
+    assert (node.state, node.since, node.last_seen_at) == ("paused", paused - 3, heard)
+    assert node.expires_at is not None and node.expires_at >= heard + TIMEOUT
     assert node.actions == ["kill", "resume"]
 
 
@@ -182,11 +182,11 @@ def test_elected_and_acknowledged_are_the_nodes_own_words() -> None:
     world.wait(4200)
     world.expire("node-1")
     before = world.stage.nodes
-    assert before["node-2"].leads and before["node-2"].elected is None
+    assert before["node-2"].leads and before["node-2"].elected_at is None
     world.say("node-2", "elected", path=world.candidates["node-2"])
     world.say("node-3", "acknowledged", path=world.candidates["node-2"])
     after = world.stage.nodes
-    assert after["node-2"].elected == world.now
+    assert after["node-2"].elected_at == world.now
     assert after["node-3"].acknowledges == "node-2"
 
 
@@ -224,10 +224,10 @@ def test_a_session_that_turns_out_to_be_a_nodes_keeps_its_place() -> None:
 
 def test_another_group_has_a_stage_of_its_own() -> None:
     world = World().nodes(3)
-    stage = world.value("stage?group=%2Fservice_registry")
+    stage = world.value("diagram?group=%2Fservice_registry")
     assert {node.name for node in stage.nodes.values()} == {"node-2", "node-3"}
     assert (stage.group, stage.leader) == ("/service_registry", "")
-    nowhere = world.value("stage?group=%2Fnowhere")
+    nowhere = world.value("diagram?group=%2Fnowhere")
     assert nowhere.nodes == {}
 
 
@@ -246,7 +246,7 @@ def led_out_of_order(world: World) -> None:
 def test_where_several_hold_at_once_nobody_is_next_and_none_has_a_place() -> None:
     world = World(lab=False)
     shared_lock(world)
-    stage = world.value("stage?group=%2Frw")
+    stage = world.value("diagram?group=%2Frw")
     assert (stage.leader, stage.next, len(stage.nodes)) == ("", "", 3)
     assert [node.place for node in stage.nodes.values()] == [None, None, None]
 
@@ -256,7 +256,7 @@ def contenders(world: World, *sessions: int) -> list[str]:
 
 
 def drawn(world: World) -> dict[str, list[str]]:
-    return {ident: node.watches for ident, node in world.value("stage?group=%2Flocks").nodes.items() if node.watches}
+    return {ident: node.watches for ident, node in world.value("diagram?group=%2Flocks").nodes.items() if node.watches}
 
 
 def test_only_watches_that_servers_listed_are_drawn() -> None:
@@ -267,9 +267,9 @@ def test_only_watches_that_servers_listed_are_drawn() -> None:
     one, other = {first: [8, 9], "/elsewhere": [10]}, {second: [9], third: [9]}
     world.cluster_state.on_watches(ListedWatches(world.now, world.zxid, (one, other)))
     assert drawn(world) == {"0x8": ["0x7"], "0x9": ["0x7", "0x8"]}
-    assert world.value("stage?group=%2Flocks").listed is None
+    assert world.value("diagram?group=%2Flocks").watches_listed_at is None
     world.wait(10_000)
-    assert world.value("stage?group=%2Flocks").listed == world.now - 10_000
+    assert world.value("diagram?group=%2Flocks").watches_listed_at == world.now - 10_000
     world.put(first, b"changed", 7)
     assert drawn(world) == {"0x9": ["0x8"]}, "the change fired the watches on it"
     world.wait(60_000)
@@ -285,7 +285,7 @@ def test_watches_that_a_client_itself_set_are_drawn_and_no_others() -> None:
         world.cluster_state.on_client(SeenClient(session, "h:1", world.now, world.now, **what))  # type: ignore[arg-type]
     world.cluster_state.on_watches(ListedWatches(world.now, world.zxid, ({second: [8, 10]},)))
     assert drawn(world) == {"0x8": ["0x7"], "0x9": ["0x7", "0x8", "0xa"]}
-    assert [node.seen for node in world.value("stage?group=%2Flocks").nodes.values()] == [False, True, True, True]
+    assert [node.traced for node in world.value("diagram?group=%2Flocks").nodes.values()] == [False, True, True, True]
 
 
 def test_watches_below_a_chroot_are_listed_by_whole_paths() -> None:
@@ -298,11 +298,11 @@ def test_watches_below_a_chroot_are_listed_by_whole_paths() -> None:
 def test_nobody_leads_while_no_session_holds_the_first_in_line() -> None:
     world = World(lab=False)
     _, unheld, *_ = contenders(world, 7, 0, 8, 9)
-    stage = world.value("stage?group=%2Flocks")
-    assert (stage.leader, stage.next, stage.unheld) == ("0x7", "", ""), "nobody would lead after it"
+    stage = world.value("diagram?group=%2Flocks")
+    assert (stage.leader, stage.next, stage.blocked_by) == ("0x7", "", ""), "nobody would lead after it"
     world.delete("/locks/lock-0000000000")
-    stage = world.value("stage?group=%2Flocks")
-    assert (stage.leader, stage.next, stage.unheld) == ("", "", unheld)
+    stage = world.value("diagram?group=%2Flocks")
+    assert (stage.leader, stage.next, stage.blocked_by) == ("", "", unheld)
     blocking = stage.nodes[unheld]
     assert (blocking.state, blocking.place, blocking.znode, blocking.session) == ("unheld", 1, unheld, "")
     assert [(node.place, node.leads) for node in stage.nodes.values() if node.state == "alive"] == [
@@ -310,8 +310,8 @@ def test_nobody_leads_while_no_session_holds_the_first_in_line() -> None:
         (3, False),
     ]
     world.delete(unheld)
-    stage = world.value("stage?group=%2Flocks")
-    assert (stage.leader, stage.next, stage.unheld) == ("0x8", "0x9", "") and unheld not in stage.nodes
+    stage = world.value("diagram?group=%2Flocks")
+    assert (stage.leader, stage.next, stage.blocked_by) == ("0x8", "0x9", "") and unheld not in stage.nodes
 
 
 def test_why_a_client_is_gone_is_told_as_far_as_it_is_known() -> None:
@@ -322,12 +322,12 @@ def test_why_a_client_is_gone_is_told_as_far_as_it_is_known() -> None:
         told, expiries = tuple(seen(one, began) for one in sessions), dict.fromkeys(sessions, began + TIMEOUT)
         leader = Probe(Member("2", "h", 2182), world.now, "leader", zxid=LED, sessions=told, expiries=expiries)
         world.cluster_state.on_probes((leader,), world.now)
-        return str(world.value("stage?group=%2Flocks").nodes["0x7"].cause)
+        return str(world.value("diagram?group=%2Flocks").nodes["0x7"].cause)
 
     began = world.now
     assert heard(7, 8) == ""
     world.wait(TIMEOUT + 500).delete(first)
-    assert world.value("stage?group=%2Flocks").nodes["0x7"].cause == "znode deleted"
+    assert world.value("diagram?group=%2Flocks").nodes["0x7"].cause == "znode deleted"
     assert heard(8) == "session expired"
 
 
@@ -335,10 +335,10 @@ def test_why_a_client_is_gone_is_told_as_far_as_it_is_known() -> None:
 def test_a_candidate_that_was_replaced_under_its_path_is_gone(owner: int) -> None:
     world = World(lab=False)
     first, _ = contenders(world, 7, 8)
-    assert world.value("stage?group=%2Flocks").leader == "0x7"
+    assert world.value("diagram?group=%2Flocks").leader == "0x7"
     deleted = world.delete(first, tell=False)
     world.tell([*deleted, world.put(first, owner=owner, tell=False)])
-    stage = world.value("stage?group=%2Flocks")
+    stage = world.value("diagram?group=%2Flocks")
     assert (stage.nodes["0x7"].state, stage.nodes["0x7"].place) == ("dead", None)
     assert stage.leader == ("0xb" if owner else "")
 
@@ -347,7 +347,7 @@ def test_writers_alone_stand_in_line() -> None:
     world = World(lab=False)
     for number in range(2):
         world.put(f"/rw/write-{number:010d}", owner=number + 7)
-    stage = world.value("stage?group=%2Frw")
+    stage = world.value("diagram?group=%2Frw")
     assert (stage.leader, stage.next) == ("0x7", "0x8")
     assert [node.place for node in stage.nodes.values()] == [1, 2]
 
@@ -355,12 +355,12 @@ def test_writers_alone_stand_in_line() -> None:
 def test_an_explicit_leader_out_of_order_leads_and_the_first_in_line_is_next() -> None:
     world = World(lab=False)
     led_out_of_order(world)
-    stage = world.value("stage?group=%2Fsolr")
+    stage = world.value("diagram?group=%2Fsolr")
     assert (stage.leader, stage.next) == ("0xa", "0x8")
     assert [node.place for node in stage.nodes.values()] == [None, None, None]
     world.delete("/solr/overseer_elect/leader")
     world.put("/solr/overseer_elect/leader", owner=8)
-    stage = world.value("stage?group=%2Fsolr")
+    stage = world.value("diagram?group=%2Fsolr")
     assert (stage.leader, stage.next) == ("0x8", "0x9")
 
 
@@ -426,7 +426,7 @@ def test_a_persistent_znode_in_the_labs_election_is_told_of_everywhere() -> None
     )
     kill(world, "node-1")
     world.expire("node-1")
-    assert (world.stage.leader, world.stage.unheld) == ("", unheld)
+    assert (world.stage.leader, world.stage.blocked_by) == ("", unheld)
     world.wait(10_000)
     world.delete(unheld)
     assert world.stage.leader == "node-2"
@@ -441,7 +441,7 @@ def test_a_phone_is_silent_on_the_stage_exactly_while_the_class_says_so() -> Non
     phones = {name: Phone("in", world.now, number) for number, name in enumerate(names)}
 
     def states() -> dict[str, tuple[str, str]]:
-        nodes = world.value("stage?group=%2Fclass").nodes.values()
+        nodes = world.value("diagram?group=%2Fclass").nodes.values()
         return {node.znode: (node.state, node.cause) for node in nodes}
 
     world.cluster_state.on_class(Classroom("open", TIMEOUT, phones, "ember"))
@@ -450,10 +450,10 @@ def test_a_phone_is_silent_on_the_stage_exactly_while_the_class_says_so() -> Non
     world.cluster_state.on_probes((probe,), world.now)
     assert states() == dict.fromkeys(paths.values(), ("alive", ""))
 
-    before = world.cluster_state.stamp(parse("stage?group=%2Fclass"))
+    before = world.cluster_state.stamp(parse("diagram?group=%2Fclass"))
     crashed = phones | {"ember": Phone("silent", world.now, 0, reason="crashed")}
     world.cluster_state.on_class(Classroom("open", TIMEOUT, crashed, "ember"))
-    assert world.cluster_state.stamp(parse("stage?group=%2Fclass")) != before, "pages are told"
+    assert world.cluster_state.stamp(parse("diagram?group=%2Fclass")) != before, "pages are told"
     assert states() == {paths["ember"]: ("silent", "crashed"), paths["basil"]: ("alive", "")}
 
     world.delete(paths["ember"])

@@ -857,8 +857,8 @@ def test_marks_are_numbered_in_reading_order_and_stand_on_moments() -> None:
         (4, "node", "node-2"),
     ]
     assert [part.text for part in chapter.parts if part.kind == "numeral"] == ["1", "2", "3", "4"]
-    moments = world.timeline.moments
-    assert [moments[mark.moment].kind for mark in chapter.marks] == ["killed", "expired", "watch", "leads"]
+    moments = world.timeline.events
+    assert [moments[mark.event].kind for mark in chapter.marks] == ["killed", "expired", "watch", "leads"]
     assert chapter.marks[3].path == "/election/c_0000000001"
     assert not chapter.open
     assert chapter.end == chapter.marks[-1].at
@@ -912,7 +912,7 @@ def test_story_and_timeline_agree_on_a_candidate_that_was_deleted_by_hand() -> N
     world = World()
     deleted_by_hand(world)
     assert "node-2's session is still alive" in world.wait(10_000).last
-    labels = [moment.label for moment in world.timeline.moments.values()]
+    labels = [moment.label for moment in world.timeline.events.values()]
     assert "c_0000000001 of node-2 was deleted" in labels
     assert not any("expired" in label or "session ended" in label for label in labels)
 
@@ -977,8 +977,8 @@ def test_the_story_keeps_fifty_chapters() -> None:
         world.wait(4000)
     assert len(world.story) == 50
     assert world.last == "/z59 was created (1)."
-    value = world.value("story")
-    assert list(value.chapters) == value.order
+    value = world.value("summary")
+    assert list(value.entries) == value.order
 
 
 def test_a_restarted_bridge_does_not_tell_old_records_anew() -> None:

@@ -9,11 +9,11 @@ from tests.topics.world import World
 from zkbridge.events import types as ev
 from zkbridge.events.timeline import ENSEMBLE, Spans
 from zkbridge.model.observations import SessionFacts
-from zkbridge.protocol.events import Moment
+from zkbridge.protocol.events import TimelineEvent
 
 
-def of(world: World, lane: str) -> list[Moment]:
-    return sorted((m for m in world.timeline.moments.values() if m.lane == lane), key=lambda m: m.at)
+def of(world: World, lane: str) -> list[TimelineEvent]:
+    return sorted((m for m in world.timeline.events.values() if m.lane == lane), key=lambda m: m.at)
 
 
 def test_a_lane_for_each_node_in_the_order_of_slots_and_one_for_the_ensemble() -> None:
@@ -31,7 +31,7 @@ def test_a_lane_for_each_node_in_the_order_of_slots_and_one_for_the_ensemble() -
 def test_a_failover_is_one_chain_of_causes() -> None:
     world = World()
     kill_leader(world)
-    moments = world.timeline.moments
+    moments = world.timeline.events
     leads = of(world, "node-2")[-1]
     chain = [leads]
     while chain[-1].cause:
@@ -131,7 +131,7 @@ def test_another_group_has_lanes_of_its_own_members_by_names_that_they_know() ->
         world.put(f"/election-ann/c_{number:010d}", owner=0x70 + number)
     lanes = [lane.name for lane in world.value("timeline?group=%2Felection-ann").lanes]
     assert lanes[:3] == ["c_0000000000", "c_0000000001", "ensemble"]
-    names = {node.name for node in world.value("stage?group=%2Felection-ann").nodes.values()}
+    names = {node.name for node in world.value("diagram?group=%2Felection-ann").nodes.values()}
     assert names == {"c_0000000000", "c_0000000001"}
     assert [lane.name for lane in world.timeline.lanes][:2] == ["node-1", "node-2"]
 

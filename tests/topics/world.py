@@ -13,8 +13,8 @@ from zkbridge.model.observations import LabFacts, Member, Probe, SessionFacts, S
 from zkbridge.model.process_log import Record
 from zkbridge.model.znode import Znode, join, parent_of
 from zkbridge.protocol.ensemble import Ensemble
-from zkbridge.protocol.events import Chapter, Story, Timeline
-from zkbridge.protocol.groups import Stage
+from zkbridge.protocol.events import Summary, SummaryEntry, Timeline
+from zkbridge.protocol.groups import Diagram
 from zkbridge.protocol.scenarios import PlayState, Scenario, ScenarioRun, Scenarios, Step
 from zkbridge.protocol.topics import parse
 from zkbridge.topics.cluster import ClusterState
@@ -198,9 +198,9 @@ class World:
         return self.cluster_state.value(parse(topic), self.now)
 
     @property
-    def stage(self) -> Stage:
-        value = self.value("stage")
-        assert isinstance(value, Stage)
+    def stage(self) -> Diagram:
+        value = self.value("diagram")
+        assert isinstance(value, Diagram)
         return value
 
     @property
@@ -216,10 +216,10 @@ class World:
         return value
 
     @property
-    def chapters(self) -> list[Chapter]:
-        value = self.value("story")
-        assert isinstance(value, Story)
-        return [value.chapters[ident] for ident in value.order]
+    def chapters(self) -> list[SummaryEntry]:
+        value = self.value("summary")
+        assert isinstance(value, Summary)
+        return [value.entries[ident] for ident in value.order]
 
     @property
     def story(self) -> list[str]:

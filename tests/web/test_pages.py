@@ -399,7 +399,7 @@ async def test_the_api_describes_itself(stranger: Browser) -> None:
         "/api/data",
         "/api/children",
         "/api/actions/{audit_id}",
-        "/api/systems",
+        "/api/applications",
         "/api/history",
         "/api/history/stream",
         "/api/recording",

@@ -15,8 +15,8 @@ from dashboard import recording_file
 from dashboard.models import AuditEntry
 from tests.web.support import FakeHub, Person, problem
 from zkbridge.protocol.base import Sources
-from zkbridge.protocol.events import Chapter, Part, Story
-from zkbridge.protocol.groups import Group, Groups, Leadership, Member, Node, Stage
+from zkbridge.protocol.events import Part, Summary, SummaryEntry
+from zkbridge.protocol.groups import Diagram, Group, Groups, Leadership, Member, Node
 from zkbridge.protocol.past_tree import ExportScope, RecordedTree
 from zkbridge.protocol.recording import Overview, RecordedMark, Stretch
 from zkbridge.protocol.recording_export import FIELDS, TopicExporter
@@ -33,17 +33,17 @@ def node(session: str, path: str, name: str) -> Node:
     return Node(session, name, 0, "", "alive", 0, znode=path, sources=Sources([path], [path], [session]))
 
 
-def chapter(key: str, sources: Sources | None) -> Chapter:
-    return Chapter(key, 0, [Part(key)], sources=sources)
+def chapter(key: str, sources: Sources | None) -> SummaryEntry:
+    return SummaryEntry(key, 0, [Part(key)], sources=sources)
 
 
 NODES = {"0x1": node("0x1", "/app/1", "a"), "0x2": node("0x2", "/secret/2", "b")}
 FRAMES = [
-    {"at": 10, "topic": "stage", "data": Stage(NODES, leader="0x2")},
-    {"at": 10, "topic": "stage?group=%2Fsecret", "data": Stage({})},
+    {"at": 10, "topic": "diagram", "data": Diagram(NODES, leader="0x2")},
+    {"at": 10, "topic": "diagram?group=%2Fsecret", "data": Diagram({})},
     {"at": 10, "topic": "future-topic", "data": {"text": "secret"}},
-    {"at": 12, "topic": "stage", "patch": {"leader": "0x1", "future_field": "secret"}},
-    {"at": 14, "topic": "stage", "patch": {"nodes": {"0x2": {"state": "dead"}, "0x1": {"state": "dead"}}}},
+    {"at": 12, "topic": "diagram", "patch": {"leader": "0x1", "future_field": "secret"}},
+    {"at": 14, "topic": "diagram", "patch": {"nodes": {"0x2": {"state": "dead"}, "0x1": {"state": "dead"}}}},
 ]
 PAGE = f'<script type="text/plain" id="recording">{recording_file.PLACE}</script>'
 
@@ -75,12 +75,12 @@ async def test_file_contains_only_allowed_topics_fields_and_records(recorded: Fa
     assert isinstance(answer.streaming_content, AsyncIterator)
     text = b"".join([part async for part in answer.streaming_content]).decode()
     head, tree, stretch, end = text.partition(">")[2].removesuffix("</script>").split()
-    assert answer["Zooscope-Left-Out"] == "1" and end == recording_file.END and unpacked(tree) == {"frames": []}
+    assert answer["Zooscope-Omitted-Count"] == "1" and end == recording_file.END and unpacked(tree) == {"frames": []}
     assert [mark["group"] for mark in unpacked(head)["overview"]["marks"]] == ["/app"]
     snapshot, patch = unpacked(stretch)["frames"]
-    assert stretch.startswith("13,20,") and (snapshot["at"], snapshot["topic"]) == (13, "stage")
+    assert stretch.startswith("13,20,") and (snapshot["at"], snapshot["topic"]) == (13, "diagram")
     assert snapshot["data"].keys() == {"nodes", "leader"} and snapshot["data"]["nodes"].keys() == {"0x1"}
-    assert patch == {"at": 14, "topic": "stage", "patch": {"nodes": {"0x1": {"state": "dead"}}}}
+    assert patch == {"at": 14, "topic": "diagram", "patch": {"nodes": {"0x1": {"state": "dead"}}}}
     row = await AuditEntry.objects.alatest("pk")
     assert (row.action, row.target, row.result) == ("subtree.export", "/", "ok")
 
@@ -108,16 +108,18 @@ def test_summary_entry_is_exported_only_if_all_its_sources_are_public() -> None:
         chapter("unknown ACL", Sources(data=["/app/deleted"])),
         chapter("earlier znode at the same path", Sources(data=["/app/1"], sessions=["0x9"])),
     ]
-    story = export("story", Story({entry.id: entry for entry in entries}, [entry.id for entry in entries]))
-    assert story["order"] == list(story["chapters"]) == ["public"]
+    story = export("summary", Summary({entry.id: entry for entry in entries}, [entry.id for entry in entries]))
+    assert story["order"] == list(story["entries"]) == ["public"]
 
 
 def test_names_from_data_with_an_unknown_acl_are_removed() -> None:
     sources = Sources(data=["/app/deleted"])
     member = Member("/app/deleted", "0x3", label="secret", note="secret")
-    group = Group("/app", "registry", "", [member], name="secret", says="secret", wrong=["secret"], sources=sources)
+    group = Group(
+        "/app", "registry", "", [member], name="secret", message="secret", problems=["secret"], sources=sources
+    )
     groups = export("groups", Groups({"/app": group}, {"/app": [Leadership("secret", 0, None, "0x3", False, sources)]}))
-    stage = export("stage", Stage({"0x3": node("0x3", "/app/deleted", "secret")}))
+    stage = export("diagram", Diagram({"0x3": node("0x3", "/app/deleted", "secret")}))
     assert groups["groups"]["/app"]["members"] == [{"path": "/app/deleted", "session": "0x3"}]
     assert stage["nodes"]["0x3"]["name"] == "session 0x3"
     assert "secret" not in repr((groups, stage))
@@ -136,7 +138,7 @@ def test_every_protocol_field_is_exported_or_deliberately_omitted() -> None:
         "Status.problem",
         "Alerts.webhook",
         "Alerts.notifications",
-        "Stage.followed_leader",
-        "Node.wrong",
+        "Diagram.followed_leader",
+        "Node.problem",
         "Classroom.follow_url",
     }

@@ -21,7 +21,7 @@ def record(value: Any) -> str:
 
 
 HEADER = record({"version": recording_file.VERSION})
-FRAMES = record({"frames": [{"at": 1, "topic": "story", "data": {"text": MARKUP}}]})
+FRAMES = record({"frames": [{"at": 1, "topic": "summary", "data": {"text": MARKUP}}]})
 SEGMENT = f"1,2,{FRAMES}"
 
 

@@ -9,7 +9,7 @@ from prometheus_client.core import Metric
 
 from dashboard.pages import cluster_metrics
 from tests.web.support import Browser, FakeHub, Person, problem
-from zkbridge.protocol.groups import Away, Group, Groups, Leadership, Member
+from zkbridge.protocol.groups import Group, Groups, Leadership, Member, MissingMember
 
 PG = "/service/orders-db"
 ORDERS = Group(
@@ -18,16 +18,16 @@ ORDERS = Group(
     "Patroni",
     [Member(f"{PG}/members/pg1", "0x1", label="pg1"), Member(f"{PG}/members/pg2", "0x2", label="pg2")],
     leader=f"{PG}/members/pg1",
-    leading="0x1",
+    leader_session="0x1",
     role="primary",
     name="orders-db",
     state="attention",
-    says="pg1 is the primary. pg2 lags by 3 GB.",
-    wrong=["pg2 lags by 3 GB."],
-    away=[Away("pg3")],
+    message="pg1 is the primary. pg2 lags by 3 GB.",
+    problems=["pg2 lags by 3 GB."],
+    missing=[MissingMember("pg3")],
 )
 VACANT = Group(
-    "/election", "election", "Curator LeaderLatch", [], name="election", state="broken", says="Nobody leads."
+    "/election", "election", "Curator LeaderLatch", [], name="election", state="broken", message="Nobody leads."
 )
 HIVE = Group(
     "/hive",
@@ -36,9 +36,11 @@ HIVE = Group(
     [Member("/hive/h1", "0x3", label="h1")],
     name="hive",
     state="ok",
-    says="1 member.",
+    message="1 member.",
 )
-STRANGE = Group("/sync", "", "", [Member("/sync/a", "0x4")], name="sync", says="1 session owns ephemeral znodes here.")
+STRANGE = Group(
+    "/sync", "", "", [Member("/sync/a", "0x4")], name="sync", message="1 session owns ephemeral znodes here."
+)
 
 
 def told(*groups: Group, state: str = "live") -> dict[str, Any]:
@@ -49,19 +51,19 @@ def told(*groups: Group, state: str = "live") -> dict[str, Any]:
 
 async def test_who_leads_is_told_by_name(viewer: Person, hub: FakeHub) -> None:
     hub.topics = told(ORDERS, VACANT, HIVE)
-    response = await viewer.browser.get("/api/systems")
+    response = await viewer.browser.get("/api/applications")
     assert response.status_code == 200
     orders, vacant, hive = response.json()
     assert orders == {
-        "system": "Patroni",
+        "application": "Patroni",
         "name": "orders-db",
         "path": PG,
         "leader": "pg1",
         "members": ["pg1", "pg2"],
         "state": "attention",
-        "says": "pg1 is the primary. pg2 lags by 3 GB.",
-        "wrong": ["pg2 lags by 3 GB."],
-        "away": ["pg3"],
+        "message": "pg1 is the primary. pg2 lags by 3 GB.",
+        "problems": ["pg2 lags by 3 GB."],
+        "missing": ["pg3"],
         "since": 7.0,
     }
     assert vacant["since"] is hive["since"] is None
@@ -71,10 +73,10 @@ async def test_who_leads_is_told_by_name(viewer: Person, hub: FakeHub) -> None:
 
 async def test_what_is_not_known_now_is_not_told(viewer: Person, stranger: Browser, hub: FakeHub) -> None:
     hub.topics = told(ORDERS, state="stale")
-    assert problem(await viewer.browser.get("/api/systems")) == "not-live"
+    assert problem(await viewer.browser.get("/api/applications")) == "not-live"
     hub.state = "down"
-    assert problem(await viewer.browser.get("/api/systems")) == "bridge-unavailable"
-    assert problem(await stranger.get("/api/systems")) == "not-authenticated"
+    assert problem(await viewer.browser.get("/api/applications")) == "bridge-unavailable"
+    assert problem(await stranger.get("/api/applications")) == "not-authenticated"
 
 
 def samples(values: dict[str, Any]) -> dict[str, Metric]:
@@ -105,7 +107,7 @@ def test_new_elections_push_none_out_of_metrics_that_was_known_before() -> None:
     new = [msgspec.structs.replace(ORDERS, path=f"/a/{number}", name="new") for number in range(100)]
     led = {one.path: [Leadership("x", 2.0)] for one in new} | {PG: [Leadership("pg1", 1.0)]}
     values = told(*new, ORDERS)
-    values["groups"]["led"] = msgspec.to_builtins(led)
+    values["groups"]["leader_history"] = msgspec.to_builtins(led)
     found = samples(values)
     assert found["zooscope_application_leader"].samples[0].labels["path"] == PG
     assert found["zooscope_applications_omitted"].samples[0].value == 101 - cluster_metrics.MOST_SYSTEMS
@@ -117,6 +119,6 @@ def test_metrics_tell_no_old_leader() -> None:
 
 async def test_it_is_told_how_many_systems_are_left_out(viewer: Person, hub: FakeHub) -> None:
     hub.topics = told(HIVE)
-    assert "Zooscope-Left-Out" not in (await viewer.browser.get("/api/systems")).headers
-    hub.topics["groups"]["more"] = 7
-    assert (await viewer.browser.get("/api/systems")).headers["Zooscope-Left-Out"] == "7"
+    assert "Zooscope-Omitted-Count" not in (await viewer.browser.get("/api/applications")).headers
+    hub.topics["groups"]["omitted_count"] = 7
+    assert (await viewer.browser.get("/api/applications")).headers["Zooscope-Omitted-Count"] == "7"

@@ -13,7 +13,7 @@ from zkbridge.model.quorum import Pair, Rule, cost, pairs, ways
 from zkbridge.protocol.base import Ms, Refused
 from zkbridge.protocol.ensemble import VOTING, Ensemble, Server
 from zkbridge.protocol.frames import Call
-from zkbridge.protocol.groups import Node, Stage
+from zkbridge.protocol.groups import Diagram, Node
 from zkbridge.protocol.lab import Lab as LabTopic
 from zkbridge.protocol.topics import parse, spell
 from zkbridge.topics.cluster import ClusterState
@@ -170,8 +170,8 @@ class LabCommands:
         only(call.params, "id", *(("seconds",) if action == "pause" else ()))
         ident = ident_of(call.params)
         group = self._cluster_state.group_of(ident)
-        stage = self._cluster_state.value(parse(spell("stage", group=group) if group else "stage"), self._clock())
-        assert isinstance(stage, Stage)
+        stage = self._cluster_state.value(parse(spell("diagram", group=group) if group else "diagram"), self._clock())
+        assert isinstance(stage, Diagram)
         node = stage.nodes.get(ident)
         if node is None:
             raise Refused(
@@ -331,6 +331,6 @@ _DONE = {
 
 def _standing(node: Node) -> str:
     """What a node is now, to say why an action makes no sense."""
-    if node.state == "dead" or node.ended is not None:
+    if node.state == "dead" or node.ended_at is not None:
         return f"its process has exited{f' ({node.cause})' if node.cause else ''}"
     return "it is not paused" if node.state == "alive" else f"it is {node.state}"

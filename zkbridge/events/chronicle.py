@@ -217,7 +217,7 @@ class Chronicle:
                 self._add(ev.GroupRemoved, at, group=path)
             elif new is not None:
                 self._leads(new, old, at, first)
-                if old is not None and new.lasting and max(len(new.members), len(old.members)) < MOST_MEMBERS:
+                if old is not None and new.stable_names and max(len(new.members), len(old.members)) < MOST_MEMBERS:
                     self._missing(new, _differ(new, old), at)
 
     def _know(self, groups: Mapping[Path, Group | None], before: Mapping[Path, Group | None]) -> None:
@@ -269,7 +269,7 @@ class Chronicle:
             return False
         # Who has another znode there stays, and who came to lead is told to lead.
         old = before.get(known.path, known) if kind == "created" else known
-        leads = kind == "created" and (path, change.owner) == (known.leader, known.leading)
+        leads = kind == "created" and (path, change.owner) == (known.leader, known.leader_session)
         return leads or (old is not None and any(member.session == change.owner for member in old.members))
 
     def _went(self, change: Change, together: int, *, silent: bool) -> None:
@@ -307,7 +307,7 @@ class Chronicle:
     def _member(self, event: Event) -> Key:
         """What a member is known by, whatever its session, where it keeps its name."""
         group = self.groups.get(event.group)
-        named = group is not None and group.lasting
+        named = group is not None and group.stable_names
         return ("member", f"{event.group} {lasting(self.name(event.who))}" if named else "")
 
     def _returns(self, came: ev.MemberJoined) -> None:
@@ -321,7 +321,7 @@ class Chronicle:
 
     def _leads(self, new: Group, old: Group | None, now: Ms, first: bool) -> None:
         """The tree's word on who leads. Who cannot know it yet does not lead."""
-        group, path, who = new.path, new.leader, self.who(new.leading)
+        group, path, who = new.path, new.leader, self.who(new.leader_session)
         known = self._leading.get(group, ("", "", False))
         if not path or ((path, who) != known[:2] and self.process(who).trouble is not None):
             path, who = "", ""
@@ -336,9 +336,9 @@ class Chronicle:
         if first:
             pass
         elif old is not None and old.leader:
-            cause, end = ("deleted", old.leader), ("ended", old.leading)
+            cause, end = ("deleted", old.leader), ("ended", old.leader_session)
             ended = self.log.get(end) is not None
-            if self.system(group) and any(member.session == old.leading for member in new.members):
+            if self.system(group) and any(member.session == old.leader_session for member in new.members):
                 # It takes part still. If nobody leads now, its session may be seen to end in a moment.
                 cause = None if path or ended else end
             elif self.system(group) and ended:
@@ -353,11 +353,11 @@ class Chronicle:
                 cause = ("came", path)
         event = self.log.get(cause) if cause is not None and cause[0] != "vacant" else None
         at = event.at if event is not None and now - event.at < _AFTER else now
-        previous = self.who(old.leading) if old is not None and old.leader else ""
-        if old is not None and old.leading and known[0] and self.gap is None:
-            if self._asked(old.leading, at) is not None:
-                self.losses.record_closure(old.leading, "released")
-            self._vacancies[group] = self.losses.record_loss(old.leading, at)
+        previous = self.who(old.leader_session) if old is not None and old.leader else ""
+        if old is not None and old.leader_session and known[0] and self.gap is None:
+            if self._asked(old.leader_session, at) is not None:
+                self.losses.record_closure(old.leader_session, "released")
+            self._vacancies[group] = self.losses.record_loss(old.leader_session, at)
         if path:
             elected = ev.LeaderElected(
                 at, who, path, group, found=first, previous_leader=previous, vacancy_ms=vacancy_ms
@@ -837,7 +837,7 @@ def why_ended(ended: Event) -> Cause:
 
 def _differ(before: Group | None, after: Group) -> list[Member]:
     """Members of ``after`` that were not in ``before`` just so."""
-    if before is None or (before.kind, before.lasting) != (after.kind, after.lasting):
+    if before is None or (before.kind, before.stable_names) != (after.kind, after.stable_names):
         return after.members
     known = {member.path: member for member in before.members}
     return [member for member in after.members if known.get(member.path) != member]

@@ -29,11 +29,11 @@ def failover(chronicle: Chronicle, group: Path) -> Failover | None:
 def measure_failover(election: ev.LeaderElected) -> FailoverTiming | None:
     """Return the timing of the failover that ended with this election, or None if its start was not observed."""
     traced = _trace_failover(election)
-    if traced is not None and traced.detect is not None:
+    if traced is not None and traced.detection_ms is not None:
         election_ms = round(election.at - traced.at, 1)
-        if traced.way in ("stopped", "ended"):
+        if traced.cause in ("stopped", "ended"):
             return FailoverTiming(election_ms, "released")
-        return FailoverTiming(election_ms, "expired", detection_ms=traced.detect)
+        return FailoverTiming(election_ms, "expired", detection_ms=traced.detection_ms)
     loss = election.previous_loss
     if loss is None:
         return None
@@ -49,7 +49,7 @@ def _trace_failover(election: ev.LeaderElected) -> Failover | None:
     elect_ms = round(election.at - deletion.at, 1) if election.is_confirmed else None
     faults = [event for event in causes(deletion) if type(event) in _WAYS]
     if not faults or deletion.found:
-        return Failover(deletion.at, deletion.who, election.who, elect=elect_ms)
+        return Failover(deletion.at, deletion.who, election.who, election_ms=elect_ms)
     fault = faults[-1]
     is_clean_exit = isinstance(fault, ev.ProcessExited) and fault.reason is ev.ExitReason.STOPPED
     way: Way = "stopped" if is_clean_exit and deletion.at - fault.at < AT_ONCE else _WAYS[type(fault)]

@@ -16,7 +16,7 @@ from zkbridge.events.failover import measure_failover
 from zkbridge.events.types import Event
 from zkbridge.model.text import begins, count, listing
 from zkbridge.protocol.base import Ms, Path, Sources
-from zkbridge.protocol.groups import Away, Group, Leadership
+from zkbridge.protocol.groups import Group, Leadership, MissingMember
 from zkbridge.systems.finder import MOST_MEMBERS
 
 REACH = 24 * 3_600_000
@@ -112,7 +112,7 @@ class Leaderships:
         """It is so at ``at``, and nobody saw it begin."""
         told = self._told(group) if one.leader else None
         since = at if told is None else min(told, at)
-        self._begin(group, msgspec.structs.replace(one, since=since, found=told is None))
+        self._begin(group, msgspec.structs.replace(one, since=since, since_or_earlier=told is None))
 
     def _begin(self, group: Path, leadership: Leadership) -> None:
         self._of.setdefault(group, deque(maxlen=MOST)).append(leadership)
@@ -130,14 +130,18 @@ class Absences:
 
     def __init__(self, chronicle: Chronicle) -> None:
         self._chronicle = chronicle
-        self._of: dict[Path, dict[str, tuple[Ms, Away, Sources]]] = {}
+        self._of: dict[Path, dict[str, tuple[Ms, MissingMember, Sources]]] = {}
         """By what lasts of their names, with when that was seen."""
         chronicle.log.readers.append(self.take)
 
     def take(self, event: Event) -> None:
         if isinstance(event, ev.MemberAbsent):
             missing = self._of.setdefault(event.group, {})
-            missing[lasting(event.name)] = event.at, Away(event.name, None if event.found else event.at), event.sources
+            missing[lasting(event.name)] = (
+                event.at,
+                MissingMember(event.name, None if event.found else event.at),
+                event.sources,
+            )
             if len(missing) > MOST_MEMBERS:
                 del missing[next(iter(missing))]
         elif isinstance(event, ev.GroupRemoved):
@@ -150,11 +154,11 @@ class Absences:
     def told(self, group: Group, now: Ms) -> Group:
         """The group, with its members that are away: those that went, and those that its znodes name."""
         missing = self._of.get(group.path, {})
-        if group.failed or not (missing or group.away):
+        if group.failed or not (missing or group.missing):
             return group
         here = {lasting(member.label) for member in group.members}
         gone = {name: one for name, (at, one, _) in missing.items() if at > now - REACH and name not in here}
-        away = list(({lasting(one.name): one for one in group.away} | gone).values())
+        away = list(({lasting(one.name): one for one in group.missing} | gone).values())
         if not away:
             return group
         names = (
@@ -171,9 +175,9 @@ class Absences:
         words = f"{names} {'is' if len(away) == 1 else 'are'} missing."
         return msgspec.structs.replace(
             group,
-            away=away,
+            missing=away,
             sources=sources,
             state="attention" if group.state in ("ok", "unknown") else group.state,
-            says=f"{group.says} {words}".strip(),
-            wrong=[*group.wrong, words],
+            message=f"{group.message} {words}".strip(),
+            problems=[*group.problems, words],
         )

@@ -54,7 +54,7 @@ class Names:
 
     def read(self, group: Group, members: Iterable[Member]) -> None:
         """Update the names of these members."""
-        rank = (not group.lasting, _KINDS.index(group.kind), group.path)
+        rank = (not group.stable_names, _KINDS.index(group.kind), group.path)
         data_sources = set(group.sources.data if group.sources else ())
         # A name can come from the member's own znode or from a shared one, but not from another member's.
         group_data = tuple(data_sources.difference(member.path for member in group.members))

@@ -34,7 +34,7 @@ from zkbridge.model.text import begins, clean, count, timeout
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol.base import Ms, Path, Sources
 from zkbridge.protocol.ensemble import Quorum
-from zkbridge.protocol.events import Chapter, MarkOn, Part, Story
+from zkbridge.protocol.events import MarkOn, Part, Summary, SummaryEntry
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.scenarios import ResultSpan, ScenarioRun, Step
 from zkbridge.systems.zooscope import ZOOSCOPE
@@ -161,7 +161,7 @@ class Draft(msgspec.Struct, eq=False):
     """The deepest path at or above all changes of znodes."""
     tops: dict[type[Event], Path] = {}
     """The shortest path of these, by kind."""
-    told: Chapter | None = None
+    told: SummaryEntry | None = None
     since: Sentence = msgspec.field(default_factory=Sentence)
     """How the ensemble stood once it had come to rest."""
     over: bool = False
@@ -223,12 +223,12 @@ class Storyteller:
         """How many names had changed when those in chapters were looked at last."""
         self.stamp = 0
 
-    def value(self, now: Ms) -> Story:
+    def value(self, now: Ms) -> Summary:
         self.refresh(now)
         chapters = {draft.id: draft.told for draft in self._drafts if draft.told is not None}
         newest = max((draft.latest for draft in self._drafts), default=0)
         order = sorted(self._drafts, key=lambda draft: self._gravity(draft, newest))
-        return Story(chapters, [draft.id for draft in order if draft.id in chapters])
+        return Summary(chapters, [draft.id for draft in order if draft.id in chapters])
 
     def retain(self, is_allowed: Callable[[Sources], bool], is_visible: Callable[[Event], bool]) -> None:
         """Drop the chapters that may no longer be shown. The opening chapter is written again instead."""
@@ -434,7 +434,7 @@ class Storyteller:
         end = None if is_open else max((mark.at for mark in told.marks), default=draft.latest)
         if draft.about == "opening" and not self._settled:
             end = None
-        chapter = Chapter(draft.id, draft.at, told.parts, told.marks, is_open, end, self._sources(told))
+        chapter = SummaryEntry(draft.id, draft.at, told.parts, told.marks, is_open, end, self._sources(told))
         draft.over = not is_open and (draft.about != "opening" or self._settled)
         if chapter != draft.told:
             draft.told = chapter
@@ -465,7 +465,7 @@ class Storyteller:
         marks = [mark.at for mark in told.marks]
         # It happened when its last event did, and not when the scenario began to wait for that.
         end = max(marks, default=step.at + (step.duration_ms or 0))
-        chapter = Chapter(
+        chapter = SummaryEntry(
             draft.id, min(step.at, *marks, end), told.parts, told.marks, end=end, sources=self._sources(told)
         )
         draft.over = now - draft.latest > SETTLE  # until then the log may get more of the events
@@ -490,15 +490,15 @@ class Storyteller:
                     part = msgspec.structs.replace(part, text=begins(name) if fresh else name)
                 parts.append(part)
             marks = [
-                msgspec.structs.replace(mark, label=label(events[mark.moment], self._chronicle))
-                if mark.moment in events
+                msgspec.structs.replace(mark, label=label(events[mark.event], self._chronicle))
+                if mark.event in events
                 else mark
                 for mark in draft.told.marks
             ]
             sources = (draft.told.sources or Sources()) | part_sources(parts, self._chronicle)
             for mark in marks:
-                if mark.moment in events:
-                    sources |= event_sources(events[mark.moment], self._chronicle)
+                if mark.event in events:
+                    sources |= event_sources(events[mark.event], self._chronicle)
             draft.told = msgspec.structs.replace(draft.told, parts=parts, marks=marks, sources=sources)
             self.stamp += 1
 

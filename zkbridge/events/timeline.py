@@ -13,7 +13,7 @@ from zkbridge.events.types import Event
 from zkbridge.events.words import event_sources, label, phrase, short_label, silent
 from zkbridge.model.process_log import is_node, server_of
 from zkbridge.protocol.base import Ms, Path, Sources
-from zkbridge.protocol.events import Lane, Moment, Span, SpanKind, Timeline
+from zkbridge.protocol.events import Lane, Span, SpanKind, Timeline, TimelineEvent
 
 REACH = 600_000
 """ms that the timeline goes back."""
@@ -128,7 +128,7 @@ class Lanes:
     def __init__(self, chronicle: Chronicle) -> None:
         self._chronicle = chronicle
         self._before, self._cut = Spans(), deque[Ms](maxlen=10_000)
-        self._made: dict[int, tuple[object, Moment]] = {}
+        self._made: dict[int, tuple[object, TimelineEvent]] = {}
         chronicle.log.dropped = self._dropped
 
     def value(self, lanes: Sequence[Lane], group: Path, servers: Collection[str], now: Ms) -> Timeline:
@@ -163,13 +163,13 @@ class Lanes:
         }
         return Timeline(drawn, moments, shown, start, cut)
 
-    def _moment(self, event: Event, lane: str, delta: float | None) -> Moment:
+    def _moment(self, event: Event, lane: str, delta: float | None) -> TimelineEvent:
         """Made anew only where more is known of the event than before: most moments stay as they are."""
         known = (lane, delta, msgspec.structs.astuple(event), self._chronicle.names.changes)
         if event.id not in self._made or self._made[event.id][0] != known:
             moment, words = phrase(event, self._chronicle).moment, label(event, self._chronicle)
             cause = f"m{event.cause.id}" if event.cause is not None else ""
-            made = Moment(
+            made = TimelineEvent(
                 f"m{event.id}",
                 lane,
                 event.at,

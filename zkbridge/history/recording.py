@@ -34,7 +34,7 @@ SESSIONS = "sessions?offset=0&limit=50"
 """What the page Sessions first asks for."""
 
 TOPICS: tuple[str, ...] = (
-    *("status", "ensemble", "servers", "lab", "stage", "groups", "story", "timeline", "workload", "alerts"),
+    *("status", "ensemble", "servers", "lab", "diagram", "groups", "summary", "timeline", "workload", "alerts"),
     *("scenario", "classroom", SESSIONS),
 )
 
@@ -61,7 +61,7 @@ COUNTED = MEASURED | frozenset(
 )
 """The same, outside a lab."""
 
-HEARD = {"stage": ("nodes", {"heard"}), "sessions": ("sessions", {"heard", "expires", "expiry"})}
+HEARD = {"diagram": ("nodes", {"last_seen_at"}), "sessions": ("sessions", {"heard", "expires", "expiry"})}
 """Fields that are not recorded outside a lab: they are true for a second only. By topic, with the objects that have
 them."""
 
@@ -189,7 +189,7 @@ class Recording:
         """Raise `Refused`. Each page asks for it, so a Zooscope that records nothing answers too."""
         now = self._clock()
         if not self._kept:
-            return Overview(now, now, [0] * wanted.parts, [], [], records=False)
+            return Overview(now, now, [0] * wanted.parts, [], [], enabled=False)
         return await self._asked(self._stretches.overview, wanted, now)
 
     async def _asked(self, work: Callable[..., T], *arguments: object) -> T:
@@ -289,13 +289,13 @@ class Recording:
     def _follow(self) -> None:
         """Record the stages of the groups that there are, and in a lab their timelines. Those of the main one have no
         parameter."""
-        if "groups" not in self._latest or "stage" not in self._latest:
+        if "groups" not in self._latest or "diagram" not in self._latest:
             return
-        others = self._latest["groups"]["groups"].keys() - {self._latest["stage"].get("group")}
+        others = self._latest["groups"]["groups"].keys() - {self._latest["diagram"].get("group")}
         if len(others) > OTHERS:
             others = set()
         # As browsers spell it.
-        names = ("stage", "timeline") if self._lab else ("stage",)
+        names = ("diagram", "timeline") if self._lab else ("diagram",)
         wanted = {*TOPICS, *(f"{name}?group=" + quote(path, safe="!*'()") for name in names for path in others)}
         if wanted != self._topics.keys():
             for key in self._topics.keys() - wanted:
@@ -329,7 +329,7 @@ class Recording:
         if topic.name in NAMING_TOPICS:
             self._new_sources.update(self._list_sources())
         self._add(topic.key, "patch" if before is not None else "data", patch)
-        if topic.key in ("groups", "stage"):
+        if topic.key in ("groups", "diagram"):
             self._follow()
 
     def _turn(self, now: int) -> None:

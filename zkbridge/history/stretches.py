@@ -26,7 +26,7 @@ from zkbridge.protocol.recording_export import TopicExporter, export_frames
 
 FILE = "recording.sqlite"
 
-FORMAT = 4
+FORMAT = 5
 """Of the tables, and of what is in them. A recording with another one is deleted."""
 
 DAY = 86_400_000

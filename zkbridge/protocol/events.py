@@ -1,4 +1,4 @@
-"""Topics ``story`` and ``timeline``: what happened, told and drawn. Both come from one chronicle."""
+"""Topics ``summary`` and ``timeline``: what happened, told and drawn. Both come from one chronicle."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ class Part(Message, frozen=True):
 
 
 class Mark(Message, frozen=True):
-    """Where a numeral stands. ``moment`` is its place on the timeline."""
+    """Where a numeral stands. ``event`` is its place on the timeline."""
 
     n: int
     at: Ms
     on: MarkOn
     ref: str
-    moment: str = ""
+    event: str = ""
     path: Path = ""
     """The znode whose row in the tree shows it."""
     label: str = ""
@@ -34,7 +34,7 @@ class Mark(Message, frozen=True):
     """Ids of further nodes or servers to which the same happened. The numeral stands at each of them."""
 
 
-class Chapter(Message, frozen=True):
+class SummaryEntry(Message, frozen=True):
     """One happening. ``open`` while more of it is expected (a session that is dying)."""
 
     id: str
@@ -46,11 +46,11 @@ class Chapter(Message, frozen=True):
     sources: Sources | None = None
 
 
-class Story(Message, frozen=True):
-    """``order`` holds the ids of ``chapters``, oldest first; the last 50. The headline is last: that there is no
+class Summary(Message, frozen=True):
+    """``order`` holds the ids of ``entries``, oldest first; the last 50. The headline is last: that there is no
     quorum, that a system has no leader, or else the worst of what happened at the same time."""
 
-    chapters: dict[str, Chapter]
+    entries: dict[str, SummaryEntry]
     order: list[str]
 
 
@@ -82,7 +82,7 @@ MomentKind = Literal[
 ]
 
 
-class Moment(Message, frozen=True):
+class TimelineEvent(Message, frozen=True):
     """A point on a lane. ``delta`` is ms since the cause that ``cause`` names, or since the burst began."""
 
     id: str
@@ -121,10 +121,10 @@ class Lane(Message, frozen=True):
 
 
 class Timeline(Message, frozen=True):
-    """The last ten minutes, at most 600 moments; what was cut is counted in ``cut``."""
+    """The last ten minutes, at most 600 moments; what was cut is counted in ``omitted_count``."""
 
     lanes: list[Lane]
-    moments: dict[str, Moment]
+    events: dict[str, TimelineEvent]
     spans: dict[str, Span]
     start: Ms
-    cut: int = 0
+    omitted_count: int = 0

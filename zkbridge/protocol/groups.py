@@ -41,7 +41,7 @@ class Member(Message, frozen=True):
         return f"session {self.session}"
 
 
-class Away(Message, frozen=True):
+class MissingMember(Message, frozen=True):
     """A member that went away in the last 24 hours and has not come back."""
 
     name: str
@@ -58,14 +58,14 @@ class Group(Message, frozen=True):
     """In the group's own order: by sequence number, else by name."""
     leader: Path = ""
     """'' also where the first in line is persistent."""
-    leading: Hex = ""
+    leader_session: Hex = ""
     """The session of that. Where a znode is deleted and made again, another one may lead under the same path."""
     since: Ms | None = None
     """When the leader made the znode that only who leads has, on the ensemble's clock. None where no znode tells since
     when it leads."""
-    sure: bool = True
+    certain: bool = True
     """False where two readings are possible (election or lock)."""
-    why: str = ""
+    reason: str = ""
     """How it was recognised, in words."""
     line: bool = False
     """Its members stand in line by number: the first leads or holds the lock, each other waits for one before it."""
@@ -74,20 +74,20 @@ class Group(Message, frozen=True):
     name: str = ""
     """Its name in its own configuration, such as that of a database cluster."""
     state: Condition = "unknown"
-    says: str = ""
+    message: str = ""
     """How it is, in one or two plain sentences."""
-    wrong: list[str] = []
+    problems: list[str] = []
     """What needs attention, a sentence each."""
     critical: list[str] = []
-    """The problems in ``wrong`` that make data unavailable, such as shards without a leader."""
+    """The problems in ``problems`` that make data unavailable, such as shards without a leader."""
     next: Path = ""
     """Who leads when the leader is lost, where that is known."""
     no_failover: str = ""
     """Why nobody would, a sentence; '' where somebody may."""
-    lasting: bool = False
+    stable_names: bool = False
     """Its members keep their names: one that comes back has the name that it had."""
-    away: list[Away] = []
-    """Those that are missing, where names are ``lasting``. ``state`` and ``says`` tell of them too."""
+    missing: list[MissingMember] = []
+    """Those that are missing, where names are ``stable_names``. ``state`` and ``message`` tell of them too."""
     failed: bool = False
     """Its declaration failed: who leads it is not known."""
     incomplete: bool = False
@@ -125,7 +125,7 @@ class Leadership(Message, frozen=True):
     until: Ms | None = None
     """None while it lasts."""
     session: Hex = ""
-    found: bool = False
+    since_or_earlier: bool = False
     """It was so already when Zooscope looked, at ``since``: it may have begun earlier."""
     sources: Sources | None = None
     failover: FailoverTiming | None = None
@@ -134,13 +134,13 @@ class Leadership(Message, frozen=True):
 
 class Groups(Message, frozen=True):
     groups: dict[Path, Group]
-    led: dict[Path, list[Leadership]] = {}
+    leader_history: dict[Path, list[Leadership]] = {}
     """Who led each group in the last 24 hours, the first first. What was before the first is not known."""
-    more: int = 0
+    omitted_count: int = 0
     """Groups that are left out, because there are too many to send. Those that need attention are sent first."""
 
 
-# Topic ``stage`` (or ``stage?group=PATH``): the nodes of the application, in fixed slots.
+# Topic ``diagram`` (or ``diagram?group=PATH``): the nodes of the application, in fixed slots.
 
 NodeState = Literal["starting", "alive", "silent", "paused", "dead", "unheld"]
 
@@ -162,7 +162,7 @@ class Node(Message, frozen=True):
     ``unheld``: no process, but a persistent znode in line. Its id is the path. Everybody behind it waits until somebody
     deletes it.
     What the tree says: ``znode``, ``place``, ``leads``.
-    What the node itself says: ``elected``, ``acknowledges``, ``connection``.
+    What the node itself says: ``elected_at``, ``acknowledges``, ``connection``.
     """
 
     id: str
@@ -172,15 +172,15 @@ class Node(Message, frozen=True):
     """The number of a lab's node; '' for others."""
     state: NodeState
     since: Ms
-    joined: Ms | None = None
+    joined_at: Ms | None = None
     session: Hex = ""
     timeout: int = 0
     """Negotiated, ms."""
-    asked: int = 0
+    requested_timeout: int = 0
     """Asked for, ms."""
     server: str = ""
     """Id of the server that its session is on."""
-    heard: Ms | None = None
+    last_seen_at: Ms | None = None
     """Last sign of life that its server reports."""
     group: Path = ""
     znode: Path = ""
@@ -195,25 +195,25 @@ class Node(Message, frozen=True):
     """Ids of the nodes whose znodes it watches, 8 at the most: as its own requests show; where nobody reads these, of a
     lab's node as it says itself, and of others as servers listed it. Then an empty list means that it is not known whom
     they watch."""
-    seen: bool = False
+    traced: bool = False
     """Whether its requests are read."""
-    wrong: str = ""
+    problem: str = ""
     """What its requests show that it does wrong in the group's election: one or two sentences."""
-    elected: Ms | None = None
+    elected_at: Ms | None = None
     """When the node itself learnt that it leads."""
     acknowledges: str = ""
     """Id of the node that this node says leads."""
     connection: Literal["", "connected", "suspended", "lost"] = ""
     owns: list[Path] = []
-    expires: Ms | None = None
+    expires_at: Ms | None = None
     """While silent or paused: when its session will expire."""
     expiry: Literal["", "server", "estimated"] = ""
-    """Where ``expires`` comes from: the ensemble's leader, or our own reckoning."""
+    """Where ``expires_at`` comes from: the ensemble's leader, or our own reckoning."""
     cause: str = ""
     """Of a dead or silent one: 'kill -9', 'stopped', 'paused too long', 'its session expired'."""
-    ended: Ms | None = None
+    ended_at: Ms | None = None
     """When its process ended."""
-    detected: float | None = None
+    detection_ms: float | None = None
     """ms from the end of the process to the deletion of its znodes."""
     fired: Fired | None = None
     link: str = ""
@@ -235,15 +235,15 @@ class Failover(Message, frozen=True):
     at: Ms
     before: str
     after: str
-    detect: float | None = None
-    """ms from when the old leader was killed, paused, cut off …, as ``way`` says, to the deletion of its znode."""
-    elect: float | None = None
+    detection_ms: float | None = None
+    """ms from when the old leader was killed, paused, cut off …, as ``cause`` says, to the deletion of its znode."""
+    election_ms: float | None = None
     """ms from that deletion to the new leader's own word."""
-    way: Way = ""
+    cause: Way = ""
     """How the old leader was lost; '' where that is not known. 'ended': a person ended its session."""
 
 
-class Stage(Message, frozen=True):
+class Diagram(Message, frozen=True):
     nodes: dict[str, Node]
     group: Path = ""
     layout: str = ""
@@ -258,9 +258,9 @@ class Stage(Message, frozen=True):
     expiry_low: int = 0
     expiry_high: int = 0
     """Of a killed node: its znodes go between these, ms after the kill."""
-    unheld: Path = ""
+    blocked_by: Path = ""
     """The first znode in line, where it is persistent: then nobody leads until it is deleted."""
-    listed: Ms | None = None
+    watches_listed_at: Ms | None = None
     """When servers listed the watches that are shown, where that was more than 5 s ago."""
     leaderless: bool = False
     """Nobody leads the ensemble: until somebody does, no session expires, and none can be closed."""

@@ -51,7 +51,7 @@ class RecordedMark(Message, frozen=True):
 
     at: Ms
     kind: MarkKind
-    text: str
+    message: str
     group: Path
     """Path of the group that it is about, or ''."""
     sources: Sources | None = None
@@ -59,7 +59,7 @@ class RecordedMark(Message, frozen=True):
 
 class Overview(Message, frozen=True):
     """``first``: the first moment of the whole recording, and ``last``: now. ``parts``: changes of znodes in each part
-    of the span. ``size``: about how many bytes its stretches have, packed. ``records``: whether Zooscope records at
+    of the span. ``size``: about how many bytes its stretches have, packed. ``enabled``: whether Zooscope records at
     all."""
 
     first: Ms
@@ -68,4 +68,4 @@ class Overview(Message, frozen=True):
     gaps: list[tuple[Ms, Ms]]
     marks: list[RecordedMark]
     size: int = 0
-    records: bool = True
+    enabled: bool = True

@@ -25,8 +25,8 @@ TOPICS: dict[str, type[Message]] = {
     "alerts": alerts.Alerts,
     "sessions": sessions.Sessions,
     "groups": groups.Groups,
-    "stage": groups.Stage,
-    "story": events.Story,
+    "diagram": groups.Diagram,
+    "summary": events.Summary,
     "timeline": events.Timeline,
     "lab": lab.Lab,
     "workload": workload.Workload,
@@ -74,32 +74,33 @@ FIELDS: dict[type[Message], str] = {
     sessions.Place: "group kind path leads znodes",
     sessions.Departed: "id at name client cause by",
     sessions.SessionChurn: "ended complete estimated",
-    groups.Groups: "groups led more",
+    groups.Groups: "groups leader_history omitted_count",
     groups.Group: (
-        "path kind layout members leader leading since sure why line role name state says wrong critical next "
-        "no_failover lasting away failed incomplete"
+        "path kind layout members leader leader_session since certain reason line role name state message problems "
+        "critical next no_failover stable_names missing failed incomplete"
     ),
     groups.Member: "path session number label shares note",
-    groups.Away: "name since",
-    groups.Leadership: "leader since until session found failover",
+    groups.MissingMember: "name since",
+    groups.Leadership: "leader since until session since_or_earlier failover",
     groups.FailoverTiming: "election_ms reason detection_ms session_timeout_ms",
-    groups.Stage: (
-        "nodes group layout leader role next slots failover expiry_low expiry_high unheld listed leaderless followed"
+    groups.Diagram: (
+        "nodes group layout leader role next slots failover expiry_low expiry_high blocked_by watches_listed_at "
+        "leaderless followed"
     ),
     groups.Node: (
-        "id name slot numeral state since joined session timeout asked server heard group znode number place leads "
-        "leads_since watches seen elected acknowledges connection owns expires expiry cause ended detected fired link"
-        " pid lab actions"
+        "id name slot numeral state since joined_at session timeout requested_timeout server last_seen_at group znode "
+        "number place leads leads_since watches traced elected_at acknowledges connection owns expires_at expiry "
+        "cause ended_at detection_ms fired link pid lab actions"
     ),
     groups.Fired: "on path at",
-    groups.Failover: "at before after detect elect way",
-    events.Story: "chapters order",
-    events.Chapter: "id at parts marks open end",
+    groups.Failover: "at before after detection_ms election_ms cause",
+    events.Summary: "entries order",
+    events.SummaryEntry: "id at parts marks open end",
     events.Part: "text kind ref",
-    events.Mark: "n at on ref moment path label also",
-    events.Timeline: "lanes moments spans start cut",
+    events.Mark: "n at on ref event path label also",
+    events.Timeline: "lanes events spans start omitted_count",
     events.Lane: "id name",
-    events.Moment: "id lane at kind label zxid delta cause path short_label",
+    events.TimelineEvent: "id lane at kind label zxid delta cause path short_label",
     events.Span: "id lane start kind end",
     lab.Lab: "faults links processes nodes max_nodes network machine ended quorum_warnings",
     lab.Fault: "id kind subject since undo to both until user message",
@@ -172,16 +173,16 @@ class TopicExporter:
         # Each rule receives a record that it may modify, whose nested records are exported already. It returns whether
         # to keep the record.
         self._rules: dict[type, Callable[[Json], bool]] = {
-            events.Story: self._export_story,
-            events.Chapter: self._has_allowed_sources,
+            events.Summary: self._export_story,
+            events.SummaryEntry: self._has_allowed_sources,
             events.Timeline: self._export_timeline,
-            events.Moment: self._has_allowed_sources,
+            events.TimelineEvent: self._has_allowed_sources,
             events.Lane: self._export_lane,
             groups.Groups: self._export_groups,
             groups.Group: self._export_group,
             groups.Member: self._has_allowed_path,
             groups.Leadership: self._export_leadership,
-            groups.Stage: self._export_stage,
+            groups.Diagram: self._export_stage,
             groups.Node: self._export_node,
             groups.Fired: self._has_allowed_path,
             sessions.Session: self._export_session,
@@ -250,12 +251,12 @@ class TopicExporter:
         return record["sources"] is not None and self._scope.allows(Sources(record["sources"].paths))
 
     def _export_story(self, story: Json) -> bool:
-        story["order"] = [key for key in story["order"] if key in story["chapters"]]
+        story["order"] = [key for key in story["order"] if key in story["entries"]]
         return True
 
     def _export_timeline(self, timeline: Json) -> bool:
         lane_ids = {lane["id"] for lane in timeline["lanes"]}
-        for field in ("moments", "spans"):
+        for field in ("events", "spans"):
             timeline[field] = {key: entry for key, entry in timeline[field].items() if entry["lane"] in lane_ids}
         return True
 
@@ -265,13 +266,15 @@ class TopicExporter:
         return self._has_allowed_source_paths(lane)
 
     def _export_groups(self, topic: Json) -> bool:
-        topic["led"] = {path: terms for path, terms in topic.get("led", {}).items() if path in topic["groups"]}
+        topic["leader_history"] = {
+            path: terms for path, terms in topic.get("leader_history", {}).items() if path in topic["groups"]
+        }
         return True
 
     def _export_group(self, group: Json) -> bool:
         # A description can also name or count descendants whose data it does not use.
         if not self._has_allowed_sources(group) or self._scope.excludes_descendant_of(group["path"]):
-            _remove(group, "state", "says", "wrong", "critical", "no_failover", "away", "next")
+            _remove(group, "state", "message", "problems", "critical", "no_failover", "missing", "next")
             group["name"] = group["path"].rpartition("/")[2] or "/"
             group["members"] = [_remove(dict(member), "label", "note") for member in group["members"]]
         if not self._is_allowed_path(group.get("leader", "")):
@@ -293,7 +296,9 @@ class TopicExporter:
             for key, node in nodes.items()
         }
         _remove(stage, *(field for field in ("leader", "next") if stage.get(field) not in nodes))
-        _remove(stage, *(field for field in ("unheld", "followed") if not self._is_allowed_path(stage.get(field, ""))))
+        _remove(
+            stage, *(field for field in ("blocked_by", "followed") if not self._is_allowed_path(stage.get(field, "")))
+        )
         return True
 
     def _export_node(self, node: Json) -> bool:

@@ -36,7 +36,7 @@ class Session(Message, frozen=True):
     name: str = ""
     """Who it is: a node of the lab, the name in its member znode, or Zooscope."""
     node: str = ""
-    """The id of the lab's node on the ``stage``."""
+    """The id of the lab's node on the ``diagram``."""
     client: str = ""
     """The address of its client."""
     server: str = ""

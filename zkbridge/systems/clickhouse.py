@@ -38,7 +38,7 @@ def _read(at: Place, found: list[Place]) -> State | None:
             wrong.append(f"{count(gone, 'replica')} of {name} {'is' if gone == 1 else 'are'} not active.")
     servers = {one.path.split("/")[-2]: one for one in reversed(found)}
     says = count(sums["table"], "table") + ("." if wrong else f", all {total:,} replicas active.")
-    return State([(one, name) for name, one in sorted(servers.items())], says=says, wrong=wrong)
+    return State([(one, name) for name, one in sorted(servers.items())], message=says, problems=wrong)
 
 
 CLICKHOUSE = System(

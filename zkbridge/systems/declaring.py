@@ -223,11 +223,11 @@ class State(NamedTuple):
     """A few words about members, by the path of the member's znode."""
     waiting: Sequence[Place] = ()
     """Members that can take over from the leader."""
-    says: str = ""
+    message: str = ""
     """Other information, in whole sentences: 'All 36 replicas are active.'"""
-    wrong: Sequence[str] = ()
+    problems: Sequence[str] = ()
     """A sentence for each problem that needs attention."""
-    belongs: Iterable[str] = ()
+    expected_members: Iterable[str] = ()
     """Names of members that the system's znodes name even while they are away. They are then shown as missing."""
     no_failover: str = ""
     """A sentence that says why nobody could take over if the leader were lost; '' if somebody could."""
@@ -271,9 +271,9 @@ class System(msgspec.Struct, frozen=True, eq=False):
     leader_name: Callable[[Place], str] = lambda leader: ""
     """Returns the leader's member name from the leader znode's data, or ''. Used while the leader's session has no
     member znode, as happens during startup and shutdown."""
-    sure: bool = True
+    certain: bool = True
     """False if another recipe has the same znodes, so that Zooscope cannot tell them apart."""
-    lasting: bool = False
+    stable_names: bool = False
     """Whether a member has the same name when it comes back. Then a member that is away is shown as missing."""
     owns: frozenset[str] = frozenset()
     """More children of the top znode that belong to the system, besides those in ``marks``. All other children can
@@ -281,7 +281,7 @@ class System(msgspec.Struct, frozen=True, eq=False):
     root_child: str = ""
     """The child that stands for the system if its top znode is the root, where other systems may be too. For example,
     SolrCloud without a chroot is shown as /live_nodes, not as /."""
-    says: tuple[bytes, ...] = ()
+    data_contains: tuple[bytes, ...] = ()
     """What the data of each member contain, for systems that cannot be recognised by names. For example, Curator's
     ServiceDiscovery writes JSON with "name", "id" and "address"."""
 
@@ -385,7 +385,7 @@ class Index:
             for has_members, marks in ((True, system.marks.split()), (False, system.counts))
             for prefix in _list_prefixes(marks)
         )
-        self._saying = [system for system in systems if system.says]
+        self._saying = [system for system in systems if system.data_contains]
         self.staying = self._stays.names
         """Names of the znodes that stay."""
 
@@ -393,7 +393,7 @@ class Index:
         """Where a znode that a session holds may belong."""
         found = self._marks.of(path)
         if data[:1] == b"{":
-            found += [(parent_of(path), one) for one in self._saying if all(word in data for word in one.says)]
+            found += [(parent_of(path), one) for one in self._saying if all(word in data for word in one.data_contains)]
         return [(system.group(place), system) for place, system in found]
 
     def stays(self, path: str) -> list[tuple[str, System]]:

@@ -20,7 +20,7 @@ from zkbridge.model.observations import hexadecimal, signed
 from zkbridge.model.text import begins, clean, count, listing
 from zkbridge.model.znode import join, name_of, parent_of, sequence_of
 from zkbridge.protocol.base import Ms, Sources
-from zkbridge.protocol.groups import Away, Condition, Group, Groups, Member
+from zkbridge.protocol.groups import Condition, Group, Groups, Member, MissingMember
 from zkbridge.protocol.znodes import Change
 from zkbridge.systems.budget import CpuBudget
 from zkbridge.systems.declaring import HEX, UUID, Index, Look, Place, State, System, expand
@@ -339,8 +339,8 @@ class Finder:
         previous.setdefault(path, group)
         self._dirty.add(path)
         state = "unknown" if group.state == "ok" else group.state
-        says = clean(" ".join([_DEFERRED, *group.wrong]), _SENTENCE * 2)
-        self._groups[path] = msgspec.structs.replace(group, state=state, says=says, incomplete=True)
+        says = clean(" ".join([_DEFERRED, *group.problems]), _SENTENCE * 2)
+        self._groups[path] = msgspec.structs.replace(group, state=state, message=says, incomplete=True)
 
     def waits(self, path: str) -> bool:
         """Whether a znode may belong to a group that is not read again yet."""
@@ -378,7 +378,13 @@ class Finder:
         order = {"election": 0, "lock": 1, "membership": 2, "registry": 3, "": 4}
         ranked = sorted(
             self._groups.values(),
-            key=lambda group: (order[group.kind], not group.sure, not group.members, -len(group.members), group.path),
+            key=lambda group: (
+                order[group.kind],
+                not group.certain,
+                not group.members,
+                -len(group.members),
+                group.path,
+            ),
         )
         return ranked[0].path if ranked else ""
 
@@ -471,7 +477,7 @@ class Finder:
         used |= look.used
         holds = "1 session owns" if sessions == 1 else f"{sessions:,} sessions own"
         why = f"{holds} ephemeral znodes here. No known application uses this layout."
-        return Group(path, "", "", members, why=why, name=name_of(path), says=f"{holds} ephemeral znodes here.")
+        return Group(path, "", "", members, reason=why, name=name_of(path), message=f"{holds} ephemeral znodes here.")
 
     def _group(self, path: str, system: System, look: Look) -> Group | None:
         marked = self._marked.get(path, {}).get(system, ())
@@ -489,8 +495,8 @@ class Finder:
             state = system.read(Place(look, system.place(path)), places)
             if state is None:
                 return None
-            if isinstance(state.wrong, str) or isinstance(state.critical, str):
-                raise TypeError("'wrong' and 'critical' must be lists of sentences")
+            if isinstance(state.problems, str) or isinstance(state.critical, str):
+                raise TypeError("'problems' and 'critical' must be lists of sentences")
             return self._told(path, system, state, len(found), look)
         except Exception:  # also where it gave something of a wrong type
             self._fails(system)
@@ -498,7 +504,9 @@ class Finder:
                 _member(place, "", system) for place in places[:MOST_MEMBERS] if not system.has_fixed_name(place)
             ]
             name = clean(_own_name(path) or system.title)
-            return Group(path, system.kind, system.title, members, name=name, says=_BROKE, failed=True, incomplete=True)
+            return Group(
+                path, system.kind, system.title, members, name=name, message=_BROKE, failed=True, incomplete=True
+            )
 
     def _told(self, path: str, system: System, state: State, total: int, look: Look) -> Group:
         """What a declaration read, as a group. ``total``: znodes that fit a mark, of which not all may be listed."""
@@ -508,9 +516,9 @@ class Finder:
         counting = path in self._uncounted
         has_all_members = not look.is_truncated and (path, system, True) not in self._denied
         if counting or not has_all_members:
-            state = state._replace(says="", wrong=(), critical=(), belongs=())
-        state = state._replace(wrong=[*state.critical, *state.wrong])
-        absent = {*state.belongs} - {member.label for member in members}
+            state = state._replace(message="", problems=(), critical=(), expected_members=())
+        state = state._replace(problems=[*state.critical, *state.problems])
+        absent = {*state.expected_members} - {member.label for member in members}
         if system.deep:  # a session may have several znodes in it
             first: dict[str, Member] = {}
             for one in members:
@@ -533,23 +541,23 @@ class Finder:
             layout=system.title,
             members=members[:MOST_MEMBERS],
             leader=leader.path if leader is not None else "",
-            leading=leader.session if leader is not None else "",
+            leader_session=leader.session if leader is not None else "",
             since=_since(state.leader),
-            sure=system.sure,
-            why=why,
+            certain=system.certain,
+            reason=why,
             line=system.line,
             role=system.role or ("holder" if system.kind == "lock" else ""),
             name=clean(state.name or _own_name(path) or system.title),
-            wrong=[clean(one, _SENTENCE) for one in state.wrong[:_WRONG]],
+            problems=[clean(one, _SENTENCE) for one in state.problems[:_WRONG]],
             next=waiting[0].path if len(waiting) == 1 else "",
             no_failover=clean(state.no_failover, _SENTENCE),
-            lasting=system.lasting,
-            away=[Away(clean(name)) for name in sorted(absent)[:MOST_MEMBERS]],
+            stable_names=system.stable_names,
+            missing=[MissingMember(clean(name)) for name in sorted(absent)[:MOST_MEMBERS]],
             critical=[clean(problem, _SENTENCE) for problem in state.critical[:_WRONG]],
         )
         gap = self._explain_incomplete(path, system, look)
         condition, says = describe(system, state, leader, members, waiting, gap, has_all_members=has_all_members)
-        return msgspec.structs.replace(group, state=condition, says=clean(says, _SENTENCE * 2), incomplete=bool(gap))
+        return msgspec.structs.replace(group, state=condition, message=clean(says, _SENTENCE * 2), incomplete=bool(gap))
 
     def _host_name(self, znode: Place, system: System) -> str:
         # A leader that is briefly named after its host would later be reported as a missing member.
@@ -722,16 +730,16 @@ def describe(
     elif not members:
         says = "There are no members."
     else:
-        says = "" if state.says else count(len(members), "member") + "."
+        says = "" if state.message else count(len(members), "member") + "."
     empty = not members and system.kind != "lock"
     condition: Condition = "ok"
     if state.critical or (must and leader is None) or (empty and (system.stays or system.kind == "registry")):
         condition = "broken"
-    elif state.wrong:
+    elif state.problems:
         condition = "attention"
     elif unread or empty:
         condition = "unknown"
-    return condition, " ".join(filter(None, [says, unread or state.says, *state.wrong]))
+    return condition, " ".join(filter(None, [says, unread or state.message, *state.problems]))
 
 
 def _own_name(path: str) -> str:

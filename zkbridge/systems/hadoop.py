@@ -17,7 +17,7 @@ def _hdfs(at: Place, found: list[Place]) -> State:
         [(lock, ["", *said][-1])] if lock else [],
         lock,
         notes={lock.path: said[1]} if len(said) > 2 else {},
-        wrong=[f"{before[-1]}, which was previously active, has not been fenced yet."] if fences else [],
+        problems=[f"{before[-1]}, which was previously active, has not been fenced yet."] if fences else [],
     )
 
 
@@ -54,9 +54,9 @@ def _hbase(at: Place, found: list[Place]) -> State | None:
         master,
         notes={one.path: "region server" + ", has hbase:meta" * (_server(one.name) in meta) for one in regions},
         waiting=list(backups),
-        says=count(len(regions), "region server") + "." if regions else "",
-        wrong=[] if regions else ["There is no region server."],
-        belongs=meta[:1],
+        message=count(len(regions), "region server") + "." if regions else "",
+        problems=[] if regions else ["There is no region server."],
+        expected_members=meta[:1],
     )
 
 
@@ -67,6 +67,6 @@ HBASE = System(
     _hbase,
     stays="backup-masters",
     role="active master",
-    lasting=True,
+    stable_names=True,
     owns=frozenset(_OWN.split()),
 )

@@ -35,7 +35,7 @@ def _read(at: Place, found: list[Place]) -> State | None:
     wrong = [f"{count(differ, f'{what} differs', f'{what}s differ')} from the ideal state."] * bool(differ)
     says = f"All {total:,} {what}s match the ideal state." if total > 2 and not wrong else ""
     belongs = [key[0] for key in at.counted if isinstance(key, tuple)]
-    return State(members, leader, says=says, wrong=wrong, belongs=belongs)
+    return State(members, leader, message=says, problems=wrong, expected_members=belongs)
 
 
 def _pinot(at: Place, found: list[Place]) -> State | None:
@@ -50,7 +50,7 @@ HELIX = System(
     stays="LIVEINSTANCES",
     counts={"IDEALSTATES/.+": _resource},
     role="controller",
-    lasting=True,
+    stable_names=True,
     owns=frozenset(_OWN.split()),
 )
 PINOT = msgspec.structs.replace(HELIX, title="Pinot", read=_pinot)

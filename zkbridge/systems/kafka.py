@@ -71,10 +71,10 @@ def _read(at: Place, found: list[Place]) -> State | None:
         [(one, f"broker {one.name}") for one in brokers],
         controller,
         notes=notes,
-        says=well,
-        wrong=wrong,
+        message=well,
+        problems=wrong,
         critical=critical,
-        belongs=[f"broker {key[0]}" for key in counted if isinstance(key, tuple)],
+        expected_members=[f"broker {key[0]}" for key in counted if isinstance(key, tuple)],
     )
 
 
@@ -87,6 +87,6 @@ KAFKA = System(
     counts={"brokers/topics/.+/partitions/.+/state": _partition},
     role="controller",
     leader_name=_controller_name,
-    lasting=True,
+    stable_names=True,
     owns=frozenset(_OWN.split()),
 )

@@ -26,7 +26,7 @@ from zkbridge.systems import (
 )
 from zkbridge.systems.declaring import Index, System
 
-GROUP = "zooscope.systems"
+GROUP = "zooscope.applications"
 
 logger = logging.getLogger(__name__)
 

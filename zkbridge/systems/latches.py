@@ -58,7 +58,7 @@ def _flink(at: Place, found: list[Place]) -> State | None:
     if not (found or jobs):
         return None
     return State(
-        [(one, addresses.get(one.owner, "")) for one in found], says=f"{count(len(jobs), 'job')}." * bool(jobs)
+        [(one, addresses.get(one.owner, "")) for one in found], message=f"{count(len(jobs), 'job')}." * bool(jobs)
     )
 
 
@@ -87,7 +87,7 @@ def _spark(at: Place, found: list[Place]) -> State | None:
     if not at["master_status"] or not (at["leader_election"] or {"app", "driver", "worker"} & {*kept}):
         return None
     workers = kept.count("worker")
-    return State([(one, one.text) for one in found], says=f"{count(workers, 'worker')}.")
+    return State([(one, one.text) for one in found], message=f"{count(workers, 'worker')}.")
 
 
 SPARK = System(
@@ -127,7 +127,7 @@ def _storm(at: Place, found: list[Place]) -> State | None:
     members = [(one, one.text) for one in line] + [(one, _hostname(one)) for one in supervisors]
     says = f"{count(len(supervisors), 'supervisor')}, {count(len(at['storms'].names), 'topology', 'topologies')}."
     notes = {one.path: "supervisor" for one in supervisors}
-    return State(members, _first(at["leader-lock"]), notes=notes, waiting=line, says=says)
+    return State(members, _first(at["leader-lock"]), notes=notes, waiting=line, message=says)
 
 
 def _hostname(supervisor: Place) -> str:

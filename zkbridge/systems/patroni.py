@@ -63,7 +63,7 @@ def _read(at: Place, found: list[Place]) -> State | None:
     slots = {str(slot) for slot in retained[:_MAX_RETAINED_SLOTS]} if isinstance(retained, list) else set()
     belongs = [slot for slot in slots - {_slot(one.name) for one in members} if "_" not in slot]
     named = [(one, one.name) for one in members]
-    return State(named, leader, notes=notes, wrong=wrong, belongs=belongs, no_failover=stuck)
+    return State(named, leader, notes=notes, problems=wrong, expected_members=belongs, no_failover=stuck)
 
 
 PATRONI = System(
@@ -74,5 +74,5 @@ PATRONI = System(
     stays="initialize",
     role="primary",
     leader_name=lambda leader: leader.text,
-    lasting=True,
+    stable_names=True,
 )

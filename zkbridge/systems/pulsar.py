@@ -24,7 +24,7 @@ PULSAR = System(
     stays="brokers",
     role="leader",
     leader_name=_leader_name,
-    lasting=True,
+    stable_names=True,
     owns=frozenset(("broker-time-average", "bundle-data", "resource-quota")),
 )
 
@@ -43,7 +43,7 @@ def _bookies(at: Place, found: list[Place]) -> State | None:
     wrong += [f"{listing(away)} {'is' if len(away) == 1 else 'are'} unavailable."] * bool(away)
     wrong += [f"{count(short, 'ledger is', 'ledgers are')} under-replicated."] * bool(short)
     notes = dict.fromkeys((one.path for one in reading), "read-only")
-    return State([(one, one.name) for one in (*writable, *reading)], notes=notes, wrong=wrong)
+    return State([(one, one.name) for one in (*writable, *reading)], notes=notes, problems=wrong)
 
 
 BOOKIES = System(

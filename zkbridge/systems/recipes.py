@@ -32,10 +32,10 @@ def _address(json: Mapping[str, object]) -> str:
 CURATOR = (
     System("Curator LeaderLatch", rf"_c_{UUID}-latch-{N}", "election", line=True),
     # Both write the same names.
-    System("Curator LeaderSelector or InterProcessMutex", rf"_c_{UUID}-lock-{N}", "lock", line=True, sure=False),
+    System("Curator LeaderSelector or InterProcessMutex", rf"_c_{UUID}-lock-{N}", "lock", line=True, certain=False),
     System("Curator read-write lock", rf"_c_{UUID}-__(?:READ|WRIT)__{N}", "lock", line=True, shared="__READ__"),
     System("Curator semaphore", rf"leases/_c_{UUID}-lease-{N}", "lock", owns=frozenset(("locks",))),
-    System("Curator ServiceDiscovery", "", "registry", _services, says=(b'"name"', b'"id"', b'"address"')),
+    System("Curator ServiceDiscovery", "", "registry", _services, data_contains=(b'"name"', b'"id"', b'"address"')),
 )
 
 # kazoo.readthedocs.io: recipe/lock.py, recipe/party.py
@@ -60,7 +60,7 @@ def _lock(at: Place, found: list[Place]) -> State | None:
 
 
 KAZOO = (
-    System("kazoo lock", rf"{HEX}__r?lock__{N}", "lock", _lock, line=True, shared="__rlock__", sure=False),
+    System("kazoo lock", rf"{HEX}__r?lock__{N}", "lock", _lock, line=True, shared="__rlock__", certain=False),
     System("kazoo Party", rf"{HEX}__party__", "membership"),
     System("kazoo ShallowParty", rf"{HEX}-.+", "membership", _shallow),
     System("kazoo Semaphore", HEX, "lock", _semaphore),

@@ -52,8 +52,8 @@ def _dubbo(at: Place, found: list[Place]) -> State:
     lacks = f"{vain[0]} has" if len(vain) == 1 else f"{len(vain):,} interfaces have"
     return State(
         [(one, name) for (_, name), one in sorted(processes.items())],
-        says=f"{providers} on {hosts}.",
-        wrong=[f"{lacks} consumers, but no provider."] * bool(vain),
+        message=f"{providers} on {hosts}.",
+        problems=[f"{lacks} consumers, but no provider."] * bool(vain),
     )
 
 
@@ -73,7 +73,7 @@ def _dolphin(at: Place, found: list[Place]) -> State | None:
     masters = [*notes.values()].count("master")
     says = f"{count(masters, 'master')}, {count(len(found) - masters, 'worker')}."
     wrong = [] if masters else ["There is no master."]
-    return State([(one, one.name) for one in found], notes=notes, says=says, wrong=wrong)
+    return State([(one, one.name) for one in found], notes=notes, message=says, problems=wrong)
 
 
 DOLPHINSCHEDULER = System(

@@ -107,10 +107,10 @@ def _read(at: Place, ephemerals: list[Place]) -> State | None:
         overseer,
         name=at.name or "Solr",
         waiting=[node for node in nodes if node.owner in candidates[:1]],
-        says=f"All {replicas:,} replicas are active." if replicas > 2 and not warnings else "",
-        wrong=warnings,
+        message=f"All {replicas:,} replicas are active." if replicas > 2 and not warnings else "",
+        problems=warnings,
         critical=[f"{count(leaderless, 'shard has', 'shards have')} no leader."] if leaderless else [],
-        belongs=replica_hosts,
+        expected_members=replica_hosts,
     )
 
 
@@ -123,7 +123,7 @@ SOLR = System(
     counts={r"collections/.+/state\.json": _count_collection},
     role="overseer",
     leader_name=_overseer_name,
-    lasting=True,
+    stable_names=True,
     owns=frozenset(_OWN.split()),
     root_child="live_nodes",
 )

@@ -164,7 +164,7 @@ class ClusterState:
         groups = self._stages.refresh(now)
         self._chronicle.tree(self._ready([] if held else told), groups, now)
         self._tell_tasks()
-        self._stamps.touch("status", "changes", "timeline", "stage", "groups", "tracing")
+        self._stamps.touch("status", "changes", "timeline", "diagram", "groups", "tracing")
         self._settle(now)
 
     def on_protected(self, revocation: Revocation, now: Ms) -> None:
@@ -197,7 +197,7 @@ class ClusterState:
         self._children.forget()
         self.session_topics.changed()
         self._stamps.touch_all_paths()
-        self._stamps.touch("status", "changes", "groups", "stage", "story", "timeline", "tracing", "alerts")
+        self._stamps.touch("status", "changes", "groups", "diagram", "summary", "timeline", "tracing", "alerts")
         self._settle(now)
 
     def on_session(self, facts: SessionFacts, now: Ms) -> None:
@@ -237,7 +237,7 @@ class ClusterState:
             self._chronicle.members(self._ensemble_state.shift, at)
         self._roles(differ, now)
         self._server_details.on_round(now)
-        leader_sessions = (group.leading for group in self._chronicle.groups.values() if group.leading)
+        leader_sessions = (group.leader_session for group in self._chronicle.groups.values() if group.leader_session)
         self._chronicle.losses.add_probes(probes, leader_sessions)
         self.session_topics.on_probes(probes, now)
         if self._lab is None:
@@ -247,7 +247,7 @@ class ClusterState:
             restarted = [ident for ident, server in restart.servers.items() if server.state == "back"]
             self._chronicle.restarted(restarted, restart.by, now)
         touched = self.alert_monitor.probed(ensemble, now)
-        self._stamps.touch("ensemble", "servers", "stage", "status", *touched)
+        self._stamps.touch("ensemble", "servers", "diagram", "status", *touched)
         if differ:
             self._stamps.touch("lab")
         self._settle(now)
@@ -307,7 +307,7 @@ class ClusterState:
     def on_watches(self, lists: ListedWatches) -> None:
         """Servers listed who watches what."""
         self._stages.watches(lists)
-        self._stamps.touch("stage")
+        self._stamps.touch("diagram")
 
     @property
     def strangers(self) -> bool:
@@ -334,12 +334,12 @@ class ClusterState:
     def on_client(self, client: SeenClient) -> None:
         """What a client does that connects there."""
         self._lens.take(client)
-        self._stamps.touch("tracing", "stage")
+        self._stamps.touch("tracing", "diagram")
 
     def on_node(self, client: SeenClient) -> None:
         """The same of a node of the lab."""
         self._lens.take_node(client)
-        self._stamps.touch("stage")
+        self._stamps.touch("diagram")
 
     def on_costs(self, costs: Costs, now: Ms) -> None:
         """What the mirror has asked of the ensemble so far."""
@@ -359,7 +359,7 @@ class ClusterState:
                 self._stamps.touch_path(path, 1)
         else:
             self._stamps.touch("ensemble", "servers")
-        self._stamps.touch("stage", "timeline")
+        self._stamps.touch("diagram", "timeline")
         self._settle(now)
 
     def group_of(self, node_id: str) -> str:
@@ -376,14 +376,14 @@ class ClusterState:
         ):
             shown = play.group if play.state in ("running", "holding") else ""
             self._stages.play(shown, play.started_at)
-            self._stamps.touch("stage", "timeline")
+            self._stamps.touch("diagram", "timeline")
         self._stamps.touch("scenario")
 
     def on_class(self, value: Classroom) -> None:
         """What the process with the phones of a class says."""
         self._class = value
         self.marks.on_class(value)
-        self._stamps.touch("classroom", *(["stage"] if self._stages.on_class(value) else []))
+        self._stamps.touch("classroom", *(["diagram"] if self._stages.on_class(value) else []))
 
     def on_usage(self, usage: Usage) -> None:
         """What the lab's processes need of the machine."""
@@ -393,7 +393,7 @@ class ClusterState:
     def dismiss(self, node_id: str, now: Ms) -> bool:
         """Remove a tombstone from the stage; False if there is none with this id."""
         dismissed = self._stages.dismiss(node_id)
-        self._stamps.touch("stage", "timeline")
+        self._stamps.touch("diagram", "timeline")
         return dismissed
 
     def _timeline(self, group: Path, now: Ms) -> Timeline:
@@ -415,9 +415,9 @@ class ClusterState:
             self._stamps.touch("workload")
         self._tell_tasks()
         if self._stages.restless(now):
-            self._stamps.touch("stage")
+            self._stamps.touch("diagram")
         if self._facts.state == "live" and self._lens.judge():
-            self._stamps.touch("tracing", "stage")
+            self._stamps.touch("tracing", "diagram")
         second = int(now // 1000)
         if second != self._second:
             self._second = second
@@ -428,7 +428,7 @@ class ClusterState:
         self._story.refresh(now)
         if self._story.stamp != self._story_stamp:
             self._story_stamp = self._story.stamp
-            self._stamps.touch("story")
+            self._stamps.touch("summary")
 
     def delivers(self, delivery: Delivery) -> None:
         """The state of the webhook."""
@@ -471,7 +471,7 @@ class ClusterState:
 
     def recalled(self, path: Path, at: Ms, zxid: Hex) -> None:
         self._chronicle.recalled(path, at, zxid)
-        self._stamps.touch("stage", "timeline")
+        self._stamps.touch("diagram", "timeline")
 
     def lines(self, tree: TreeReader) -> Lines:
         """Finds elections and locks in another tree of this cluster."""
@@ -522,9 +522,9 @@ class ClusterState:
                 self._server_details.value(now), restart=self.restart_plan.value
             ),
             "lab": lambda: self._faults.value(now),
-            "stage": lambda: self._stages.value(topic.parameters.get("group", ""), now),
+            "diagram": lambda: self._stages.value(topic.parameters.get("group", ""), now),
             "groups": lambda: self._groups(now),
-            "story": lambda: self._story.value(now),
+            "summary": lambda: self._story.value(now),
             "children": lambda: self._children.value(topic),
             "timeline": lambda: self._timeline(topic.parameters.get("group", ""), now),
             "workload": self._workload.value,
@@ -567,7 +567,7 @@ class ClusterState:
         changes = self._ready(())
         if differ or changes:
             self._chronicle.tree(changes, differ, now)
-            self._stamps.touch("groups", "stage", "timeline")
+            self._stamps.touch("groups", "diagram", "timeline")
 
     def _ready(self, changes: Sequence[Change]) -> list[Change]:
         """``changes``, and earlier ones, without those of large groups that are not read again yet: who came there is
@@ -613,7 +613,7 @@ class ClusterState:
         self.session_topics.changed()
         self._workload.rescan()
         self._stamps.touch_all_paths()
-        self._stamps.touch("groups", "stage", "changes")
+        self._stamps.touch("groups", "diagram", "changes")
 
     def _answered(self, at: Ms) -> None:
         """A server answered as ZooKeeper: the ensemble's lane begins."""
@@ -633,4 +633,4 @@ class ClusterState:
         self._chronicle.stands(quorum, leader, epoch, ensemble_state.quorum_lost, now)
         self._opening.znodes = len(self._tree)
         if self._chronicle.log.new:
-            self._stamps.touch("story")
+            self._stamps.touch("summary")

@@ -49,7 +49,7 @@ def losses(session: int, finder: Finder, holder: Callable[[int], str]) -> list[L
 def _loss(ident: str, group: Group, holder: Callable[[int], str]) -> Loss:
     going = [member.path for member in group.members if member.session == ident]
     staying = [member for member in group.members if member.session != ident]
-    led, ordered = group.leading == ident, _by_order(group)
+    led, ordered = group.leader_session == ident, _by_order(group)
     following = next(iter(staying), None) if led and ordered else None
     if led and following is None:
         following = next((member for member in staying if member.path == group.next), None)
@@ -59,7 +59,7 @@ def _loss(ident: str, group: Group, holder: Callable[[int], str]) -> Loss:
     if has_role(group):
         called = [
             _called(session, holder)
-            for session in (ident, group.leading, following.session if following is not None else "")
+            for session in (ident, group.leader_session, following.session if following is not None else "")
         ]
         words = _role(group, led, len(staying), *called)
     else:

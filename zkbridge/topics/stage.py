@@ -1,4 +1,4 @@
-"""Topic ``stage``: the nodes of a group, with what the tree shows and what each node reports. Pure."""
+"""Topic ``diagram``: the nodes of a group, with what the tree shows and what each node reports. Pure."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from zkbridge.model.process_log import Record, is_node
 from zkbridge.model.znode import name_of, parent_of
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
 from zkbridge.protocol.events import Lane
-from zkbridge.protocol.groups import Failover, Fired, Group, Node, NodeState, Stage
+from zkbridge.protocol.groups import Diagram, Failover, Fired, Group, Node, NodeState
 from zkbridge.protocol.phones import CLASS, Classroom, Phone
 from zkbridge.systems.finder import Finder
 from zkbridge.topics.group_slots import GroupSlots, Slot, ranked
@@ -54,7 +54,7 @@ class StageView:
         self.phones: dict[Path, Phone] = {}
         """The phones of a class, by their znodes. Only the process with their sessions knows who is silent."""
 
-    def value(self, places: GroupSlots, failover: Failover | None, now: Ms) -> Stage:
+    def value(self, places: GroupSlots, failover: Failover | None, now: Ms) -> Diagram:
         group = self._finder.get(places.path)
         watches = self._watches(places, now)
         ranks = group is not None and group.line and ranked(group.members, group.leader)
@@ -69,8 +69,8 @@ class StageView:
         after = group.next if group else ""
         follower = next((ident for ident, slot in places.slots.items() if after and slot.path == after), "")
         unheld = bool(line) and group is not None and not (group.members[0].session or group.leader)
-        listed = any(node.watches and not node.lab and not node.seen for node in nodes.values())
-        return Stage(
+        listed = any(node.watches and not node.lab and not node.traced for node in nodes.values())
+        return Diagram(
             nodes,
             group=places.path,
             layout=group.layout if group else "",
@@ -81,15 +81,15 @@ class StageView:
             failover=failover,
             expiry_low=round(timeout * 2 / 3),
             expiry_high=round(timeout + 1.5 * self._sessions.tick) if timeout else 0,
-            unheld=line[0] if unheld else "",
-            listed=self.lists.at if listed and now - self.lists.at > FRESH else None,
+            blocked_by=line[0] if unheld else "",
+            watches_listed_at=self.lists.at if listed and now - self.lists.at > FRESH else None,
             leaderless=not self._sessions.held,
         )
 
     def leader(self, path: Path) -> str:
         """Who leads a group; '' for nobody."""
         group = self._finder.get(path)
-        return self._chronicle.who(group.leading) if group is not None else ""
+        return self._chronicle.who(group.leader_session) if group is not None else ""
 
     def called(self, ident: str, slot: Slot) -> str:
         """Its name, else that of its znode: who wrote a client knows this, and not its session."""
@@ -118,14 +118,14 @@ class StageView:
             numeral=process.numeral,
             state=state,
             since=since,
-            joined=joined,
+            joined_at=joined,
             session=process.session,
             timeout=timeout,
-            asked=process.timeout_asked,
+            requested_timeout=process.timeout_asked,
             server=""
             if state == "dead"
             else (known.server if known.connected else "") or self._sessions.addresses.get(process.server, ""),
-            heard=known.heard if state != "dead" else None,
+            last_seen_at=known.heard if state != "dead" else None,
             group=group,
             znode=slot.path,
             number=slot.member.number if slot.member is not None else None,
@@ -133,17 +133,17 @@ class StageView:
             leads=leads,
             leads_since=self._chronicle.leads_since(group) if leads else None,
             watches=watches,
-            seen=self.lens.watched(session, ()) is not None,
-            wrong=self.lens.wrong(session, group) if slot.here else "",
-            elected=process.elected_at if process.elected and process.elected == slot.path else None,
+            traced=self.lens.watched(session, ()) is not None,
+            problem=self.lens.wrong(session, group) if slot.here else "",
+            elected_at=process.elected_at if process.elected and process.elected == slot.path else None,
             acknowledges=self._chronicle.owner(process.acknowledged),
             connection=process.connection,
             owns=list(owned),
-            expires=expires,
+            expires_at=expires,
             expiry="" if expires is None else "server" if sure else "estimated",
             cause=_cause(process, slot, state, self._link_of(ident), self.phones.get(slot.path)),
-            ended=process.ended,
-            detected=_detected(process, slot),
+            ended_at=process.ended,
+            detection_ms=_detected(process, slot),
             fired=self._fired(process, group, now),
             link=self._link_of(ident) if process.runs else "",
             pid=process.pid if process.runs else None,
@@ -404,7 +404,7 @@ class Stages:
         self._chronicle.process(ident).dismissed = True
         return known
 
-    def value(self, group: str, now: Ms) -> Stage:
+    def value(self, group: str, now: Ms) -> Diagram:
         """The stage for ``group``, or for the followed group if it is ''."""
         places, last = self._slots(group or self.followed, now), None
         if places is self._main:

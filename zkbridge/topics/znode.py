@@ -97,7 +97,7 @@ def _member(path: str, znode: Kept, holder: str, group: Group) -> str:
             f"{ordinal(place)} in line in {line} at {where}. It is not ephemeral, so it remains after its client exits."
         )
     word = "candidacy in the election" if group.kind == "election" else "entry in the lock queue"
-    doubt = "" if group.sure else " It could be an election or a lock; the tree does not show which."
+    doubt = "" if group.certain else " It could be an election or a lock; the tree does not show which."
     if group.leader == path:
         stands = "it is the leader" if group.kind == "election" else "it holds the lock"
     elif place == 1:
@@ -109,7 +109,7 @@ def _member(path: str, znode: Kept, holder: str, group: Group) -> str:
 
 def _meeting(group: Group) -> str:
     if not group.kind:
-        return group.why
+        return group.reason
     what, one, many = {
         "election": ("An election", "candidate", "candidates"),
         "lock": ("A lock", "contender", "contenders"),
@@ -119,7 +119,7 @@ def _meeting(group: Group) -> str:
     what = f"{what} ({clean(group.layout)})"
     if group.kind in ("election", "lock") and not group.line:
         what, one, many = clean(group.layout), "member", "members"
-    return f"{what} with {count(len(group.members), one, many) if group.members else f'no {many} now'}. {group.why}"
+    return f"{what} with {count(len(group.members), one, many) if group.members else f'no {many} now'}. {group.reason}"
 
 
 class Redacted:

@@ -16,7 +16,7 @@ export class Spoken {
   /** What the page says at `view.clock`, by what it said before. */
   hear(view: View): void {
     this.urgent = urgentWords(view, this.urgent);
-    const newest = view.story?.chapters[view.story.order.at(-1) ?? ""];
+    const newest = view.story?.entries[view.story.order.at(-1) ?? ""];
     const words = newest && view.liveness.word === "LIVE" ? spokenSentence(newest.parts) : this.told;
     if (words === this.told) {
       this.waiting = null;

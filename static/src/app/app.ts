@@ -19,7 +19,7 @@ import type { Store } from "../lib/store";
 import type { Toasts } from "../lib/toasts";
 import type { Intent, Selection, View } from "../lib/view";
 import type { FullView } from "../znode/dialog";
-import type { Heartbeat, Classroom, Ensemble, Groups, Hello, Lab, Problem, Scenarios, Stage, Status, Story, Timeline } from "../protocol";
+import type { Heartbeat, Classroom, Ensemble, Groups, Hello, Lab, Problem, Scenarios, Diagram, Status, Summary, Timeline } from "../protocol";
 import type { ZnodeController } from "../znode/controller";
 import { shownTarget } from "../znode/selection";
 import { elsewhere } from "./topbar";
@@ -54,13 +54,13 @@ export class GroupChoice {
     private readonly changed: () => void,
   ) {}
 
-  value<T>(name: "stage" | "timeline"): T | null {
+  value<T>(name: "diagram" | "timeline"): T | null {
     return this.store.value<T>(this.topic(name));
   }
 
   show(path: string): void {
     this.path = path;
-    for (const name of ["timeline", "stage"] as const) {
+    for (const name of ["timeline", "diagram"] as const) {
       this.leave.get(name)?.();
       this.leave.set(name, this.store.subscribe(this.topic(name), this.changed));
     }
@@ -72,7 +72,7 @@ export class GroupChoice {
 
   /** Whether the chosen group is no more, such as a scenario's that is over. */
   get isGone(): boolean {
-    const { groups = {}, more = 0 } = this.store.newest<Groups>("groups") ?? {};
+    const { groups = {}, omitted_count: more = 0 } = this.store.newest<Groups>("groups") ?? {};
     if (!this.path || groups[this.path] || more || !Object.keys(groups).length) return false;
     return this.store.fresh("groups") && this.store.newest<Status>("status")?.state === "live";
   }
@@ -193,7 +193,7 @@ export class App {
       if (state === "live") this.parts.toasts.recovered();
       this.parts.redraw();
     });
-    for (const topic of ["ensemble", "groups", "story", "alerts", "workload"]) this.parts.store.subscribe(topic, topic === "groups" ? () => (this.checkGroup(), this.parts.redraw()) : this.parts.redraw);
+    for (const topic of ["ensemble", "groups", "summary", "alerts", "workload"]) this.parts.store.subscribe(topic, topic === "groups" ? () => (this.checkGroup(), this.parts.redraw()) : this.parts.redraw);
     this.group.show("");
     // No connection says whether the file is of a lab.
     if (this.parts.first !== undefined) this.followLab();
@@ -284,9 +284,9 @@ export class App {
       status,
       ensemble: store.value<Ensemble>("ensemble"),
       // The chosen group may not have been there yet: then the main one is shown.
-      stage: this.group.value<Stage>("stage") ?? this.past.recorded<Stage>("stage"),
+      stage: this.group.value<Diagram>("diagram") ?? this.past.recorded<Diagram>("diagram"),
       groups: store.value<Groups>("groups"),
-      story: at === null ? store.value<Story>("story") : storyAt(at, store.value<Story>("story"), store.newest<Story>("story"), store.newest<Scenarios>(SCENARIO_TOPIC)?.current),
+      story: at === null ? store.value<Summary>("summary") : storyAt(at, store.value<Summary>("summary"), store.newest<Summary>("summary"), store.newest<Scenarios>(SCENARIO_TOPIC)?.current),
       timeline: this.group.value<Timeline>("timeline") ?? this.past.recorded<Timeline>("timeline"),
       lab: store.value<Lab>("lab"),
       classroom: store.value<Classroom>(CLASS_TOPIC),
@@ -463,7 +463,7 @@ export class App {
 
   /** When the chapter of the story began to which this belongs. */
   private beginning(at: number): number {
-    const chapters = Object.values(this.parts.store.newest<Story>("story")?.chapters ?? {});
+    const chapters = Object.values(this.parts.store.newest<Summary>("summary")?.entries ?? {});
     const begun = chapters.filter((one) => one.at <= at && at <= (one.end ?? Infinity) + FAR).map((one) => one.at);
     return begun.length ? Math.max(...begun) : at;
   }
@@ -622,7 +622,7 @@ export class App {
   private openSystemOf(session: string): void {
     const view = this.view();
     if (this.page !== "cluster" || !listsSystems(view) || view.stage?.nodes[session]) return;
-    const { groups = {}, led = {} } = view.groups ?? {};
+    const { groups = {}, leader_history: led = {} } = view.groups ?? {};
     const found = Object.values(groups).find(({ members }) => members.some((one) => one.session === session))?.path ?? Object.keys(led).find((path) => led[path]!.some((one) => one.session === session));
     if (found) this.showGroup(found);
   }

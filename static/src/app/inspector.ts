@@ -76,7 +76,7 @@ function summary(view: View): TemplateResult {
   if (!stage || !view.status?.znodes) return html`The tree has not been loaded yet.`;
   if (!nodes.length) return html`No nodes are running.`;
   const group = view.groups?.groups[stage?.group ?? ""];
-  if (group?.kind === "") return html`${visible(group.why ?? "")}`;
+  if (group?.kind === "") return html`${visible(group.reason ?? "")}`;
   if (!leader && (group?.kind === "registry" || group?.kind === "membership")) return html`${plural(nodes.length, "member")}. A ${group.kind === "registry" ? "registry" : "group"} has no leader${elsewhere(view)}.`;
   if (!leader) return html`${plural(nodes.length, "node")}. None of them leads.`;
   const others = nodes.length === 1 ? "no other node" : plural(nodes.length - 1, "other node");
@@ -102,10 +102,10 @@ function row(view: View, group: Group, paths: readonly string[]): TemplateResult
   return html`<li>
     <button
       aria-pressed=${inTree || real ? nothing : view.stage?.group === group.path}
-      title=${group.why ?? ""}
+      title=${group.reason ?? ""}
       @click=${open}
     >
-      <span class="path">${narrow(group.path, paths)}</span><small>${group.sure === false ? "perhaps " : ""}${groupWord(group)}, ${group.members.length}</small>
+      <span class="path">${narrow(group.path, paths)}</span><small>${group.certain === false ? "perhaps " : ""}${groupWord(group)}, ${group.members.length}</small>
     </button>
   </li>`;
 }

@@ -19,7 +19,7 @@ import { linkActions } from "../lab/links";
 import { ago, brief, count, duration, sequence, timeOfDay, typographic, visible, znodePath } from "../lib/format";
 import { glyphId, icon } from "../lib/icons";
 import type { FullView } from "../znode/dialog";
-import type { Node, Stage } from "../protocol";
+import type { Node, Diagram } from "../protocol";
 import { expireAction } from "../sessions/expire_dialog";
 import type { View } from "../lib/view";
 
@@ -44,7 +44,7 @@ function run(view: View, part: Said): TemplateResult | string {
   return html`<button class="name" @click=${() => view.send({ want: "select", what: { kind: "node", id: part.id } })}>${brief(part.name)}</button>`;
 }
 
-function facts(view: View, node: Node, stage: Stage): TemplateResult {
+function facts(view: View, node: Node, stage: Diagram): TemplateResult {
   const said = testimony(node, stage);
   const watched = nodesWatchedBy(node, stage).flatMap((one) => one.znode ?? []);
   const why = timeoutWords(node, view.ensemble?.tick ?? 0);
@@ -54,7 +54,7 @@ function facts(view: View, node: Node, stage: Stage): TemplateResult {
     ${alive && node.timeout
       ? fact(
           "Timeout",
-          html`<b>${duration(node.timeout)}</b>${node.asked ? html` negotiated (asked for ${duration(node.asked)})` : nothing}${why ? html`<br /><small>${why}</small>` : nothing}`,
+          html`<b>${duration(node.timeout)}</b>${node.requested_timeout ? html` negotiated (asked for ${duration(node.requested_timeout)})` : nothing}${why ? html`<br /><small>${why}</small>` : nothing}`,
         )
       : nothing}
     ${alive && node.server ? fact(node.state === "alive" ? "Connected" : "Session on", connected(view, node)) : nothing}
@@ -63,14 +63,14 @@ function facts(view: View, node: Node, stage: Stage): TemplateResult {
       ? fact("Owns", html`${node.owns.slice(0, 8).map((path) => znode(view, path, glyphId("ephemeral", sequence(path) !== null)))}${more(node.owns.length - 8)}`)
       : nothing}
     ${watched.length ? fact("Watches", watched.map((path) => znode(view, path, "i-bolt"))) : watchesUnknown(node) ? fact("Watches", unknownWatches(view)) : nothing}
-    ${node.wrong ? fact("Mistake", html`<b class="broken-link">${visible(node.wrong)}</b>`) : nothing}
+    ${node.problem ? fact("Mistake", html`<b class="broken-link">${visible(node.problem)}</b>`) : nothing}
     ${said
       ? fact(
           "It says",
           html`${said.says}${said.disagrees ? html`<span class="clash">${icon("i-warn")}<span>${said.disagrees}</span></span>` : nothing}`,
         )
       : nothing}
-    ${node.pid ? fact("Process", html`${node.pid}${node.joined && alive ? html`, joined ${timeOfDay(node.joined)}` : nothing}`) : nothing}
+    ${node.pid ? fact("Process", html`${node.pid}${node.joined_at && alive ? html`, joined ${timeOfDay(node.joined_at)}` : nothing}`) : nothing}
   </dl>`;
 }
 
@@ -86,7 +86,7 @@ function unknownWatches(view: View): TemplateResult {
 
 function connected(view: View, node: Node): TemplateResult {
   const id = node.server ?? "";
-  const heard = node.heard === undefined ? "" : `, heard ${ago(view.now - node.heard)}`;
+  const heard = node.last_seen_at === undefined ? "" : `, heard ${ago(view.now - node.last_seen_at)}`;
   return html`<button class="name plain" @click=${() => view.send({ want: "select", what: { kind: "server", id } })}>server ${visible(id)}</button>${heard}`;
 }
 
@@ -96,7 +96,7 @@ function znode(view: View, path: string, symbol: string): TemplateResult {
   </button>`;
 }
 
-function actions(view: FullView, node: Node, stage: Stage): TemplateResult | typeof nothing {
+function actions(view: FullView, node: Node, stage: Diagram): TemplateResult | typeof nothing {
   if (!view.may.size) return nothing;
   const own = node.lab
     ? html`${actionList(view, node.id, NODE_ACTIONS, node.actions ?? [], (action) => nodeConsequence(action, node, stage))}${node.pid === undefined ? nothing : linkActions(view, node.id)}`

@@ -79,7 +79,7 @@ export class SaveDialog extends FormDialog {
   protected done({ file, headers }: Outcome["value"]): void {
     if (this.ended.signal.aborted || !(file instanceof Blob) || !(headers instanceof Headers)) return;
     const name = save(file, headers);
-    const out = Number(headers.get("Zooscope-Left-Out"));
+    const out = Number(headers.get("Zooscope-Omitted-Count"));
     const less = out ? `${plural(out, "subtree was", "subtrees were")} excluded because ${out === 1 ? "it is" : "they are"} not world-readable.` : "No znodes were excluded.";
     const close = (): void => this.context.close();
     this.context.open({ kind: "save", content: () => message("Saved", html`<p>${name}, ${size(file.size)}</p><p>${less}</p>`, close) });

@@ -206,7 +206,7 @@ export class TimeBar {
     if (this.off || this.reading || (this.read?.asked === asked && (!moves || now - this.read.since < this.patience(this.read.since, part)))) return;
     this.reading = true;
     const { value } = await this.recording.overview(from, to, Math.round((to - from) / part));
-    this.off = value?.records === false;
+    this.off = value?.enabled === false;
     this.read = { from, to, asked, since: now };
     this.overview = this.off ? null : (value ?? this.overview);
     this.reading = false;
@@ -333,7 +333,7 @@ export class TimeBar {
       ${ticksOf(window, width / 90).filter((tick) => x(tick.at) > 24 && x(tick.at) < width - 24).map((tick) => svg`<text x=${round(x(tick.at))} y=${heights.times}>${tick.words}</text>`)}
       ${overview.marks.filter((mark) => mark.at >= window.from && mark.at <= window.to).map((mark) => drawMark(mark, round(x(mark.at))))}
       ${handle === null || handle < 0 || handle > width ? nothing : svg`<g class="time-handle" transform="translate(${round(handle)} 0)"><path d="M0 0V${base}"></path><circle cy=${base} r="5"></circle></g>`}
-      ${pointed ? drawWords(pointed.mark ? `${timeOfDay(pointed.at)} ${visible(pointed.mark.text)}` : said(pointed.at, view), pointed.x, width) : nothing}
+      ${pointed ? drawWords(pointed.mark ? `${timeOfDay(pointed.at)} ${visible(pointed.mark.message)}` : said(pointed.at, view), pointed.x, width) : nothing}
     </svg>`;
   }
 

@@ -1,6 +1,6 @@
 // What happened last in a class, as one sentence with numerals. Everything in it is in topic `classroom`. Pure.
 import { count, duration, ordinal, plural } from "../lib/format";
-import type { Classroom, Departure, Part, Phone, Stage, Story } from "../protocol";
+import type { Classroom, Departure, Part, Phone, Diagram, Summary } from "../protocol";
 import { isDrawn } from "./figure";
 import { lineOf } from "./line";
 
@@ -50,7 +50,7 @@ export function happened(value: Classroom, now: number): Happened {
 }
 
 /** The same as a story, for the figure that shows the class as one of its groups. */
-export function classStory(value: Classroom, stage: Stage, now: number): Story {
+export function classStory(value: Classroom, stage: Diagram, now: number): Summary {
   const { sentence, marks, at, open = false } = happened(value, now);
   const nodeOf = (name: string) => {
     const phone = value.phones?.[name];
@@ -62,7 +62,7 @@ export function classStory(value: Classroom, stage: Stage, now: number): Story {
     const node = nodeOf(name);
     return node ? [{ n, at, on: "node" as const, ref: node.id, path: node.znode ?? "" }] : [];
   });
-  return { chapters: { class: { id: "class", at, parts, marks: placed, open, ...(open ? {} : { end: at }) } }, order: ["class"] };
+  return { entries: { class: { id: "class", at, parts, marks: placed, open, ...(open ? {} : { end: at }) } }, order: ["class"] };
 }
 
 /** Nobody has gone yet, or all have. */

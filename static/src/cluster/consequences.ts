@@ -1,5 +1,5 @@
 import { between, countdown, duration, ordinal, plural, timeOfDay } from "../lib/format";
-import type { Ensemble, Node, Quorum, Server, Stage } from "../protocol";
+import type { Ensemble, Node, Quorum, Server, Diagram } from "../protocol";
 import { isBereft, isFrozen, nodesWatchedBy, watchesUnknown } from "./words";
 
 // What it means for the quorum if a server starts or stops, in words. Pure.
@@ -122,12 +122,12 @@ export function actionOf(method: string): Action | undefined {
 }
 
 /** How long a killed node's znodes stay: '2.7–6 s', '' where it is not known. */
-function expiryWindow(stage: Stage): string {
+function expiryWindow(stage: Diagram): string {
   return stage.expiry_high ? between(stage.expiry_low ?? 0, stage.expiry_high) : "";
 }
 
 /** One line beside the button. */
-export function nodeConsequence(action: Action, node: Node, stage: Stage): string {
+export function nodeConsequence(action: Action, node: Node, stage: Diagram): string {
   const possible = node.actions?.includes(verb(action)) ?? false;
   const window = expiryWindow(stage);
   switch (action.method) {
@@ -139,12 +139,12 @@ export function nodeConsequence(action: Action, node: Node, stage: Stage): strin
         : "Pauses the process. Its session expires after its timeout.";
     case "node.resume":
       if (!possible) return "Only for a paused node.";
-      return node.state === "paused" && (node.expires !== undefined || stage.leaderless)
+      return node.state === "paused" && (node.expires_at !== undefined || stage.leaderless)
         ? "Resumes the process. Its session is still alive."
         : "Resumes the process. It will find that its session has expired.";
     case "node.start":
       if (possible) return "Restarts it with the same name and a new session.";
-      return node.ended === undefined || node.pid !== undefined ? "It is still running." : "Available after its session has expired.";
+      return node.ended_at === undefined || node.pid !== undefined ? "It is still running." : "Available after its session has expired.";
     case "node.stop":
       if (!possible) return gone(node, "stopped");
       if (node.state === "dead") return "Stops the process. Its znodes are already deleted.";
@@ -169,7 +169,7 @@ function gone(node: Node, done: string): string {
 }
 
 /** What killing a node would do, for the dialog. */
-export function killNodeWords(node: Node, stage: Stage): string {
+export function killNodeWords(node: Node, stage: Diagram): string {
   if (isFrozen(node)) return "Its session has expired and its znodes are deleted. This kills the paused process.";
   if (node.state === "dead") return "Its session has expired and its znodes are deleted. This kills the process.";
   if (stage.leaderless) return `The process is killed. ${STAYS} ${after(node, stage)}`.trim();
@@ -180,12 +180,12 @@ export function killNodeWords(node: Node, stage: Stage): string {
 
 const STAYS = "There is no quorum, so its session cannot expire. Its znodes stay until there is a quorum again and the session times out.";
 
-export function stopNodeWords(node: Node, stage: Stage): string {
+export function stopNodeWords(node: Node, stage: Diagram): string {
   if (node.state !== "dead" && stage.leaderless) return `The process exits. ${STAYS} ${after(node, stage)}`.trim();
   return `It closes its session, so its znodes are deleted immediately. Then the process exits. ${after(node, stage)}`.trim();
 }
 
-function after(node: Node, stage: Stage): string {
+function after(node: Node, stage: Diagram): string {
   if (node.leads && !node.place) return "It is the leader.";
   if (node.leads) {
     const next = stage.next ? stage.nodes[stage.next] : undefined;
@@ -300,7 +300,7 @@ export function placeWords(node: Node): string {
 }
 
 /** One to three sentences on what the tree says of it. */
-export function situation(node: Node, stage: Stage, now: number): Said[] {
+export function situation(node: Node, stage: Diagram, now: number): Said[] {
   const name = (id: string): Said => ({ id, name: stage.nodes[id]?.name ?? id });
   const me = name(node.id);
   if (node.state === "dead") return obituary(node, me);
@@ -308,7 +308,7 @@ export function situation(node: Node, stage: Stage, now: number): Said[] {
   const said: Said[] = [];
   if (node.state === "paused") said.push(me, " is paused. It cannot send or receive anything. ", ...left(node, stage, now));
   else if (node.state === "silent")
-    said.push(me, node.ended !== undefined ? " has exited, but its session is still alive. " : " is unresponsive. ", ...left(node, stage, now));
+    said.push(me, node.ended_at !== undefined ? " has exited, but its session is still alive. " : " is unresponsive. ", ...left(node, stage, now));
   if (node.leads) {
     const next = stage.next ? name(stage.next) : null;
     const dying = node.state !== "alive";
@@ -332,7 +332,7 @@ export function situation(node: Node, stage: Stage, now: number): Said[] {
 }
 
 /** Whom it watches; and that it does not watch the one just ahead, where that is so. */
-function watching(node: Node, stage: Stage, ahead: Node | undefined): Said[] {
+function watching(node: Node, stage: Diagram, ahead: Node | undefined): Said[] {
   const watched = nodesWatchedBy(node, stage);
   if (!watched.length) return [watchesUnknown(node) ? "It is not known which nodes it watches." : "It watches no other node."];
   const said: Said[] = ["It watches "];
@@ -347,10 +347,10 @@ function condition(ahead: Node): string {
   return ahead.leads ? ", the leader" : "";
 }
 
-function left(node: Node, stage: Stage, now: number): Said[] {
+function left(node: Node, stage: Diagram, now: number): Said[] {
   if (stage.leaderless) return ["Its session cannot expire while there is no quorum. "];
-  if (node.expires === undefined) return [];
-  const ms = node.expires - now;
+  if (node.expires_at === undefined) return [];
+  const ms = node.expires_at - now;
   if (ms <= 0) return ["Its session is about to expire. "];
   return [`Its session expires in ${node.expiry === "estimated" ? "about " : ""}${countdown(ms)}. `];
 }
@@ -359,14 +359,14 @@ function obituary(node: Node, me: Said): Said[] {
   if (isFrozen(node)) return [me, " is paused. Its session has expired and its znodes are deleted. It will notice when it is resumed."];
   if (isBereft(node)) {
     const cut = node.link && node.link !== "slow" ? `, ${node.link}` : "";
-    const finds = node.elected !== undefined ? "It may still believe that it leads." : cut ? "It will notice when its link works again." : "It will notice when it reaches a server again.";
+    const finds = node.elected_at !== undefined ? "It may still believe that it leads." : cut ? "It will notice when its link works again." : "It will notice when it reaches a server again.";
     return [me, ` has lost its session and its znodes. The process is still running${cut}. ${finds}`];
   }
   const said: Said[] = [me];
   const cause = node.cause ? ` (${node.cause})` : "";
-  said.push(node.ended !== undefined ? ` exited at ${timeOfDay(node.ended)}${cause}. ` : ` has left${cause}. `);
-  if (node.detected !== undefined)
-    said.push(node.detected < 200 ? "Its znodes were deleted at the same time." : `ZooKeeper deleted its znodes ${duration(node.detected)} later.`);
+  said.push(node.ended_at !== undefined ? ` exited at ${timeOfDay(node.ended_at)}${cause}. ` : ` has left${cause}. `);
+  if (node.detection_ms !== undefined)
+    said.push(node.detection_ms < 200 ? "Its znodes were deleted at the same time." : `ZooKeeper deleted its znodes ${duration(node.detection_ms)} later.`);
   return said;
 }
 
@@ -376,12 +376,12 @@ export interface Testimony {
   disagrees: string;
 }
 
-export function testimony(node: Node, stage: Stage): Testimony | null {
+export function testimony(node: Node, stage: Diagram): Testimony | null {
   if ((node.state === "dead" && !isBereft(node)) || node.state === "starting") return null;
-  const believesLeads = node.elected !== undefined;
+  const believesLeads = node.elected_at !== undefined;
   const leader = node.acknowledges ? (stage.nodes[node.acknowledges]?.name ?? node.acknowledges) : "";
   const parts: string[] = [];
-  if (believesLeads) parts.push(`“I am the leader”, since ${timeOfDay(node.elected ?? 0)}`);
+  if (believesLeads) parts.push(`“I am the leader”, since ${timeOfDay(node.elected_at ?? 0)}`);
   else if (leader) parts.push(`“${leader} leads”`);
   if (node.connection === "suspended") parts.push("connection suspended");
   if (node.connection === "lost") parts.push("session lost");
@@ -395,8 +395,8 @@ export function testimony(node: Node, stage: Stage): Testimony | null {
 
 /** Why the negotiated timeout differs from what was asked for; '' if it does not. */
 export function timeoutWords(node: Node, tick: number): string {
-  if (!node.timeout || !node.asked || node.timeout === node.asked) return "";
-  if (tick && node.timeout === 2 * tick && node.asked < node.timeout) return "the server’s minimum is 2 × tickTime";
-  if (tick && node.timeout === 20 * tick && node.asked > node.timeout) return "the server’s maximum is 20 × tickTime";
+  if (!node.timeout || !node.requested_timeout || node.timeout === node.requested_timeout) return "";
+  if (tick && node.timeout === 2 * tick && node.requested_timeout < node.timeout) return "the server’s minimum is 2 × tickTime";
+  if (tick && node.timeout === 20 * tick && node.requested_timeout > node.timeout) return "the server’s maximum is 20 × tickTime";
   return "";
 }

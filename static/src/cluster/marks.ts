@@ -1,13 +1,13 @@
 import { parentOf } from "../lib/paths";
 import { svg, type SVGTemplateResult } from "lit-html";
-import type { Chapter, Mark, Node, ScenarioRun, Stage, Story, Timeline } from "../protocol";
+import type { SummaryEntry, Mark, Node, ScenarioRun, Diagram, Summary, Timeline } from "../protocol";
 
 // Finds out where on the stage the numbers of the current chapter belong.
 
 /** The chapter that is told: the chosen one, else the newest. */
-export function shownChapter(story: Story | null, chapter: string | null): Chapter | null {
+export function shownChapter(story: Summary | null, chapter: string | null): SummaryEntry | null {
   if (!story) return null;
-  return story.chapters[chapter ?? story.order[story.order.length - 1] ?? ""] ?? null;
+  return story.entries[chapter ?? story.order[story.order.length - 1] ?? ""] ?? null;
 }
 
 /** The page begins so long before the main moment of a scenario, and the sentence about it comes at most so long after, ms. */
@@ -18,19 +18,19 @@ const AFTER = 5_000;
  * The story as it was told at a moment of the past. The sentence about a scenario's short main moment was told only after it: here it is there
  * from the beginning of this moment, with numerals where something has happened. `newest`: the story as it is now.
  */
-export function storyAt(at: number, then: Story | null, newest: Story | null, play: ScenarioRun | null | undefined): Story | null {
+export function storyAt(at: number, then: Summary | null, newest: Summary | null, play: ScenarioRun | null | undefined): Summary | null {
   const brief = play?.highlight_at;
   if (!then || !newest || brief === undefined || at < brief - BEFORE || at > brief + AFTER) return then;
-  const chapter = newest.order.map((id) => newest.chapters[id]!).find(({ id, end = 0 }) => id.startsWith(play!.run) && end >= brief - 1);
-  if (!chapter || then.chapters[chapter.id]) return then;
+  const chapter = newest.order.map((id) => newest.entries[id]!).find(({ id, end = 0 }) => id.startsWith(play!.run) && end >= brief - 1);
+  if (!chapter || then.entries[chapter.id]) return then;
   const marks = (chapter.marks ?? []).filter((mark) => mark.at <= at);
-  return { chapters: { ...then.chapters, [chapter.id]: { ...chapter, marks } }, order: [...then.order, chapter.id] };
+  return { entries: { ...then.entries, [chapter.id]: { ...chapter, marks } }, order: [...then.order, chapter.id] };
 }
 
 /** What of the story is about the group on the stage: what has a numeral at one of its nodes, and what is about the ensemble alone. */
-export function storyOf(stage: Stage, story: Story, timeline: Timeline | null): Story {
+export function storyOf(stage: Diagram, story: Summary, timeline: Timeline | null): Summary {
   const order = story.order.filter((id) => {
-    const chapter = story.chapters[id]!;
+    const chapter = story.entries[id]!;
     const marks = chapter.marks ?? [];
     const ofEnsemble = marks.length > 0 && marks.every(({ on }) => on === "server");
     return ofEnsemble || stands(chapter, stage, timeline, []).some(({ of }) => of !== "");
@@ -48,7 +48,7 @@ export interface Stand {
   of: string;
 }
 
-function owner(stage: Stage, mark: Mark): Node | undefined {
+function owner(stage: Diagram, mark: Mark): Node | undefined {
   const nodes = Object.values(stage.nodes);
   const path = mark.path || (mark.on === "znode" ? mark.ref : "");
   return (
@@ -64,13 +64,13 @@ const OF_PROCESS = new Set<string>(["killed", "stopped", "exited", "paused", "re
 /** The end of a session stands beside what is written of it, and never on the line of one that began later. */
 function ofSession(node: Node, mark: Mark): Spot {
   if (node.state === "dead") return "second";
-  if (node.joined !== undefined && mark.at < node.joined) return "disc";
+  if (node.joined_at !== undefined && mark.at < node.joined_at) return "disc";
   return node.server ? "session" : "words";
 }
 
 /** Give each mark its spot: on a disc, at the words, at the znode's name, on a watch, at a session or a server; what is of the ensemble as
  *  a whole, at its title. `servers`: their ids. */
-export function stands(chapter: Chapter | null, stage: Stage | null, timeline: Timeline | null, servers: readonly string[]): Stand[] {
+export function stands(chapter: SummaryEntry | null, stage: Diagram | null, timeline: Timeline | null, servers: readonly string[]): Stand[] {
   const marks = chapter?.marks ?? [];
   // Beside a server's fall, many sessions can have moved away: that is of the ensemble.
   const outage = marks.some((one) => one.on === "server");
@@ -91,7 +91,7 @@ export function stands(chapter: Chapter | null, stage: Stage | null, timeline: T
     return { mark, spot: "disc", of: node.id };
   };
   return marks.flatMap((mark) => {
-    const kind = timeline?.moments[mark.moment ?? ""]?.kind;
+    const kind = timeline?.events[mark.event ?? ""]?.kind;
     const also = mark.also ?? [];
     if (outage && also.length && kind === "reconnected") return [{ mark, spot: "ensemble", of: "" }];
     return [mark, ...also.map((ref) => ({ ...mark, ref }))].map((each) => one(each, kind));

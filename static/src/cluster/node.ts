@@ -3,7 +3,7 @@ import { nameOf } from "../lib/paths";
 import "./loads.css";
 import { nothing, svg, type SVGTemplateResult } from "lit-html";
 import type { View } from "../lib/view";
-import type { Node, Stage, Workload } from "../protocol";
+import type { Node, Diagram, Workload } from "../protocol";
 import { CROSS, CROWN, gravestone, PAUSE, ringDash, type Stand } from "./marks";
 import { firstFit, fit, fitName, type Point, type Slots, textWidth } from "./stage_layout";
 import { isBereft, isFrozen, isNew, sessionLeft, type Line, nodeLines, seqName } from "./words";
@@ -37,7 +37,7 @@ export function rateWords(rate: number): string {
 }
 
 /** What stands at each node, by its id. A leader shows what waits; the dead, what is left under their names. */
-export function loadsOf(workload: Workload | null, stage: Stage | null): Map<string, Load> {
+export function loadsOf(workload: Workload | null, stage: Diagram | null): Map<string, Load> {
   const loads = new Map<string, Load>();
   if (!workload || !stage) return loads;
   const sums = new Map<string, { queue: number; rate: number; left: number; here: boolean }>();
@@ -139,7 +139,7 @@ export interface NodeText {
 const unprefixed = (name: string): string => name.replace(/^session /, "");
 
 /** What is written below a node, cut to its slot. */
-export function nodeText(node: Node, stage: Stage, slots: Slots, now: number, stands: Stand[] = []): NodeText {
+export function nodeText(node: Node, stage: Diagram, slots: Slots, now: number, stands: Stand[] = []): NodeText {
   // A numeral at the words needs its room beside their line.
   const taken = (["words", "second"] as const).map((spot) => (stands.some((stand) => stand.of === node.id && stand.spot === spot) ? 32 : 0));
   const width = slots.pitch - (slots.detail === "full" ? 8 : 3);
@@ -192,7 +192,7 @@ function besideText(path: string, width: number, size: number, bare: boolean): N
 
 export interface NodeDrawing {
   node: Node;
-  stage: Stage;
+  stage: Diagram;
   slots: Slots;
   centre: Point;
   text: NodeText;

@@ -1,5 +1,5 @@
 // Places the numbers of the story's steps on the stage. They are at what they describe, and cover no text, no node and no other number. Pure.
-import type { Mark, Stage } from "../protocol";
+import type { Mark, Diagram } from "../protocol";
 import type { Watch } from "./watches";
 import { BESIDE, type Load, loadHalf, loadTop, type NodeText } from "./node";
 import type { Stand } from "./marks";
@@ -105,7 +105,7 @@ function beside(row: Box, r: number): Point[] {
 }
 
 export interface Scenery {
-  stage: Stage | null;
+  stage: Diagram | null;
   slots: Slots;
   texts: ReadonlyMap<string, NodeText>;
   lines: readonly SessionLine[];

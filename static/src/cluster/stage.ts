@@ -7,7 +7,7 @@ import { html, nothing, svg, type TemplateResult } from "lit-html";
 import { repeat } from "lit-html/directives/repeat.js";
 import { freshPlay } from "../class/scenario";
 import type { View } from "../lib/view";
-import type { Chapter, Ensemble, Failover, Group, Node, Stage } from "../protocol";
+import type { SummaryEntry, Ensemble, Failover, Group, Node, Diagram } from "../protocol";
 import { drawNode, loadsOf, loadTop, nodeText, type NodeText, withLoads, working, workloadLine } from "./node";
 import { numeral, type Stand, stands, shownChapter } from "./marks";
 import { numeralsFor, type Scenery } from "./numerals";
@@ -47,12 +47,12 @@ import { groupWord, nodeAria, numeralsOf, seqName, nodesWatchedBy, watchesUnknow
 const TOLD_FOR = 60_000;
 
 /** What the arrows are, as they are drawn: a chain, a herd, or neither; and whether there may be more. */
-export function arrowWords(stage: Stage, now = 0): string {
+export function arrowWords(stage: Diagram, now = 0): string {
   const nodes = Object.values(stage.nodes);
   const arrows = nodes.flatMap((node) => nodesWatchedBy(node, stage).map((watched) => ({ node, watched })));
   const unknown = nodes.some((one) => !one.leads && watchesUnknown(one));
   if (!arrows.length) return unknown ? "watches unknown" : "";
-  const since = stage.listed ? `, as of ${age(now - stage.listed)} ago` : "";
+  const since = stage.watches_listed_at ? `, as of ${age(now - stage.watches_listed_at)} ago` : "";
   if (unknown) return `each arrow is a watch${since}; other watches are unknown`;
   if (arrows.every(({ node, watched }) => node.place !== undefined && watched.place === node.place - 1)) return `each node watches its predecessor${since}`;
   if (arrows.every(({ watched }) => watched.id === stage.leader)) return `all nodes watch the leader (herd effect)${since}`;
@@ -60,11 +60,11 @@ export function arrowWords(stage: Stage, now = 0): string {
 }
 
 /** The member of a registry or membership that went last. */
-function lastGone(stage: Stage, kind: Group["kind"], now: number): string {
+function lastGone(stage: Diagram, kind: Group["kind"], now: number): string {
   const gone = Object.values(stage.nodes).filter((one) => one.state === "dead" && one.znode && now - one.since < TOLD_FOR).sort((a, b) => b.since - a.since)[0];
   if (!gone) return "";
   const { prefix, digits } = seqName(gone.znode!);
-  const after = gone.detected !== undefined && gone.detected > 500 ? ` ${duration(gone.detected)} later` : "";
+  const after = gone.detection_ms !== undefined && gone.detection_ms > 500 ? ` ${duration(gone.detection_ms)} later` : "";
   return `${visible(gone.name)} left: its ${kind === "registry" ? "address" : "znode"} ${digits ? `${prefix}…${digits}` : prefix} was deleted${after || " with its session"}.`;
 }
 
@@ -75,13 +75,13 @@ function unheldWords(path: string, group: Group | undefined): string {
 }
 
 /** What the group on the stage is, in one or two sentences. */
-export function stageWords(stage: Stage, group: Group | undefined, beside = false, now = 0): string {
+export function stageWords(stage: Diagram, group: Group | undefined, beside = false, now = 0): string {
   const path = visible(stage.group ?? "");
   if (!path) return "";
-  if (group?.kind === "") return visible(group.why ?? "");
+  if (group?.kind === "") return visible(group.reason ?? "");
   if (group?.kind === "membership" || group?.kind === "registry") return lastGone(stage, group.kind, now) || `Members of ${path}. This group has no leader.`;
-  if (stage.unheld) return unheldWords(stage.unheld, group);
-  const rule = group?.sure === false ? "A lock or an election. The lowest number wins" : group?.kind === "lock" ? "Lowest number holds the lock" : "Lowest number leads";
+  if (stage.blocked_by) return unheldWords(stage.blocked_by, group);
+  const rule = group?.certain === false ? "A lock or an election. The lowest number wins" : group?.kind === "lock" ? "Lowest number holds the lock" : "Lowest number leads";
   const arrows = arrowWords(stage, now);
   if (group && (!group.line || groupWord(group) === group.layout)) return systemWords(stage, group);
   // Beside the failover bar there is room for the rule alone, on one line.
@@ -89,7 +89,7 @@ export function stageWords(stage: Stage, group: Group | undefined, beside = fals
 }
 
 /** A system whose leader has a znode of its own, so that no order tells who it is. */
-function systemWords(stage: Stage, group: Group): string {
+function systemWords(stage: Diagram, group: Group): string {
   const leader = stage.leader ? stage.nodes[stage.leader] : undefined;
   const role = visible(group.role || "leader");
   return `${visible(group.layout)}${leader ? `: ${visible(leader.name)} is the ${role}` : group.role ? `: it has no ${role}` : ""}.`;
@@ -116,28 +116,28 @@ export function stageHeading(view: View): TemplateResult {
 }
 
 /** The chapter that is told, where it is not the newest: sentence, numerals and lanes are of then, the stage is not. */
-function earlierChapter(view: View): Chapter | null {
+function earlierChapter(view: View): SummaryEntry | null {
   const order = view.story?.order ?? [];
   if (view.chapter === null || view.chapter === order[order.length - 1]) return null;
-  return view.story?.chapters[view.chapter] ?? null;
+  return view.story?.entries[view.chapter] ?? null;
 }
 
 /** For how long the bar stays after a failover, ms, whatever is told meanwhile. */
 const SHOWN_FOR = 60_000;
 
 /** The bar belongs to one story: it stands beside that, and for a minute. */
-function failoverIsTold(failover: Failover, chapter: Chapter | null, now: number): boolean {
+function failoverIsTold(failover: Failover, chapter: SummaryEntry | null, now: number): boolean {
   if (now - failover.at < SHOWN_FOR) return true;
   return chapter !== null && failover.at >= chapter.at - 1 && failover.at <= (chapter.end ?? chapter.at) + 1_000;
 }
 
-const isMeasured = (failover: Failover): boolean => failover.detect !== undefined && failover.elect !== undefined;
+const isMeasured = (failover: Failover): boolean => failover.detection_ms !== undefined && failover.election_ms !== undefined;
 
 /** Characters of a path that fit into the closed menu. */
 const PATH = 17;
 
 /** Paths come first: what follows them may be cut off. */
-function chooser(view: View, stage: Stage, groups: Group[]): TemplateResult {
+function chooser(view: View, stage: Diagram, groups: Group[]): TemplateResult {
   const chosen = (event: Event): void => view.send({ want: "group", path: (event.target as HTMLSelectElement).value });
   const shown = stage.group ?? "";
   const paths = groups.map((one) => one.path);
@@ -150,7 +150,7 @@ function chooser(view: View, stage: Stage, groups: Group[]): TemplateResult {
 
 /** How long noticing took against how long choosing took. The parts keep their proportion down to 2 px. */
 function failoverBar(failover: Failover, brief: boolean): TemplateResult | typeof nothing {
-  const { detect, elect, way } = failover;
+  const { detection_ms: detect, election_ms: elect, cause: way } = failover;
   if (detect === undefined || elect === undefined) return nothing;
   const whole = Math.max(1, detect + elect);
   const chosen = Math.max(2, (elect / whole) * 96);
@@ -175,7 +175,7 @@ function calm(): boolean {
 
 // The stage: nodes in their slots, the watches between them, and the ensemble below.
 
-/** Stage and ensemble strip. Draws what the view holds; what is not live is dimmed by the shell. */
+/** Diagram and ensemble strip. Draws what the view holds; what is not live is dimmed by the shell. */
 export function stagePanel(view: View): TemplateResult {
   return html`<div class="stage">
     ${stageHeading(view)}
@@ -210,7 +210,7 @@ const LEAST_ARCS = 60;
 const LEAST_GAP = 12;
 
 /** Where everything stands, for a figure of `size`. A height of 0 means as high as it needs to be. */
-export function stageLayout(stage: Stage | null, ensemble: Ensemble | null, size: Size, loaded = false, wall = false): StageLayout {
+export function stageLayout(stage: Diagram | null, ensemble: Ensemble | null, size: Size, loaded = false, wall = false): StageLayout {
   const width = Math.max(240, size.width);
   const layout: Layout = (wide, scale, closeness = 0) => laidOut(stage, ensemble, wide, scale, closeness, loaded, wall);
   const natural = layout(width, 1);
@@ -249,7 +249,7 @@ function spread(lay: StageLayout, ensemble: Ensemble | null, height: number): St
 
 type Layout = (width: number, scale: number, closeness?: Closeness) => StageLayout;
 
-function laidOut(stage: Stage | null, ensemble: Ensemble | null, width: number, scale: number, closeness: Closeness, loaded: boolean, wall: boolean): StageLayout {
+function laidOut(stage: Diagram | null, ensemble: Ensemble | null, width: number, scale: number, closeness: Closeness, loaded: boolean, wall: boolean): StageLayout {
   const plainly = slotsFor(width, stage ? Math.max(stage.slots ?? 0, ...Object.values(stage.nodes).map((one) => one.slot + 1), 1) : 1, closeness, wall);
   const slots = loaded ? withLoads(plainly) : plainly;
   return place(width, scale, slots, ensemble, slots.lines ? 34 : 14);
@@ -322,7 +322,7 @@ function figure(view: View, size: Size): TemplateResult {
   </svg>`;
 }
 
-function sceneryOf(stage: Stage | null, lay: StageLayout, texts: ReadonlyMap<string, NodeText>, lines: readonly SessionLine[], arcs: readonly Watch[], now: number): Scenery {
+function sceneryOf(stage: Diagram | null, lay: StageLayout, texts: ReadonlyMap<string, NodeText>, lines: readonly SessionLine[], arcs: readonly Watch[], now: number): Scenery {
   // At the edges numerals may reach into the margin of the column.
   const bounds = { left: -10, right: lay.width + 10, top: -8, bottom: lay.height };
   return { stage, slots: lay.slots, texts, lines, slabs: lay.slabs, watches: arcs, now, bounds };
@@ -404,7 +404,7 @@ export function ensembleNotes(ensemble: Ensemble): string[] {
   ];
 }
 
-function summary(stage: Stage | null, ensemble: Ensemble | null): string {
+function summary(stage: Diagram | null, ensemble: Ensemble | null): string {
   const count = stage ? Object.keys(stage.nodes).length : 0;
   const servers = ensemble ? Object.keys(ensemble.servers).length : 0;
   const leader = stage?.leader ? stage.nodes[stage.leader] : undefined;

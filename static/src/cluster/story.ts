@@ -7,7 +7,7 @@ import { icon } from "../lib/icons";
 import { momentLink } from "../lib/moment";
 import type { Toasts } from "../lib/toasts";
 import type { Selection, View } from "../lib/view";
-import type { Chapter, Node, Part } from "../protocol";
+import type { SummaryEntry, Node, Part } from "../protocol";
 import { CLASS, classStory } from "../class/happened";
 import { scenariosOf, underWay } from "../class/scenario";
 import { ADD } from "./consequences";
@@ -54,9 +54,9 @@ function size(characters: number): "no" | "long" | "very" {
 }
 
 /** The chapter that is told, its place, and the ids before and after it; null without any. */
-export function chapterWithNeighbours(view: View): { chapter: Chapter; index: number; count: number; back: string | null; on: string | null } | null {
+export function chapterWithNeighbours(view: View): { chapter: SummaryEntry; index: number; count: number; back: string | null; on: string | null } | null {
   const order = view.story?.order ?? [];
-  const chapters = view.story?.chapters ?? {};
+  const chapters = view.story?.entries ?? {};
   const chosen = view.chapter === null ? -1 : order.indexOf(view.chapter);
   const index = chosen < 0 ? order.length - 1 : chosen;
   const chapter = chapters[order[index] ?? ""];

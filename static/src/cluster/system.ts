@@ -15,17 +15,17 @@ const MISSED = "This application was removed, or is omitted because the list is 
 
 export function systemPane(view: View, path: string): TemplateResult {
   const group = view.groups?.groups[path];
-  if (!group) return html`<h2 class="title">${visible(path)}</h2><p class="why">${view.groups ? (view.groups.more ? MISSED : "This application no longer exists.") : "No data yet."}</p>`;
-  const led = view.groups?.led?.[path] ?? [];
+  if (!group) return html`<h2 class="title">${visible(path)}</h2><p class="why">${view.groups ? (view.groups.omitted_count ? MISSED : "This application no longer exists.") : "No data yet."}</p>`;
+  const led = view.groups?.leader_history?.[path] ?? [];
   const now = led.at(-1);
   const next = group.members.find((one) => group.next && one.path === group.next);
-  const since = now && now.until === undefined && (!now.leader || now.session === group.leading) ? now : null;
+  const since = now && now.until === undefined && (!now.leader || now.session === group.leader_session) ? now : null;
   const show = (): void => view.send({ want: "select", what: { kind: "znode", path } });
   return html`<div class="one-system">
     <h2 class="title">${stateGlyph(view, group)}${visible(systemName(group))} <span>${systemKind(group)}</span></h2>
     <p class="why">${saying(group)}</p>
     <dl class="facts">
-      ${since ? html`<dt>${since.leader ? "Leader since" : "No leader since"}</dt><dd>${moment(since.since, view.now)}${since.found ? " or earlier" : `, ${age(view.now - since.since)}`}</dd>` : nothing}
+      ${since ? html`<dt>${since.leader ? "Leader since" : "No leader since"}</dt><dd>${moment(since.since, view.now)}${since.since_or_earlier ? " or earlier" : `, ${age(view.now - since.since)}`}</dd>` : nothing}
       ${next ? html`<dt>Successor</dt><dd>${narrow(memberName(next))}</dd>` : nothing}
       <dt>Znode</dt><dd><button class="li" @click=${show}>${znodePath(path)}</button></dd>
     </dl>
@@ -42,7 +42,7 @@ function members(view: View, group: Group): TemplateResult {
   const seats = seatsOf(group);
   // In a line the order says who is next; elsewhere who leads is looked for first, and then who is missing.
   const listed = group.line ? seats : [...seats].sort((a, b) => Number(b.leads) - Number(a.leads) || Number(!b.member) - Number(!a.member));
-  return html`<h3 class="part">${plural(group.members.length, "member")}${group.away?.length ? `, ${count(group.away.length)} missing` : nothing}</h3>
+  return html`<h3 class="part">${plural(group.members.length, "member")}${group.missing?.length ? `, ${count(group.missing.length)} missing` : nothing}</h3>
     <ul class="seats">${listed.slice(0, MEMBERS).map((one) => html`<li>${one.member ? row(view, group, one, one.member) : missing(group, one)}</li>`)}</ul>
     ${listed.length > MEMBERS ? html`<p class="aside">and ${count(listed.length - MEMBERS)} more</p>` : nothing}`;
 }
@@ -56,7 +56,7 @@ function row(view: View, group: Group, seat: Seat, member: Member): TemplateResu
 }
 
 function missing(group: Group, seat: Seat): TemplateResult {
-  const since = group.away?.find(({ name }) => name === seat.name)?.since;
+  const since = group.missing?.find(({ name }) => name === seat.name)?.since;
   return html`<div>${disc(seat)}<span><b>${visible(seat.name)}</b> <small class="bad">${since === undefined ? "missing" : `missing since ${timeOfDay(since)}`}</small></span></div>`;
 }
 

@@ -88,7 +88,7 @@ export function rowsOf(groups: readonly Group[], search: string, opened: Readonl
   return rows;
 }
 
-const searched = (group: Group): string => [group.path, group.name, group.layout, group.says, ...group.members.map(memberName)].join("\n").toLowerCase();
+const searched = (group: Group): string => [group.path, group.name, group.layout, group.message, ...group.members.map(memberName)].join("\n").toLowerCase();
 
 /** Whether how systems are is known now; without a connection or a quorum it is as of then. */
 const isNow = ({ liveness: { word } }: View): boolean => word === "LIVE" || word === "READ-ONLY" || word === "CATCHING UP";
@@ -119,7 +119,7 @@ export interface Seat {
 
 /** Members in their group's order, and who is missing among them. */
 export function seatsOf(group: Group): Seat[] {
-  const away = group.away ?? [];
+  const away = group.missing ?? [];
   const all = [...group.members.map((member) => ({ name: memberName(member), leads: member.path === group.leader, member })), ...away.map(({ name }) => ({ name, leads: false, member: null }))];
   if (away.length) all.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
   const numerals = group.kind ? numeralsOf(all.map(({ name }) => name)) : [];
@@ -147,8 +147,8 @@ function discs(group: Group): TemplateResult {
 
 /** How it is: the leader's name and what is wrong stand out. */
 export function saying(group: Group): TemplateResult {
-  const wrong = (group.wrong ?? []).join(" ");
-  const says = group.says ?? "";
+  const wrong = (group.problems ?? []).join(" ");
+  const says = group.message ?? "";
   const told = wrong && says.endsWith(wrong) ? says.slice(0, -wrong.length).trimEnd() : says;
   const leader = leaderOf(group);
   const name = leader ? memberName(leader) : "";
@@ -283,7 +283,7 @@ function list(view: View, state: Listed, groups: readonly Group[]): TemplateResu
     state.search = (event.target as HTMLInputElement).value;
     view.send({ want: "redraw" });
   };
-  const hours = hoursOf(view.groups?.led ?? {}, view.now);
+  const hours = hoursOf(view.groups?.leader_history ?? {}, view.now);
   const first = rows.find((row) => "group" in row && row.group.path === view.group) ?? rows[0];
   return html`<section aria-label="Applications">
     <header>
@@ -296,7 +296,7 @@ function list(view: View, state: Listed, groups: readonly Group[]): TemplateResu
       ${repeat(rows, keyOf, (row) => ("group" in row ? system(view, row.group, names, hours, row === first) : "many" in row ? many(view, state, row, row === first) : html`<li class="system-gone">${narrow(row.gone)} was removed.</li>`))}
     </ul>
     ${found.length > rows.length ? html`<p class="none-found">${count(found.length - rows.length)} more are not shown. Use the filter to find them.</p>` : nothing}
-    ${view.groups?.more ? html`<p class="none-found">${count(view.groups.more)} more are omitted because the list is too large. Applications that need attention are listed first.</p>` : nothing}
+    ${view.groups?.omitted_count ? html`<p class="none-found">${count(view.groups.omitted_count)} more are omitted because the list is too large. Applications that need attention are listed first.</p>` : nothing}
     ${rows.length ? nothing : html`<p class="none-found">No application has “${visible(state.search.trim())}” in its name, path or members.</p>`}
   </section>`;
 }
@@ -304,7 +304,7 @@ function list(view: View, state: Listed, groups: readonly Group[]): TemplateResu
 /** '9 applications, 2 need attention.' */
 export function headWords(view: View, groups: readonly Group[]): string {
   const known = groups.filter(({ kind }) => kind);
-  const more = view.groups?.more;
+  const more = view.groups?.omitted_count;
   const said = more ? `The first ${plural(known.length, "application")}` : plural(known.length, "application");
   if (!isNow(view)) return `${said}, as of ${timeOfDay(view.liveness.since)}.`;
   const wrong = known.filter((group) => !calm(group)).length;
@@ -323,11 +323,11 @@ function system(view: View, group: Group, names: readonly string[], hours: numbe
     <span class="who" title=${visible(group.path)}><b>${narrow(systemName(group), names)}</b><small>${systemKind(group)}</small></span>
     ${discs(group)}
     <span class="says">${saying(group)}${group.kind ? nothing : html` <u>Declare it</u>`}</span>
-    ${ribbon(group, view.groups?.led?.[group.path] ?? [], view.now, hours)}
+    ${ribbon(group, view.groups?.leader_history?.[group.path] ?? [], view.now, hours)}
   </a></li>`;
 }
 
-export const systemKind = (group: Group): string => (group.kind ? `${group.sure === false ? "possibly " : ""}${visible(group.layout)}` : "unrecognized layout");
+export const systemKind = (group: Group): string => (group.kind ? `${group.certain === false ? "possibly " : ""}${visible(group.layout)}` : "unrecognized layout");
 
 function many(view: View, state: Listed, { kind, many, open }: Extract<Row, { many: readonly Group[] }>, reachable: boolean): TemplateResult {
   const turn = (): void => {

@@ -3,7 +3,7 @@ import "./timeline.css";
 import "./log.css";
 import { html, nothing, svg, type TemplateResult } from "lit-html";
 import type { View } from "../lib/view";
-import type { Moment, Timeline } from "../protocol";
+import type { TimelineEvent, Timeline } from "../protocol";
 import { drawLog, LOG_TOPIC, LogState } from "./change_table";
 import { deltaWords, type Lanes, layLanes, timeWindowFor, worthiest } from "./timeline_layout";
 import { momentLink } from "../lib/moment";
@@ -76,12 +76,12 @@ function draw(view: View, size: Size, state: TimelineState): unknown {
   const more = !view.present && lines > fits;
   const natural = view.present ? (all * step + 4) * zoom : lanes.height;
   const tall = Math.min(lanes.height, roomFor(view));
-  const hover = (moment: Moment | null): void => {
+  const hover = (moment: TimelineEvent | null): void => {
     if ((moment?.id ?? null) === state.detail) return;
     state.detail = moment?.id ?? null;
     view.send({ want: "redraw" });
   };
-  const pick = ({ at }: Moment): void => {
+  const pick = ({ at }: TimelineEvent): void => {
     if (view.recording) view.send({ want: "moment", at, after: true });
   };
   return html`
@@ -104,11 +104,11 @@ function draw(view: View, size: Size, state: TimelineState): unknown {
           ${more ? html`<button class="lanes-more" @click=${turn}>${state.atEnd ? "▴ Back to the first lanes" : `▾ ${moreWords(lanes, fits - 1)}`}</button>` : nothing}
         </div>`}
     <p class="sr" aria-live="polite">${momentWords(lanes.moments.find((one) => one.moment.id === state.detail)?.moment, timeline)}</p>
-    ${timeline.cut && !state.table ? cut(view, timeline) : nothing}`;
+    ${timeline.omitted_count && !state.table ? cut(view, timeline) : nothing}`;
 }
 
 /** Before the first event that is shown, there were others. */
-function cut(view: View, { cut, moments }: Timeline): TemplateResult {
+function cut(view: View, { omitted_count: cut, events: moments }: Timeline): TemplateResult {
   const first = Math.min(...Object.values(moments).map(({ at }) => at));
   return html`<p class="timeline-cut">${cut} older events are not shown. ${view.recording ? momentLink(view, first, "Time travel to them", true) : nothing}</p>`;
 }
@@ -165,9 +165,9 @@ function step_(event: KeyboardEvent, lanes: Lanes, state: TimelineState, view: V
 }
 
 /** A moment in full: its time, what it was, how long after what, its zxid. */
-function momentWords(moment: Moment | undefined, timeline: Timeline): string {
+function momentWords(moment: TimelineEvent | undefined, timeline: Timeline): string {
   if (!moment) return "";
-  const cause = timeline.moments[moment.cause ?? ""];
+  const cause = timeline.events[moment.cause ?? ""];
   const delta = moment.delta ? `${deltaWords(moment.delta)} after ${cause ? `“${visible(cause.label)}”` : "the burst began"}` : "";
   return [timeOfDay(moment.at, 3), visible(moment.label), delta, moment.zxid ? `zxid ${zxidWords(moment.zxid)}` : "", visible(moment.path ?? "")].filter(Boolean).join(" · ");
 }

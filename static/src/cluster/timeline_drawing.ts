@@ -2,7 +2,7 @@
 import { duration, timeOfDay, visible } from "../lib/format";
 import { nothing, svg, type SVGTemplateResult } from "lit-html";
 import { repeat } from "lit-html/directives/repeat.js";
-import type { Moment } from "../protocol";
+import type { TimelineEvent } from "../protocol";
 import { CHECK, CROSS, numeral } from "./marks";
 import {
   axisTicks,
@@ -35,7 +35,7 @@ export function drawAxis(scale: Scale, width: number, live: boolean): SVGTemplat
     <text class="edge-words" x=${width} y="17">${edge}</text>`;
 }
 
-export function drawLanes(lanes: Lanes, width: number, gutter: number, selected: string, live: boolean, hover: (moment: Moment | null) => void, pick: (moment: Moment) => void): SVGTemplateResult {
+export function drawLanes(lanes: Lanes, width: number, gutter: number, selected: string, live: boolean, hover: (moment: TimelineEvent | null) => void, pick: (moment: TimelineEvent) => void): SVGTemplateResult {
   const { scale, height, step } = lanes;
   const ensemble = lanes.rows.find((row) => row.lane.id === "ensemble");
   const names = lanes.rows.map((row) => visible(row.lane.name));
@@ -98,13 +98,13 @@ function drawCause(cause: Cause): SVGTemplateResult {
   return svg`<g class=${cause.watch ? "cause of-watch" : "cause"}><path d=${path}></path><path class="cause-head" d="M${round(to.x)} ${end + down * 2}l-3.5 ${-down * 6.5}h7z"></path></g>`;
 }
 
-function drawMoment(one: PlacedMoment, hover: (moment: Moment | null) => void, pick: (moment: Moment) => void): SVGTemplateResult {
+function drawMoment(one: PlacedMoment, hover: (moment: TimelineEvent | null) => void, pick: (moment: TimelineEvent) => void): SVGTemplateResult {
   const { moment, y } = one;
   return svg`<g class="moment is-${moment.kind} on-${moment.lane === "znodes" || moment.lane === "ensemble" ? moment.lane : "node"}" transform="translate(${round(one.x)} ${y})" @pointerenter=${() => hover(moment)} @pointerleave=${() => hover(null)} @click=${() => pick(moment)}>
     <rect class="reach" x="-5" y="-9" width="10" height="18"></rect>${shape(moment)}</g>`;
 }
 
-function shape(moment: Moment): SVGTemplateResult {
+function shape(moment: TimelineEvent): SVGTemplateResult {
   if (moment.lane === "znodes") {
     if (moment.kind === "deleted") return svg`<path class="tick gone" d="M0 -6V6"></path>`;
     if (moment.kind === "gap") return svg`<circle class="hollow" r="3.5"></circle>`;

@@ -1,5 +1,5 @@
 import { duration, rounded, visible } from "../lib/format";
-import type { Chapter, Lane, Moment, Span, Timeline } from "../protocol";
+import type { SummaryEntry, Lane, TimelineEvent, Span, Timeline } from "../protocol";
 import { fit, textWidth } from "./stage_layout";
 
 // Converts times to pixels and back. Events within a few milliseconds are drawn further apart, so that their order is visible.
@@ -163,8 +163,8 @@ export interface LaneOrder {
 const COMMON = new Set(["ensemble", "znodes"]);
 
 /** Lanes that the chapter that is told takes place on. */
-function actors(timeline: Timeline, chapter: Chapter | null): Set<string> {
-  return new Set((chapter?.marks ?? []).flatMap((mark) => [timeline.moments[mark.moment ?? ""]?.lane ?? "", mark.ref]).filter(Boolean));
+function actors(timeline: Timeline, chapter: SummaryEntry | null): Set<string> {
+  return new Set((chapter?.marks ?? []).flatMap((mark) => [timeline.events[mark.event ?? ""]?.lane ?? "", mark.ref]).filter(Boolean));
 }
 
 /** The lanes of what can be seen in the window: `all` that have something, `alive` at its end, and who `leads` there. */
@@ -182,7 +182,7 @@ function seen(timeline: Timeline, window: Window): { all: Set<string>; alive: Se
       leads = lane;
     }
   }
-  for (const { lane, at } of Object.values(timeline.moments)) if (at >= window.start && at <= window.end) all.add(lane);
+  for (const { lane, at } of Object.values(timeline.events)) if (at >= window.start && at <= window.end) all.add(lane);
   return { all, alive, leads };
 }
 
@@ -190,7 +190,7 @@ function seen(timeline: Timeline, window: Window): { all: Set<string>; alive: Se
  * In their own order while all fit. Else by worth: who leads, those of the chapter that is told, those that live, the
  * ensemble, the znodes, the rest; and the ensemble always within the first `fits`.
  */
-export function orderLanes(timeline: Timeline, window: Window, chapter: Chapter | null, fits: number): LaneOrder {
+export function orderLanes(timeline: Timeline, window: Window, chapter: SummaryEntry | null, fits: number): LaneOrder {
   const { all, alive, leads } = seen(timeline, window);
   const acts = actors(timeline, chapter);
   const shown = (lane: Lane): boolean => COMMON.has(lane.id) || all.has(lane.id) || acts.has(lane.id);
@@ -208,7 +208,7 @@ export function orderLanes(timeline: Timeline, window: Window, chapter: Chapter 
 }
 
 /** The lanes that come first, at most `most`, in the order in which they stand in the timeline. */
-export function worthiest(timeline: Timeline, window: Window, chapter: Chapter | null, most: number): Timeline {
+export function worthiest(timeline: Timeline, window: Window, chapter: SummaryEntry | null, most: number): Timeline {
   const { lanes } = orderLanes(timeline, window, chapter, Math.min(most + 1, timeline.lanes.length - 1));
   const kept = new Set(lanes.slice(0, most).map(({ id }) => id));
   return { ...timeline, lanes: timeline.lanes.filter(({ id }) => kept.has(id)) };
@@ -307,7 +307,7 @@ export interface Piece {
 }
 
 export interface PlacedMoment {
-  moment: Moment;
+  moment: TimelineEvent;
   x: number;
   y: number;
   /** Numeral of the chapter that is told; 0 for none. */
@@ -337,12 +337,12 @@ export interface Lanes {
 }
 
 /** How much a label of this kind matters. Ordinary writes go without. */
-const WEIGHTS: Partial<Record<Moment["kind"], number>> = {
+const WEIGHTS: Partial<Record<TimelineEvent["kind"], number>> = {
   leads: 8, leading: 8, killed: 7, stopped: 7, exited: 7, expired: 7.5, paused: 7, cut: 7, healed: 6.5, down: 7, resumed: 6.5, suspended: 6, looking: 6,
   reconnected: 5.5, watch: 6, session: 5, created: 4.5, deleted: 4.6, started: 4, following: 3, acknowledged: 3.5, data: 2, other: 2,
 };
-const BOLD = new Set<Moment["kind"]>(["leads", "leading", "killed", "expired", "paused", "cut"]);
-const TO_THE_LEFT = new Set<Moment["kind"]>(["killed", "stopped", "exited", "paused", "cut", "expired", "acknowledged", "session"]);
+const BOLD = new Set<TimelineEvent["kind"]>(["leads", "leading", "killed", "expired", "paused", "cut"]);
+const TO_THE_LEFT = new Set<TimelineEvent["kind"]>(["killed", "stopped", "exited", "paused", "cut", "expired", "acknowledged", "session"]);
 
 export interface Room {
   width: number;
@@ -354,7 +354,7 @@ export interface Room {
   fits: number;
 }
 
-export function layLanes(timeline: Timeline, window: Window, chapter: Chapter | null, room: Room): Lanes {
+export function layLanes(timeline: Timeline, window: Window, chapter: SummaryEntry | null, room: Room): Lanes {
   const { step } = room;
   const order = orderLanes(timeline, window, chapter, room.fits);
   const rows = order.lanes.map((lane, i) => ({ lane, y: i * step + step / 2 + 2 }));
@@ -373,13 +373,13 @@ export function layLanes(timeline: Timeline, window: Window, chapter: Chapter | 
 }
 
 /** Moments in lanes that are shown, in their order, on a scale that unfolds what the chapter tells. `heights`: y of each lane, by id. */
-function placeMoments(timeline: Timeline, window: Window, chapter: Chapter | null, room: Room, heights: ReadonlyMap<string, number>): { moments: PlacedMoment[]; scale: Scale } {
-  const marks = (chapter?.marks ?? []).filter((mark) => mark.moment);
-  const numerals = new Map(marks.map((mark) => [mark.moment!, mark.n]));
-  const turn = (one: Moment): number => numerals.get(one.id) ?? 99;
-  const inside = Object.values(timeline.moments).filter((one) => one.at >= window.start && one.at <= window.end && heights.has(one.lane));
+function placeMoments(timeline: Timeline, window: Window, chapter: SummaryEntry | null, room: Room, heights: ReadonlyMap<string, number>): { moments: PlacedMoment[]; scale: Scale } {
+  const marks = (chapter?.marks ?? []).filter((mark) => mark.event);
+  const numerals = new Map(marks.map((mark) => [mark.event!, mark.n]));
+  const turn = (one: TimelineEvent): number => numerals.get(one.id) ?? 99;
+  const inside = Object.values(timeline.events).filter((one) => one.at >= window.start && one.at <= window.end && heights.has(one.lane));
   inside.sort((a, b) => a.at - b.at || turn(a) - turn(b) || (a.id < b.id ? -1 : 1));
-  const told = marks.map((mark) => timeline.moments[mark.moment!]?.at ?? NaN);
+  const told = marks.map((mark) => timeline.events[mark.event!]?.at ?? NaN);
   const weight = (burst: Burst): number => told.filter((at) => at >= burst.start && at <= burst.end).length * 1_000 + Math.min(burst.count, 20);
   const scale = scaleFor(window.start, window.end, room.gutter, room.width, burstsOf(inside.map((one) => one.at)), weight);
   const moments = inside.map((moment): PlacedMoment => ({ moment, x: scale.x(moment.at), y: heights.get(moment.lane)!, n: numerals.get(moment.id) ?? 0 }));

@@ -2,7 +2,7 @@
 import { visible } from "../lib/format";
 import { nothing, svg, type SVGTemplateResult } from "lit-html";
 import { repeat } from "lit-html/directives/repeat.js";
-import type { Node, Stage } from "../protocol";
+import type { Node, Diagram } from "../protocol";
 import { type Point, slotCentre, type Slots } from "./stage_layout";
 import { nodesWatchedBy } from "./words";
 
@@ -83,7 +83,7 @@ function stub(from: Point, ring: number): Arc {
 }
 
 /** The longest distance that an arc of this stage spans, at least that of four slots: so short arcs stay low. */
-function longestWatch(stage: Stage, slots: Slots): number {
+function longestWatch(stage: Diagram, slots: Slots): number {
   let most = Math.min(4, slots.columns - 1);
   for (const node of Object.values(stage.nodes))
     for (const other of [...(node.watches ?? []), node.fired?.on]) {
@@ -94,7 +94,7 @@ function longestWatch(stage: Stage, slots: Slots): number {
 }
 
 /** Every arc to draw, pale ones first: with several rows all but those of the selected node and of the leader are pale. */
-export function watches(stage: Stage, slots: Slots, selected: string, now: number): Watch[] {
+export function watches(stage: Diagram, slots: Slots, selected: string, now: number): Watch[] {
   const list: Watch[] = [];
   const crowded = slots.rows > 1;
   const room = slots.arcRoom - (slots.rows === 1 ? 6 : 2);

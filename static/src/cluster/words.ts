@@ -1,6 +1,6 @@
 // Texts of the stage about times, places in line and states.
 import { age, countdown, duration, listed, ordinal, plural, type Sequence, sequence, timeOfDay, visible, zxidWords } from "../lib/format";
-import type { Ensemble, Group, Node, Server, Stage } from "../protocol";
+import type { Ensemble, Group, Node, Server, Diagram } from "../protocol";
 import { nameOf } from "../lib/paths";
 
 /** The last segment of a path in pieces: 'c_', '000000000', '3'. Other names are all prefix. */
@@ -47,7 +47,7 @@ export interface Line {
 const NEW_FOR = 10_000;
 
 export function isNew(node: Node, now: number): boolean {
-  return node.state === "alive" && node.joined !== undefined && now - node.joined < NEW_FOR;
+  return node.state === "alive" && node.joined_at !== undefined && now - node.joined_at < NEW_FOR;
 }
 
 /** Its session is gone, but its process lives: it is stopped, and may be resumed to find out. */
@@ -57,18 +57,18 @@ export function isFrozen(node: Node): boolean {
 
 /** Its session is gone, but its process lives: it is cut off, or has not found out yet. */
 export function isBereft(node: Node): boolean {
-  return node.state === "dead" && node.ended === undefined && (node.actions ?? []).includes("kill") && !isFrozen(node);
+  return node.state === "dead" && node.ended_at === undefined && (node.actions ?? []).includes("kill") && !isFrozen(node);
 }
 
 /** Of a dying session: how much is left, 1 to 0; null where nobody knows when it ends. */
 export function sessionLeft(node: Node, now: number): number | null {
-  if (node.expires === undefined || !(node.state === "paused" || node.state === "silent")) return null;
-  return Math.min(1, Math.max(0, (node.expires - now) / (node.timeout || 4000)));
+  if (node.expires_at === undefined || !(node.state === "paused" || node.state === "silent")) return null;
+  return Math.min(1, Math.max(0, (node.expires_at - now) / (node.timeout || 4000)));
 }
 
 function remaining(node: Node, now: number): string[] {
-  if (node.expires === undefined) return [];
-  const rest = node.expires - now;
+  if (node.expires_at === undefined) return [];
+  const rest = node.expires_at - now;
   if (rest <= 0) return ["expires now", "due"];
   const seconds = countdown(rest);
   if (node.expiry === "estimated") return [`about ${seconds} left`, `~${seconds} left`, `~${seconds}`];
@@ -83,20 +83,20 @@ export function groupWord(group: Group): string {
 }
 
 /** First in line leads; of a lock it is said to hold it. */
-function leaderWord(stage: Stage): string {
+function leaderWord(stage: Diagram): string {
   return visible(stage.role || "leader").toUpperCase();
 }
 
 /** One or two lines that say how a node is. */
-export function nodeLines(node: Node, stage: Stage, now: number): Line[] {
+export function nodeLines(node: Node, stage: Diagram, now: number): Line[] {
   const line = (tone: Tone, ...wordings: string[]): Line => ({ wordings, tone });
   const cause = visible(node.cause ?? "");
   if (isFrozen(node)) return [line("fail", "paused"), line("fail", "session expired", "no session")];
-  if (isBereft(node)) return [line("fail", ...(node.link && node.link !== "slow" ? [`running, ${node.link}`, node.link] : ["running, no session", "no session"])), node.elected === undefined ? line("fail", "session expired", "expired") : line("lead", "claims to lead", "“I lead”")];
+  if (isBereft(node)) return [line("fail", ...(node.link && node.link !== "slow" ? [`running, ${node.link}`, node.link] : ["running, no session", "no session"])), node.elected_at === undefined ? line("fail", "session expired", "expired") : line("lead", "claims to lead", "“I lead”")];
   if (node.state === "dead") {
-    const when = node.ended ?? node.since;
+    const when = node.ended_at ?? node.since;
     const lines = [line("strong", `${cause || "down"} at ${timeOfDay(when)}`, cause || "down", "down")];
-    if (node.detected !== undefined) lines.push(line("plain", `detected after ${duration(node.detected)}`, `after ${duration(node.detected)}`, duration(node.detected)));
+    if (node.detection_ms !== undefined) lines.push(line("plain", `detected after ${duration(node.detection_ms)}`, `after ${duration(node.detection_ms)}`, duration(node.detection_ms)));
     return lines;
   }
   if (node.state === "unheld") return [line("fail", "persistent", "persists"), ...placeLines(node, now, false)];
@@ -111,10 +111,10 @@ export function nodeLines(node: Node, stage: Stage, now: number): Line[] {
   if (node.connection === "lost") return [line("fail", "session lost", "lost"), ...(node.link ? [line("fail", node.link)] : [])];
   if (node.connection === "suspended") return [line("fail", ...(node.link && node.link !== "slow" ? [node.link] : ["connection lost", "conn. lost", "lost"])), ...(node.leads ? [line("lead", leaderWord(stage))] : placeLines(node, now))];
   if (node.link && !node.leads) return [line("fail", node.link === "slow" ? "slow link" : node.link, node.link), ...placeLines(node, now)];
-  if (node.wrong) return [...(node.leads ? [line("lead", leaderWord(stage))] : placeLines(node, now, false)), line("fail", "election bug", "bug")];
+  if (node.problem) return [...(node.leads ? [line("lead", leaderWord(stage))] : placeLines(node, now, false)), line("fail", "election bug", "bug")];
   if (node.leads) {
     if (node.link) return [line("lead", leaderWord(stage)), line("fail", node.link === "slow" ? "slow link" : node.link, node.link)];
-    const unaware = node.lab && node.elected === undefined;
+    const unaware = node.lab && node.elected_at === undefined;
     // How long a leader that was found leading has led is not known.
     const since = node.leads_since;
     const known = since === undefined ? [] : [line("plain", `for ${age(now - since)}`, age(now - since))];
@@ -126,24 +126,24 @@ export function nodeLines(node: Node, stage: Stage, now: number): Line[] {
 }
 
 function placeLines(node: Node, now: number, withAge = true): Line[] {
-  const since = withAge && node.joined !== undefined ? age(now - node.joined) : "";
+  const since = withAge && node.joined_at !== undefined ? age(now - node.joined_at) : "";
   const where = node.place !== undefined ? `${ordinal(node.place)} in line` : node.znode ? "member" : "not a candidate";
   const short = node.place !== undefined ? [ordinal(node.place)] : [];
   return [{ wordings: [...(since ? [`${where} · ${since}`] : []), where, ...short], tone: "plain" }];
 }
 
 /** The nodes that it watches, as far as that is known. */
-export function nodesWatchedBy(node: Node, stage: Stage): Node[] {
+export function nodesWatchedBy(node: Node, stage: Diagram): Node[] {
   return node.state === "dead" ? [] : (node.watches ?? []).flatMap((id) => stage.nodes[id] ?? []);
 }
 
 /** Whether it is not known whom it watches: it does not say so itself, and no server listed it. */
 export function watchesUnknown(node: Node): boolean {
-  return !node.lab && !node.seen && node.state !== "dead" && node.state !== "unheld" && Boolean(node.znode) && !node.watches?.length;
+  return !node.lab && !node.traced && node.state !== "dead" && node.state !== "unheld" && Boolean(node.znode) && !node.watches?.length;
 }
 
 /** Everything about a node in one sentence, for those who hear the page. */
-export function nodeAria(node: Node, stage: Stage, ensemble: Ensemble | null, now: number): string {
+export function nodeAria(node: Node, stage: Diagram, ensemble: Ensemble | null, now: number): string {
   const parts = [visible(node.name), ...nodeLines(node, stage, now).map((one) => one.wordings[0]!)];
   if (node.znode) parts.push(`znode ${visible(node.znode)}`);
   const watched = nodesWatchedBy(node, stage);

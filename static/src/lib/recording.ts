@@ -28,7 +28,7 @@ export interface StretchAnswer {
 export interface Mark {
   at: number;
   kind: string;
-  text: string;
+  message: string;
   /** The path of the system that it is about, or ''. */
   group: string;
 }
@@ -45,7 +45,7 @@ export interface Overview {
   /** About how many bytes this time has, packed. */
   size?: number;
   /** False if this Zooscope records nothing. */
-  records?: boolean;
+  enabled?: boolean;
 }
 
 /** One value in so many is kept, so that going back does not begin with the first frame. */

@@ -2,7 +2,7 @@
 // into lit-html templates. They keep no state of the cluster, and do not use the socket.
 import type { Recording } from "./recording";
 import type { Store } from "./store";
-import type { Classroom, Ensemble, Groups, Lab, Stage, Status, Story, Timeline } from "../protocol";
+import type { Classroom, Ensemble, Groups, Lab, Diagram, Status, Summary, Timeline } from "../protocol";
 
 /**
  * How current the page is. It is made from the socket, the beats and topic `status`. The worst state counts.
@@ -90,9 +90,9 @@ export interface Mine {
 export interface View {
   status: Status | null;
   ensemble: Ensemble | null;
-  stage: Stage | null;
+  stage: Diagram | null;
   groups: Groups | null;
-  story: Story | null;
+  story: Summary | null;
   timeline: Timeline | null;
   /** The faults of a lab, and the memory and processor time of its processes. Null if there is no lab. */
   lab: Lab | null;

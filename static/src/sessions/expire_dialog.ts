@@ -138,7 +138,7 @@ export function expireAction(view: FullView, node: Node): TemplateResult | typeo
   const cut = view.liveness.held;
   const over = state === "dead";
   const stands = view.stage?.leaderless === true;
-  const words = over ? "Its session has ended." : stands ? "Sessions cannot expire while there is no quorum." : cut ? "Unavailable while disconnected." : `Closes its session and deletes its ephemeral znodes immediately.${node.ended === undefined && state !== "silent" ? " Its process keeps running." : ""}`;
+  const words = over ? "Its session has ended." : stands ? "Sessions cannot expire while there is no quorum." : cut ? "Unavailable while disconnected." : `Closes its session and deletes its ephemeral znodes immediately.${node.ended_at === undefined && state !== "silent" ? " Its process keeps running." : ""}`;
   return html`<div class="act" data-cost="ends">
     <h3>${severityMeter(3)}Bypasses the session timeout</h3>
     <div class="do" aria-disabled=${over || cut || stands}>

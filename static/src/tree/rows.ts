@@ -5,7 +5,7 @@ import { glyph, icon } from "../lib/icons";
 import { nameOf, parentOf, ROOT } from "../lib/paths";
 import type { View } from "../lib/view";
 import type { FullView } from "../znode/dialog";
-import type { Chapter, Row } from "../protocol";
+import type { SummaryEntry, Row } from "../protocol";
 import type { Picked } from "../znode/selection";
 import type { Line } from "./layout";
 
@@ -321,9 +321,9 @@ function keyOf(line: Line): string {
 
 // What other parts of the page add to rows: the story's numbers, the selection and the time. Pure.
 
-function chapterIn(view: View | null): Chapter | undefined {
+function chapterIn(view: View | null): SummaryEntry | undefined {
   const id = view?.chapter ?? view?.story?.order.at(-1);
-  return id === undefined ? undefined : view?.story?.chapters[id];
+  return id === undefined ? undefined : view?.story?.entries[id];
 }
 
 /** Znodes that the story tells of: by parent, their names with the time. */

@@ -14,7 +14,7 @@ function heard(spoken: Spoken, view: View): [string, string] {
 }
 
 function happening(words: string, clock: number, more: Partial<View> = {}): View {
-  const story = { order: ["a"], chapters: { a: { id: "a", at: NOW, parts: [{ kind: "text", text: words }] } } };
+  const story = { order: ["a"], entries: { a: { id: "a", at: NOW, parts: [{ kind: "text", text: words }] } } };
   return { ...sample("five"), clock, liveness: { word: "LIVE", since: NOW, why: "", held: false }, ...more, story } as unknown as View;
 }
 

@@ -68,12 +68,12 @@ beforeEach(() => {
   app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "operator", permissions: MAY });
   beat();
   snapshot("status", { state: "live", since: Date.now() - 1_000, cluster: "demo", epoch: 1, lab: true });
-  snapshot("stage", stage([node(0), node(1)]));
+  snapshot("diagram", stage([node(0), node(1)]));
 });
 
 it("does not show who is next in line while a question is open", () => {
   app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "operator", permissions: MAY, lab: true });
-  snapshot("stage", { ...stage([node(0), node(1)]), next: "node-2" }, 2);
+  snapshot("diagram", { ...stage([node(0), node(1)]), next: "node-2" }, 2);
   const question = { id: "q", text: "Who is the next leader?", options: { a: "node-2" } };
   snapshot("classroom", { admission: "open", question: { ...question, open: true } });
   expect(app.view().stage!.next).toBe("");
@@ -116,7 +116,7 @@ describe("App, on an ensemble with systems", () => {
   const kafka = { path: "/kafka", kind: "election", layout: "Kafka", members: [{ path: "/kafka/brokers/ids/1", session: "0x1" }] };
   beforeEach(() => {
     snapshot("status", { state: "live", since: Date.now() - 1_000, cluster: "production", epoch: 1 }, 2);
-    snapshot("groups", { groups: { "/kafka": kafka }, led: { "/hbase": [{ leader: "hm1", since: 1, session: "0x2" }] } });
+    snapshot("groups", { groups: { "/kafka": kafka }, leader_history: { "/hbase": [{ leader: "hm1", since: 1, session: "0x2" }] } });
   });
 
   it("opens the system of whoever is selected by name, and closes it after them", () => {
@@ -174,14 +174,14 @@ describe("App", () => {
     app.send({ want: "select", what: { kind: "node", id: "node-2" } });
     app.send({ want: "go", to: "lab" });
     expect(app.view().selection).toEqual({ kind: "node", id: "node-2" });
-    snapshot("stage", stage([node(0)]), 2);
+    snapshot("diagram", stage([node(0)]), 2);
     app.send({ want: "go", to: "cluster" });
     expect(app.view().selection).toBeNull();
     expect(location.search).toBe("");
   });
 
   it("asks for its topics and knows who it is for", () => {
-    expect(asked).toEqual(["status", "ensemble", "groups", "story", "alerts", "workload", "timeline", "stage"].map((topic) => `subscribe ${topic}`));
+    expect(asked).toEqual(["status", "ensemble", "groups", "summary", "alerts", "workload", "timeline", "diagram"].map((topic) => `subscribe ${topic}`));
     expect(app.view()).toMatchObject({ role: "operator", viewers: 4, liveness: { word: "LIVE" } });
   });
 
@@ -268,7 +268,7 @@ describe("App", () => {
   it("stays at the moment of a pause, without a recording too, and shows what is now after it", () => {
     app.send({ want: "pause" });
     const { now } = app.view();
-    snapshot("stage", stage([node(0)]), 2);
+    snapshot("diagram", stage([node(0)]), 2);
     snapshot("workload", { state: "creating" });
     expect(Object.keys(app.view().stage?.nodes ?? {})).toHaveLength(2);
     expect(app.view()).toMatchObject({ now, still: true, past: { playing: false } });
@@ -349,7 +349,7 @@ describe("App", () => {
 
   it("shows the main group at a moment when the chosen one was not there yet", async () => {
     const at = Date.now() - 3_600_000;
-    frames.push({ at: at - 1_000, topic: "stage", data: JSON.parse(JSON.stringify({ ...stage([node(0)]), group: "/election" })) });
+    frames.push({ at: at - 1_000, topic: "diagram", data: JSON.parse(JSON.stringify({ ...stage([node(0)]), group: "/election" })) });
     app.send({ want: "group", path: "/class" });
     app.send({ want: "moment", at });
     await vi.waitFor(() => expect(app.view().stage?.group).toBe("/election"));
@@ -387,7 +387,7 @@ describe("App", () => {
     expect(app.view().liveness.word).toBe("CONNECTING");
     snapshot("status", { state: "live", since: 0, cluster: "demo", epoch: 2 });
     expect(app.view().liveness).toMatchObject({ word: "CONNECTING", held: true });
-    snapshot("stage", stage([node(0)]));
+    snapshot("diagram", stage([node(0)]));
     expect(app.view().liveness).toMatchObject({ word: "LIVE", held: false });
   });
 
@@ -397,7 +397,7 @@ describe("App", () => {
     app.take({ type: "hello", run: "r2", cluster: "demo", at: Date.now(), role: "operator", permissions: MAY });
     beat();
     expect(app.view().liveness).toMatchObject({ word: "CONNECTING", held: true });
-    snapshot("stage", stage([node(0)]));
+    snapshot("diagram", stage([node(0)]));
     expect(app.view().liveness.word).toBe("CONNECTING");
     snapshot("status", { state: "connecting", since: Date.now(), cluster: "demo", epoch: 0 });
     expect(app.view().liveness.word).toBe("CONNECTING");
@@ -410,7 +410,7 @@ describe("App", () => {
     beat();
     expect(app.view().liveness.word).toBe("CONNECTING");
     snapshot("status", { state: "live", since: Date.now(), cluster: "demo", epoch: 1 });
-    snapshot("stage", stage([node(0)]));
+    snapshot("diagram", stage([node(0)]));
     expect(app.view().liveness.word).toBe("LIVE");
   });
 
@@ -432,7 +432,7 @@ describe("App", () => {
 
   it("takes another group's stage", () => {
     app.send({ want: "group", path: "/app/lock" });
-    expect(asked.slice(-2)).toEqual(["unsubscribe stage", "subscribe stage?group=%2Fapp%2Flock"]);
+    expect(asked.slice(-2)).toEqual(["unsubscribe diagram", "subscribe diagram?group=%2Fapp%2Flock"]);
     expect(app.view().stage).toBeNull();
   });
 });
@@ -494,7 +494,7 @@ describe("keys", () => {
 describe("pace", () => {
   it("is quick only while something counts down", () => {
     expect(pace(app.view())).toBe(1_000);
-    snapshot("stage", stage([node(0, { state: "paused", expires: Date.now() + 3_000 })]), 3);
+    snapshot("diagram", stage([node(0, { state: "paused", expires_at: Date.now() + 3_000 })]), 3);
     expect(pace(app.view())).toBe(100);
   });
 });
@@ -506,26 +506,26 @@ describe("the group on the stage", () => {
   it("gives way to the main one when it is gone", () => {
     groups(1, "/election", "/election_herd");
     app.send({ want: "group", path: "/election_herd" });
-    expect(asked.at(-1)).toBe("subscribe stage?group=%2Felection_herd");
-    snapshot("stage?group=%2Felection_herd", { ...stage([]), group: "/election_herd" });
+    expect(asked.at(-1)).toBe("subscribe diagram?group=%2Felection_herd");
+    snapshot("diagram?group=%2Felection_herd", { ...stage([]), group: "/election_herd" });
     groups(2, "/election");
-    expect(asked.at(-1)).toBe("subscribe stage");
+    expect(asked.at(-1)).toBe("subscribe diagram");
     expect(toasts.shown.at(-1)).toMatchObject({ title: "/election_herd is gone." });
-    snapshot("stage", stage([node(0), node(1)]), 2);
+    snapshot("diagram", stage([node(0), node(1)]), 2);
     expect(app.view().stage?.group).toBe("/election");
     expect(location.search).toBe("");
   });
 
   it("gives way to the one that a new scenario is about, and can be chosen again", () => {
     const scenario = (seq: number, began: number) => snapshot("scenario", { available: {}, order: [], current: { name: "kill-leader", title: "Kill the leader", user: "ann", started_at: began, state: "running" } }, seq);
-    const chosen = "subscribe stage?group=%2Fstudents%2Felection";
+    const chosen = "subscribe diagram?group=%2Fstudents%2Felection";
     app.take({ type: "hello", run: "r", cluster: "demo", at: Date.now(), role: "operator", permissions: MAY, lab: true });
     groups(1, "/election", "/students/election");
     app.send({ want: "group", path: "/students/election" });
     scenario(1, 100);
     expect(asked.at(-1), "of a run that had begun before").toBe(chosen);
     scenario(2, 200);
-    expect(asked.at(-1)).toBe("subscribe stage");
+    expect(asked.at(-1)).toBe("subscribe diagram");
     expect(location.search).toBe("");
     app.send({ want: "group", path: "/students/election" });
     scenario(3, 200);
@@ -539,8 +539,8 @@ describe("the group on the stage", () => {
     app.send({ want: "select", what: { kind: "server", id: "1" } });
     expect(location.search).toBe("?group=%2Fservice_registry&server=1");
     app.arrive({ page: "cluster", selection: null });
-    expect(asked.at(-1)).toBe("subscribe stage");
+    expect(asked.at(-1)).toBe("subscribe diagram");
     app.arrive({ page: "cluster", selection: null, group: "/service_registry" });
-    expect(asked.at(-1)).toBe("subscribe stage?group=%2Fservice_registry");
+    expect(asked.at(-1)).toBe("subscribe diagram?group=%2Fservice_registry");
   });
 });

@@ -20,8 +20,8 @@ let kept: number;
 /** A value each 100 ms, which says its time. */
 function stretchAt(at: number): object {
   const begin = BEGINS.find((one) => at < T + one + 10_000) ?? 70_000;
-  const frames: Frame[] = [{ at: T + begin, topic: "stage", data: { at: begin } }, { at: T + begin, topic: "status", data: { zxid: "0x1" } }];
-  for (let i = 100; i < 10_000; i += 100) frames.push({ at: T + begin + i, topic: "stage", patch: { at: begin + i } });
+  const frames: Frame[] = [{ at: T + begin, topic: "diagram", data: { at: begin } }, { at: T + begin, topic: "status", data: { zxid: "0x1" } }];
+  for (let i = 100; i < 10_000; i += 100) frames.push({ at: T + begin + i, topic: "diagram", patch: { at: begin + i } });
   return { begin: T + begin, end: T + Math.min(kept, begin + 10_000), complete: begin < 70_000, frames };
 }
 
@@ -41,9 +41,9 @@ beforeEach(() => {
   };
   store = new Store(() => {});
   store.opened();
-  store.subscribe("stage", (value) => stage.push((value as { at: number } | null)?.at));
+  store.subscribe("diagram", (value) => stage.push((value as { at: number } | null)?.at));
   store.subscribe("children?path=%2F", () => {});
-  store.take({ type: "snapshot", topic: "stage", epoch: 1, seq: 1, data: { at: 80_000 } });
+  store.take({ type: "snapshot", topic: "diagram", epoch: 1, seq: 1, data: { at: 80_000 } });
   stage.length = 0;
   past = new Past({ store, recording: new Recording({ request }), clock: Date.now, changed: () => {}, ended: () => {}, failed: () => {} });
 });
@@ -56,23 +56,23 @@ it("waits for a moment that is not on disk yet", async () => {
   kept = 72_000;
   const there = past.go(T + 75_000);
   await vi.advanceTimersByTimeAsync(3_000);
-  expect(store.value("stage")).toEqual({ at: 80_000 });
+  expect(store.value("diagram")).toEqual({ at: 80_000 });
   kept = 80_000;
   await vi.advanceTimersByTimeAsync(500);
   await there;
-  expect([past.at, store.value("stage")]).toEqual([T + 75_000, { at: 75_000 }]);
+  expect([past.at, store.value("diagram")]).toEqual([T + 75_000, { at: 75_000 }]);
 });
 
 it("shows a moment of the recording, and reads from the history what is not in it", async () => {
   await past.go(T + 5_050);
-  expect([past.at, store.value("stage")]).toEqual([T + 5_050, { at: 5_000 }]);
+  expect([past.at, store.value("diagram")]).toEqual([T + 5_050, { at: 5_000 }]);
   await vi.advanceTimersByTimeAsync(1_000);
   expect(store.value("children?path=%2F")).toEqual({ topic: "children?path=%2F", at: 5_050 });
   await past.go(T + 2_000);
-  expect(store.value("stage")).toEqual({ at: 2_000 });
+  expect(store.value("diagram")).toEqual({ at: 2_000 });
   expect(asked.filter((one) => !one.includes("topic"))).toEqual(["5050"]);
   past.end();
-  expect(store.value("stage")).toEqual({ at: 80_000 });
+  expect(store.value("diagram")).toEqual({ at: 80_000 });
 });
 
 it("leads to the nearest moment that was recorded", async () => {
@@ -91,7 +91,7 @@ it("plays each value at its time, with one request a stretch, over a gap, and ba
   past.speed = 60;
   await vi.advanceTimersByTimeAsync(2_000);
   expect(past.at).toBeNull();
-  expect(store.value("stage")).toEqual({ at: 80_000 });
+  expect(store.value("diagram")).toEqual({ at: 80_000 });
   expect(asked.filter((one) => !one.includes("topic")).length).toBeLessThanOrEqual(BEGINS.length + 1);
   // The tree did not change.
   expect(asked.filter((one) => one.includes("topic")).length).toBeLessThanOrEqual(3);

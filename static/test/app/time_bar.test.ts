@@ -45,7 +45,7 @@ it("leads to events, also to those that it does not show", async () => {
   expect(root.querySelectorAll(".time-mark")).toHaveLength(4);
   const texts = async (way: -1 | 1, from: number) => {
     past.at = from;
-    return (await bar.event(way, NOW))?.text ?? null;
+    return (await bar.event(way, NOW))?.message ?? null;
   };
   expect(await texts(-1, NOW)).toBe("node-2 leads");
   expect(await texts(1, NOW)).toBeNull();
@@ -62,7 +62,7 @@ it("follows the pointer until it is let go", () => {
   const past = new Past({ store: view.store, recording: recorded(NOW), clock: () => NOW, changed: () => {}, ended: () => {}, failed: () => {} });
   const gone = vi.spyOn(past, "go").mockResolvedValue();
   const bar = new TimeBar(recorded(NOW), past, () => {});
-  bar.overview = { first: NOW - 24 * HOUR, last: NOW, parts: [], gaps: [], marks: [{ at: NOW - 12 * HOUR, text: "", kind: "leader", group: "" }] };
+  bar.overview = { first: NOW - 24 * HOUR, last: NOW, parts: [], gaps: [], marks: [{ at: NOW - 12 * HOUR, message: "", kind: "leader", group: "" }] };
   const root = document.createElement("div");
   render(bar.draw(view, true), root);
   const track = root.querySelector<SVGElement>(".time-svg")!;
@@ -98,7 +98,7 @@ it("asks three times after an event, and else once a minute, because all open pa
 
 it("is not there where nothing is recorded", async () => {
   const recording = recorded(NOW);
-  const overview = vi.spyOn(recording, "overview").mockResolvedValue({ value: { first: NOW, last: NOW, parts: [], gaps: [], marks: [], records: false }, problem: null });
+  const overview = vi.spyOn(recording, "overview").mockResolvedValue({ value: { first: NOW, last: NOW, parts: [], gaps: [], marks: [], enabled: false }, problem: null });
   const view = sample("failover");
   const past = new Past({ store: view.store, recording, clock: () => NOW, changed: () => {}, ended: () => {}, failed: () => {} });
   const bar = new TimeBar(recording, past, () => {});

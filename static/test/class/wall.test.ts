@@ -185,7 +185,7 @@ describe("the wall", () => {
       render(html`<svg>${drawStorage([plate], 0, 900)}</svg>`, place);
       return place.querySelector(".note")?.textContent;
     };
-    expect([note("accepted"), note("refused")]).toEqual(["is outside ZooKeeper.", expect.stringContaining("refuses each token that is lower")]);
+    expect([note("accepted"), note("refused")]).toEqual(["is outside ZooKeeper.", expect.stringContaining("rejects any fencing token lower")]);
   });
 
   it("says of a question that was answered only what is still so", () => {

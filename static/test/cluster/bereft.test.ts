@@ -28,7 +28,7 @@ const said = (list: readonly Said[]) => list.map((part) => (typeof part === "str
 const action = (method: string) => actionOf(method) as Action;
 
 describe("a cut-off leader whose session is gone", () => {
-  const cut = node(0, { state: "dead", cause: "cut off too long", link: "cut off", connection: "suspended", elected: NOW - 60_000, actions: ["stop", "kill", "pause"] });
+  const cut = node(0, { state: "dead", cause: "cut off too long", link: "cut off", connection: "suspended", elected_at: NOW - 60_000, actions: ["stop", "kill", "pause"] });
   const one = stage([cut, ...chain([node(1), node(2)])], { leader: "node-2" });
   it("is drawn and told as alive without a session", () => {
     expect(nodeLines(cut, one, NOW).map((line) => line.wordings[0])).toEqual(["running, cut off", "claims to lead"]);
@@ -38,13 +38,13 @@ describe("a cut-off leader whose session is gone", () => {
     expect(nodeConsequence(action("node.pause"), cut, one)).toBe("Pauses the process. Its session has already expired.");
   });
   it("is none of the dead", () => {
-    const killed = node(0, { state: "dead", cause: "kill -9", ended: NOW, actions: ["dismiss"] });
+    const killed = node(0, { state: "dead", cause: "kill -9", ended_at: NOW, actions: ["dismiss"] });
     expect(placeWords(killed)).toBe("down");
   });
 });
 
 describe("without a quorum", () => {
-  const dying = node(1, { state: "silent", ended: NOW - 9_000, cause: "kill -9", place: 2, watches: ["node-1"] });
+  const dying = node(1, { state: "silent", ended_at: NOW - 9_000, cause: "kill -9", place: 2, watches: ["node-1"] });
   const lost = stage([node(0, { place: 1, leads: true }), dying], { leaderless: true });
   it("counts no session down", () => {
     expect(nodeLines(dying, lost, NOW).map((line) => line.wordings[0])).toEqual(["kill -9", "no quorum: cannot expire"]);
@@ -90,12 +90,12 @@ describe("numerals", () => {
   const mark: Mark = { n: 2, at: NOW - 10_000, on: "session", ref: "node-1", label: "session expired" };
   const spot = (more: Parameters<typeof node>[1]) => stands({ id: "c", at: NOW, parts: [], marks: [mark] }, stage([node(0, more)]), null, [])[0]!.spot;
   it("of a session that ended stand on no line of a later one", () => {
-    expect(spot({ joined: NOW - 5_000 })).toBe("disc");
-    expect(spot({ joined: NOW - 60_000 })).toBe("session");
-    expect(spot({ state: "dead", joined: NOW - 60_000 })).toBe("second");
+    expect(spot({ joined_at: NOW - 5_000 })).toBe("disc");
+    expect(spot({ joined_at: NOW - 60_000 })).toBe("session");
+    expect(spot({ state: "dead", joined_at: NOW - 60_000 })).toBe("second");
   });
 
-  const crowd = Array.from({ length: 8 }, (_, slot) => node(slot, slot % 2 ? { state: "dead", cause: "kill -9", ended: NOW, detected: 4_200, actions: ["dismiss"] } : {}));
+  const crowd = Array.from({ length: 8 }, (_, slot) => node(slot, slot % 2 ? { state: "dead", cause: "kill -9", ended_at: NOW, detection_ms: 4_200, actions: ["dismiss"] } : {}));
   const scene = (nodes: typeof crowd): Scenery => {
     const one = stage(chain(nodes));
     const lay = stageLayout(one, sample("failover").ensemble, { width: 812, height: 460 });

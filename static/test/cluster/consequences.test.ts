@@ -111,7 +111,7 @@ describe("nodes", () => {
   });
 
   it("says when a node that has ended can be started again", () => {
-    const dead: Node = { ...two, state: "dead", ended: NOW, actions: ["start", "dismiss"] };
+    const dead: Node = { ...two, state: "dead", ended_at: NOW, actions: ["start", "dismiss"] };
     delete dead.pid;
     expect(nodeConsequence(action("node.start"), dead, three)).toBe("Restarts it with the same name and a new session.");
     expect(nodeConsequence(action("node.start"), { ...dead, state: "silent", actions: [] }, three)).toBe("Available after its session has expired.");
@@ -158,7 +158,7 @@ describe("nodes", () => {
   });
 
   it("says how long a session has, and that it is a guess", () => {
-    const silent: Node = { ...two, state: "silent", ended: NOW - 2000, expires: NOW + 1900, expiry: "estimated" };
+    const silent: Node = { ...two, state: "silent", ended_at: NOW - 2000, expires_at: NOW + 1900, expiry: "estimated" };
     expect(plainSaid(situation(silent, three, NOW))).toContain("node-2 has exited, but its session is still alive. Its session expires in about 1.9 s.");
   });
 
@@ -171,19 +171,19 @@ describe("nodes", () => {
   });
 
   it("tells how a node ended", () => {
-    const dead: Node = { ...two, state: "dead", cause: "kill -9", ended: NOW, detected: 4200 };
+    const dead: Node = { ...two, state: "dead", cause: "kill -9", ended_at: NOW, detection_ms: 4200 };
     expect(plainSaid(situation(dead, three, NOW))).toMatch(/^node-2 exited at \d\d:\d\d:\d\d \(kill -9\)\. ZooKeeper deleted its znodes 4\.2 s later\.$/);
   });
 
   it("sets what the node says against what the tree says", () => {
-    expect(testimony({ ...one, elected: NOW }, three)).toMatchObject({ disagrees: "" });
-    expect(testimony({ ...two, elected: NOW }, three)?.disagrees).toBe("The tree shows that node-1 leads.");
+    expect(testimony({ ...one, elected_at: NOW }, three)).toMatchObject({ disagrees: "" });
+    expect(testimony({ ...two, elected_at: NOW }, three)?.disagrees).toBe("The tree shows that node-1 leads.");
     expect(testimony({ ...third, acknowledges: "node-2" }, three)).toEqual({ says: "“node-2 leads”", disagrees: "The tree shows that node-1 leads." });
     expect(testimony({ ...third, acknowledges: "node-1" }, three)?.disagrees).toBe("");
   });
 
   it("explains a timeout that is not what was asked for", () => {
-    expect(timeoutWords({ ...one, timeout: 4000, asked: 3000 }, 2000)).toBe("the server’s minimum is 2 × tickTime");
-    expect(timeoutWords({ ...one, timeout: 4000, asked: 4000 }, 2000)).toBe("");
+    expect(timeoutWords({ ...one, timeout: 4000, requested_timeout: 3000 }, 2000)).toBe("the server’s minimum is 2 × tickTime");
+    expect(timeoutWords({ ...one, timeout: 4000, requested_timeout: 4000 }, 2000)).toBe("");
   });
 });

@@ -15,7 +15,7 @@ const text = (what: unknown): string => (render(html`${what}`, root), root.textC
 const names = (groups: readonly Group[], search = "", opened = new Set<string>()): string[] =>
   rowsOf(groups, search, opened).map((row) => ("group" in row ? systemName(row.group) : "many" in row ? `${row.many.length} ${row.kind}` : `no ${row.gone}`));
 
-const unknown: Group = { path: "/a/sync", kind: "", layout: "", members: [{ path: "/a/sync/x", session: "0x1" }], says: "1 session owns ephemeral znodes here." };
+const unknown: Group = { path: "/a/sync", kind: "", layout: "", members: [{ path: "/a/sync/x", session: "0x1" }], message: "1 session owns ephemeral znodes here." };
 
 beforeEach(() => render(html``, root));
 
@@ -134,7 +134,7 @@ describe("the list", () => {
   });
 
   it("says how many systems are left out", () => {
-    const cut = { ...view, groups: { ...view.groups!, more: 2_000 } };
+    const cut = { ...view, groups: { ...view.groups!, omitted_count: 2_000 } };
     expect(headWords(cut, Object.values(cut.groups.groups))).toMatch(/^The first 8 applications/);
     text(systemsPanel(cut));
     expect(root.textContent).toContain("2,000 more are omitted");

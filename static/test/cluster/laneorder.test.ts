@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { foldedWords, orderLanes, worthiest } from "../../src/cluster/timeline_layout";
 import { moreWords } from "../../src/cluster/timeline";
-import type { Chapter, Span, Timeline } from "../../src/protocol";
+import type { SummaryEntry, Span, Timeline } from "../../src/protocol";
 
 const WINDOW = { start: 1_000, end: 2_000 };
 
@@ -14,12 +14,12 @@ function timeline(lanes: string[], dead: string[] = [], leads = "", later: strin
     else if (lane !== "znodes") spans[`a ${lane}`] = { id: `a ${lane}`, lane, kind: "alive", start: 0 };
   }
   if (leads) spans["l"] = { id: "l", lane: leads, kind: "leading", start: 100 };
-  return { lanes: lanes.map((id) => ({ id, name: id })), spans, moments: {} } as unknown as Timeline;
+  return { lanes: lanes.map((id) => ({ id, name: id })), spans, events: {} } as unknown as Timeline;
 }
 const ids = (lanes: { id: string }[]): string[] => lanes.map(({ id }) => id);
 const NODES = ["n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8"];
 const DEAD = ["n1", "n2", "n3", "n4"];
-const of = (...lanes: string[]): Chapter => ({ id: "c", at: 1_500, parts: [], marks: lanes.map((ref, i) => ({ n: i + 1, at: 1_500, on: "node", ref })) }) as unknown as Chapter;
+const of = (...lanes: string[]): SummaryEntry => ({ id: "c", at: 1_500, parts: [], marks: lanes.map((ref, i) => ({ n: i + 1, at: 1_500, on: "node", ref })) }) as unknown as SummaryEntry;
 
 it("keeps the order of the lanes while all fit", () => {
   expect(ids(orderLanes(timeline([...NODES, "ensemble", "znodes"], [], "n5"), WINDOW, null, 10).lanes)).toEqual([...NODES, "ensemble", "znodes"]);

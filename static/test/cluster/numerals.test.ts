@@ -72,8 +72,8 @@ it("puts what is of the whole ensemble at its title, and what has no place nowhe
 
 it("stands at each node to which the same happened; beside a server's fall, clients that are back are of the ensemble", () => {
   const view = sample("five");
-  const woken = { n: 1, at: NOW, on: "node" as const, ref: "node-2", moment: "m", also: ["node-3", "node-4"] };
-  const timeline = (kind: "watch" | "reconnected") => ({ ...view.timeline!, moments: { m: { id: "m", lane: "node-2", at: NOW, kind, label: "" } } });
+  const woken = { n: 1, at: NOW, on: "node" as const, ref: "node-2", event: "m", also: ["node-3", "node-4"] };
+  const timeline = (kind: "watch" | "reconnected") => ({ ...view.timeline!, events: { m: { id: "m", lane: "node-2", at: NOW, kind, label: "" } } });
   const told = (marks: Mark[], kind: "watch" | "reconnected") => stands({ id: "c", at: NOW, parts: [], marks }, view.stage, timeline(kind), ["1"]).map(place);
   expect(told([woken], "watch")).toEqual(["1 disc node-2", "1 disc node-3", "1 disc node-4"]);
   const fell: Mark = { n: 2, at: NOW, on: "server", ref: "1" };

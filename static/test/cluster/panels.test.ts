@@ -55,10 +55,10 @@ it("explains the ring only where the words are not cut", () => {
 it("leads to the events that the lanes have no room for", () => {
   const asked: Intent[] = [];
   const view = sample("failover");
-  const timeline = { ...view.timeline!, cut: 63 };
+  const timeline = { ...view.timeline!, omitted_count: 63 };
   const drawn = draw({ ...view, timeline, recording: {} as View["recording"], send: (intent) => asked.push(intent) });
   drawn.querySelector<HTMLElement>(".timeline-cut button")!.click();
-  expect(asked).toEqual([{ want: "moment", at: Math.ceil(Math.min(...Object.values(timeline.moments).map(({ at }) => at))), after: false }]);
+  expect(asked).toEqual([{ want: "moment", at: Math.ceil(Math.min(...Object.values(timeline.events).map(({ at }) => at))), after: false }]);
 });
 
 it("selects by Enter and dismisses the dead", () => {
@@ -144,7 +144,7 @@ it.each(Object.keys(SAMPLES))("draws no cause right of its effect, and ends a sp
 it("labels only the weightiest of a heap that is not unfolded", () => {
   const view = sample("failover");
   const moments = Object.fromEntries([0, 60, 120, 180].map((ms, i) => [`h${i}`, { id: `h${i}`, lane: "node-3", at: NOW - 500_000 + ms, kind: i === 2 ? "suspended" as const : "other" as const, label: `event ${i}` }]));
-  const { labels } = layLanes({ ...view.timeline!, moments, spans: {} }, { start: NOW - 600_000, end: NOW }, null, ROOM);
+  const { labels } = layLanes({ ...view.timeline!, events: moments, spans: {} }, { start: NOW - 600_000, end: NOW }, null, ROOM);
   expect(labels.map((one) => one.text)).toEqual(["event 2"]);
 });
 

@@ -3,11 +3,11 @@ import { describe, expect, it, vi } from "vitest";
 import { sample } from "../../gallery/samples";
 import { storyAt } from "../../src/cluster/marks";
 import { spokenSentence, stepOn, storyPanel, chapterWithNeighbours, withItsStory } from "../../src/cluster/story";
-import type { Chapter, Classroom, Mark, Node, ScenarioRun, Stage, Story } from "../../src/protocol";
+import type { SummaryEntry, Classroom, Mark, Node, ScenarioRun, Diagram, Summary } from "../../src/protocol";
 import type { View } from "../../src/lib/view";
 
-const story: Story = {
-  chapters: Object.fromEntries(
+const story: Summary = {
+  entries: Object.fromEntries(
     ["a", "b", "c"].map((id, i) => [
       id,
       {
@@ -45,20 +45,20 @@ describe("the story", () => {
 
   it("keeps a time and its unit on one line, and hides no character of a name", () => {
     const parts = [{ text: "It took 3.8 s, and only 32 ms for " }, { text: "a\u00a0b", kind: "node" as const }, { text: "." }];
-    const told: Story = { chapters: { a: { id: "a", at: 1_000, parts } }, order: ["a"] };
+    const told: Summary = { entries: { a: { id: "a", at: 1_000, parts } }, order: ["a"] };
     expect(drawn(view({ story: told })).textContent).toContain("It took 3.8\u00a0s, and only 32\u00a0ms for a\\u00A0b.");
   });
 
   it("tells of a scenario's short main moment from its beginning, though it was told after it", () => {
     const marks = [1_500, 1_560].map((at, i) => ({ n: i + 1, at, on: "node" as const, ref: "node-2" }));
     const play: ScenarioRun = { run: "run", name: "zombie", title: "Split brain and fencing tokens", state: "holding", user: "ann", started_at: 0, highlight_at: 1_490 };
-    const then: Story = { chapters: { "run-1": { id: "run-1", at: 500, end: 900, parts: [] } }, order: ["run-1"] };
+    const then: Summary = { entries: { "run-1": { id: "run-1", at: 500, end: 900, parts: [] } }, order: ["run-1"] };
     const later = ["run-2", "run-3"].map((id) => ({ id, at: 1_480, end: 1_560, parts: [], marks }));
-    const newest: Story = { chapters: { ...then.chapters, "run-2": later[0]!, "run-3": later[1]! }, order: ["run-1", "run-2", "run-3"] };
+    const newest: Summary = { entries: { ...then.entries, "run-2": later[0]!, "run-3": later[1]! }, order: ["run-1", "run-2", "run-3"] };
     expect(storyAt(1_200, then, newest, play)).toBe(then);
     const told = storyAt(1_520, then, newest, play)!;
     expect(told.order).toEqual(["run-1", "run-2"]);
-    expect(told.chapters["run-2"]!.marks).toEqual([marks[0]]);
+    expect(told.entries["run-2"]!.marks).toEqual([marks[0]]);
     expect(storyAt(1_600, newest, newest, play)).toBe(newest);
   });
 
@@ -70,12 +70,12 @@ describe("the story", () => {
   it("keeps the blank before a numeral where one follows it, too", () => {
     const parts = [{ text: "hbase", kind: "znode" }, { text: " " }, { text: "1", kind: "numeral" }, { text: " " }] as const;
     const chapters = { a: { id: "a", at: 0, parts: [...parts, { text: "and" }] } };
-    expect(drawn(view({ story: { chapters, order: ["a"] } })).querySelector(".headline")!.textContent).toContain("hbase\u00a01 and");
+    expect(drawn(view({ story: { entries: chapters, order: ["a"] } })).querySelector(".headline")!.textContent).toContain("hbase\u00a01 and");
   });
 
   it("takes no blank after a name for a character that misleads", () => {
     const parts = [{ text: "node-1", kind: "node" }, { text: " leads after 4 s." }] as const;
-    expect(drawn(view({ story: { chapters: { a: { id: "a", at: 0, parts: [...parts] } }, order: ["a"] } })).querySelector(".headline")!.textContent).toBe("node-1 leads after 4\u00a0s.");
+    expect(drawn(view({ story: { entries: { a: { id: "a", at: 0, parts: [...parts] } }, order: ["a"] } })).querySelector(".headline")!.textContent).toBe("node-1 leads after 4\u00a0s.");
   });
 
   it("draws the whole sentence as text, numerals as discs, and nothing as markup", () => {
@@ -99,19 +99,19 @@ describe("the story", () => {
   it("says when what is over happened, and since when what goes on does", () => {
     const when = (chapter: object): string => {
       const chapters = { a: { id: "a", at: 1_000, parts: [], ...chapter } };
-      return drawn(view({ story: { chapters, order: ["a"] }, now: 27_000 })).querySelector(".when")!.textContent!.replace(/\s+/g, " ").trim();
+      return drawn(view({ story: { entries: chapters, order: ["a"] }, now: 27_000 })).querySelector(".when")!.textContent!.replace(/\s+/g, " ").trim();
     };
     expect(when({ end: 23_000 })).toMatch(/^Last \d\d:\d\d:23, 4 s ago/);
     expect(when({ open: true })).toMatch(/^Now since \d\d:\d\d:01$/);
   });
 
   it("is read out without numerals", () => {
-    expect(spokenSentence(story.chapters["a"]?.parts ?? [])).toBe("node-2's watch fired, and <b>it</b> now leads.");
+    expect(spokenSentence(story.entries["a"]?.parts ?? [])).toBe("node-2's watch fired, and <b>it</b> now leads.");
   });
 
   describe("of another group than the main one", () => {
     const node = (id: string, group: string, number: number): Node => ({ id, name: id, slot: number, numeral: "", state: "alive", since: 0, group, number, znode: `${group}/c_${number}` });
-    const stageOf = (group: string): Stage => ({ nodes: { "0xa": node("0xa", group, 0), "0xb": node("0xb", group, 1) }, group, followed: "/election" });
+    const stageOf = (group: string): Diagram => ({ nodes: { "0xa": node("0xa", group, 0), "0xb": node("0xb", group, 1) }, group, followed: "/election" });
     const mark = (more: Partial<Mark>): Mark => ({ n: 1, at: 0, on: "node", ref: "", ...more });
     const told = (given: View): string[] => withItsStory(given).story!.order;
 
@@ -121,11 +121,11 @@ describe("the story", () => {
         its: [mark({ ref: "0xa", path: "/election-ann/c_0" })],
         ensemble: [mark({ on: "server", ref: "2" })],
       };
-      const chapters = Object.fromEntries(Object.entries(marks).map(([id, of]): [string, Chapter] => [id, { id, at: 0, parts: [], marks: of }]));
-      const all = view({ story: { chapters, order: ["its", "ensemble", "main"] }, stage: stageOf("/election-ann") });
+      const chapters = Object.fromEntries(Object.entries(marks).map(([id, of]): [string, SummaryEntry] => [id, { id, at: 0, parts: [], marks: of }]));
+      const all = view({ story: { entries: chapters, order: ["its", "ensemble", "main"] }, stage: stageOf("/election-ann") });
       expect(told(all)).toEqual(["its", "ensemble"]);
       expect(told({ ...all, stage: { ...stageOf("/election"), followed: "/election" } })).toEqual(["its", "ensemble", "main"]);
-      const quiet = withItsStory({ ...all, stage: stageOf("/elsewhere"), story: { chapters, order: ["main"] } });
+      const quiet = withItsStory({ ...all, stage: stageOf("/elsewhere"), story: { entries: chapters, order: ["main"] } });
       expect(drawn(quiet).querySelector(".headline")!.textContent).toBe("No recent events in /elsewhere.");
     });
 
@@ -133,7 +133,7 @@ describe("the story", () => {
       const classroom: Classroom = { admission: "open", timeout: 4_000, leader: "ember", phones: { ember: { state: "silent", since: 9_000, number: 0, reason: "crashed" }, basil: { state: "in", since: 1_000, number: 1 } } };
       const shown = withItsStory(view({ classroom, stage: stageOf("/class") }));
       expect(drawn(shown).querySelector(".headline")!.textContent!.replace(/\s+/g, " ")).toBe("ember crashed 1. Its session expires about 4 s after its last heartbeat. Until then, no other phone can take over.");
-      expect(shown.story!.chapters["class"]!.marks).toMatchObject([{ n: 1, ref: "0xa", path: "/class/c_0" }]);
+      expect(shown.story!.entries["class"]!.marks).toMatchObject([{ n: 1, ref: "0xa", path: "/class/c_0" }]);
     });
   });
 

@@ -18,7 +18,7 @@ it("names a system's leader as the system does", () => {
 
 it("says of an unknown layout only who is there", () => {
   const why = "2 sessions own ephemeral znodes here. No known application uses this layout.";
-  expect(stageWords(stage(brokers, { leader: "" }), { path: "/x", kind: "", layout: "", members: [], why })).toBe(why);
+  expect(stageWords(stage(brokers, { leader: "" }), { path: "/x", kind: "", layout: "", members: [], reason: why })).toBe(why);
 });
 
 it("takes no time for a sequence number", () => {

@@ -9,29 +9,29 @@ const say = (more: Parameters<typeof node>[1]) => nodeLines(node(1, more), stage
 
 describe("nodeLines", () => {
   it("says how long a dying session has, and when that is only reckoned", () => {
-    expect(say({ state: "paused", expires: NOW + 1_900, expiry: "server" })).toEqual(["paused", "1.9 s left of 4 s"]);
-    expect(say({ state: "silent", cause: "kill -9", expires: NOW + 1_900, expiry: "estimated" })).toEqual(["kill -9", "about 1.9 s left"]);
-    expect(say({ state: "paused", expires: NOW - 5 })).toEqual(["paused", "expires now"]);
+    expect(say({ state: "paused", expires_at: NOW + 1_900, expiry: "server" })).toEqual(["paused", "1.9 s left of 4 s"]);
+    expect(say({ state: "silent", cause: "kill -9", expires_at: NOW + 1_900, expiry: "estimated" })).toEqual(["kill -9", "about 1.9 s left"]);
+    expect(say({ state: "paused", expires_at: NOW - 5 })).toEqual(["paused", "expires now"]);
     expect(say({ state: "paused" })).toEqual(["paused"]);
   });
   it("tells what the tree says apart from what the node knows", () => {
     const [one] = chain([node(0)]);
     expect(nodeLines(one!, stage([one!]), NOW).map((line) => line.wordings[0])).toEqual(["LEADER", "for 3 min"]);
-    const { elected: _, ...unaware } = one!;
+    const { elected_at: _, ...unaware } = one!;
     expect(nodeLines(unaware, stage([unaware]), NOW)[1]!.wordings[0]).toBe("not notified yet");
     expect(say({ place: 2, acknowledges: "node-2" })[0]).toBe("still claims to lead");
   });
   it("says of the dead what ended them and how long it took to notice", () => {
-    const lines = say({ state: "dead", cause: "kill -9", ended: NOW, detected: 4_212 });
+    const lines = say({ state: "dead", cause: "kill -9", ended_at: NOW, detection_ms: 4_212 });
     expect(lines[0]).toMatch(/^kill -9 at \d\d:\d\d:\d\d$/);
     expect(lines[1]).toBe("detected after 4.2 s");
   });
   it("marks who takes part wrongly", () => {
-    expect(say({ place: 3, joined: NOW - 12_000, wrong: "Watches all children." })).toEqual(["3rd in line", "election bug"]);
+    expect(say({ place: 3, joined_at: NOW - 12_000, problem: "Watches all children." })).toEqual(["3rd in line", "election bug"]);
   });
   it("has a wording for a node outside of any line", () => {
     expect(say({ state: "starting" })[0]).toBe("starting");
-    expect(say({ place: 3, joined: NOW - 12_000 })).toEqual(["3rd in line · 12 s"]);
+    expect(say({ place: 3, joined_at: NOW - 12_000 })).toEqual(["3rd in line · 12 s"]);
   });
   it("calls no link cut where only the connection is lost, however little room there is", () => {
     const [first] = nodeLines(node(1, { connection: "suspended", place: 2 }), stage([]), NOW);
@@ -50,9 +50,9 @@ it("breaks the words of a quorum where a phone ends", () => {
 });
 
 it("drains the ring by what is left of the timeout", () => {
-  expect(sessionLeft(node(0, { state: "paused", expires: NOW + 1_000, timeout: 4_000 }), NOW)).toBe(0.25);
-  expect(sessionLeft(node(0, { state: "silent", expires: NOW - 1_000 }), NOW)).toBe(0);
-  expect(sessionLeft(node(0, { state: "alive", expires: NOW + 1_000 }), NOW)).toBeNull();
+  expect(sessionLeft(node(0, { state: "paused", expires_at: NOW + 1_000, timeout: 4_000 }), NOW)).toBe(0.25);
+  expect(sessionLeft(node(0, { state: "silent", expires_at: NOW - 1_000 }), NOW)).toBe(0);
+  expect(sessionLeft(node(0, { state: "alive", expires_at: NOW + 1_000 }), NOW)).toBeNull();
 });
 
 it("tells everything of a node to those who hear the page", () => {

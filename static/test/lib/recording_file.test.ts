@@ -11,7 +11,7 @@ async function packed(value: unknown): Promise<string> {
 const change = (at: number, path: string, kind = "data") => ({ at, path, kind, writes: 2 });
 const HEAD = {
   version: "1", cluster: "demo", label: "", from: 10, to: 30,
-  overview: { first: 0, last: 99, parts: [9], gaps: [], marks: [{ at: 12, kind: "leader", text: "a leads", group: "" }] },
+  overview: { first: 0, last: 99, parts: [9], gaps: [], marks: [{ at: 12, kind: "leader", message: "a leads", group: "" }] },
   changes: [change(5, "/app"), change(12, "/app"), change(13, "/app/b", "created"), { ...change(14, ""), kind: "gap" }, change(29, "/app")],
 };
 

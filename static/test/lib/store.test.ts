@@ -7,8 +7,8 @@ let store: Store;
 const seen: unknown[] = [];
 const listener = (value: unknown) => void seen.push(value);
 
-const snapshot = (data: object, seq = 1, epoch = 1, topic = "stage"): Snapshot => ({ type: "snapshot", topic, epoch, seq, data });
-const delta = (patch: object, seq: number, epoch = 1, topic = "stage"): Delta => ({ type: "delta", topic, epoch, seq, patch });
+const snapshot = (data: object, seq = 1, epoch = 1, topic = "diagram"): Snapshot => ({ type: "snapshot", topic, epoch, seq, data });
+const delta = (patch: object, seq: number, epoch = 1, topic = "diagram"): Delta => ({ type: "delta", topic, epoch, seq, patch });
 
 beforeEach(() => {
   asked = [];
@@ -19,40 +19,40 @@ beforeEach(() => {
 
 describe("Store", () => {
   it("asks once for a topic that several listen to, and ends it with the last", () => {
-    const first = store.subscribe("stage", listener);
-    const second = store.subscribe("stage", listener);
-    expect(asked).toEqual(["subscribe stage"]);
+    const first = store.subscribe("diagram", listener);
+    const second = store.subscribe("diagram", listener);
+    expect(asked).toEqual(["subscribe diagram"]);
     first();
     first();
     expect(asked).toHaveLength(1);
     second();
-    expect(asked).toEqual(["subscribe stage", "unsubscribe stage"]);
-    expect(store.value("stage")).toBeNull();
+    expect(asked).toEqual(["subscribe diagram", "unsubscribe diagram"]);
+    expect(store.value("diagram")).toBeNull();
   });
 
   it("applies deltas in order and tells its listeners", () => {
-    store.subscribe("stage", listener);
+    store.subscribe("diagram", listener);
     store.take(snapshot({ a: 1 }));
     store.take(delta({ b: 2 }, 2));
-    expect(store.value("stage")).toEqual({ a: 1, b: 2 });
+    expect(store.value("diagram")).toEqual({ a: 1, b: 2 });
     expect(seen).toEqual([{ a: 1 }, { a: 1, b: 2 }]);
   });
 
   it("calls nobody for figures that always run, but has them, and is not misled by a node of their name", () => {
-    store.subscribe("stage", listener);
+    store.subscribe("diagram", listener);
     store.take(snapshot({ nodes: { a: { heard: 1 } } }));
     store.take(delta({ nodes: { a: { heard: 2 } } }, 2));
     expect(seen).toHaveLength(1);
-    expect(store.value("stage")).toEqual({ nodes: { a: { heard: 2 } } });
+    expect(store.value("diagram")).toEqual({ nodes: { a: { heard: 2 } } });
     store.take(delta({ nodes: { heard: { slot: 1 } } }, 3));
     store.take(delta({ nodes: { heard: null } }, 4));
     expect(seen).toHaveLength(3);
   });
 
   it("gives a late listener what is known at once", () => {
-    store.subscribe("stage", () => {});
+    store.subscribe("diagram", () => {});
     store.take(snapshot({ a: 1 }));
-    store.subscribe("stage", listener);
+    store.subscribe("diagram", listener);
     expect(seen).toEqual([{ a: 1 }]);
   });
 
@@ -61,21 +61,21 @@ describe("Store", () => {
     ["a repeat", delta({ a: 3 }, 1)],
     ["another epoch", delta({ a: 3 }, 2, 2)],
   ])("asks for a snapshot after %s, once, and takes no delta until it comes", (_, bad) => {
-    store.subscribe("stage", listener);
+    store.subscribe("diagram", listener);
     store.take(snapshot({ a: 1 }));
     store.take(bad);
     store.take(delta({ a: 4 }, 4));
-    expect(asked).toEqual(["subscribe stage", "subscribe stage"]);
-    expect(store.value("stage")).toEqual({ a: 1 });
+    expect(asked).toEqual(["subscribe diagram", "subscribe diagram"]);
+    expect(store.value("diagram")).toEqual({ a: 1 });
     store.take(snapshot({ a: 9 }, 7, 2));
     store.take(delta({ b: 1 }, 8, 2));
-    expect(store.value("stage")).toEqual({ a: 9, b: 1 });
+    expect(store.value("diagram")).toEqual({ a: 9, b: 1 });
   });
 
   it("drops deltas that were on the way before the first snapshot, without asking again", () => {
-    store.subscribe("stage", listener);
+    store.subscribe("diagram", listener);
     store.take(delta({ a: 3 }, 12));
-    expect(asked).toEqual(["subscribe stage"]);
+    expect(asked).toEqual(["subscribe diagram"]);
     expect(seen).toEqual([]);
   });
 
@@ -86,131 +86,131 @@ describe("Store", () => {
   });
 
   it("asks for everything again on a new connection, and calls nothing fresh until it came", () => {
-    store.subscribe("stage", listener);
-    store.subscribe("story", () => {});
+    store.subscribe("diagram", listener);
+    store.subscribe("summary", () => {});
     store.take(snapshot({ a: 1 }));
-    expect(store.fresh("stage")).toBe(true);
+    expect(store.fresh("diagram")).toBe(true);
     store.closed();
-    expect(store.fresh("stage")).toBe(false);
+    expect(store.fresh("diagram")).toBe(false);
     asked = [];
     store.opened();
-    expect(asked).toEqual(["subscribe stage", "subscribe story"]);
-    expect(store.value("stage")).toEqual({ a: 1 });
-    expect(store.fresh("stage")).toBe(false);
+    expect(asked).toEqual(["subscribe diagram", "subscribe summary"]);
+    expect(store.value("diagram")).toEqual({ a: 1 });
+    expect(store.fresh("diagram")).toBe(false);
     store.take(snapshot({ a: 2 }, 1, 5));
-    expect(store.fresh("stage")).toBe(true);
+    expect(store.fresh("diagram")).toBe(true);
   });
 
   it("asks for nothing while there is no connection", () => {
     store.closed();
-    store.subscribe("stage", listener)();
+    store.subscribe("diagram", listener)();
     expect(asked).toEqual([]);
   });
 
   it("keeps why a topic is refused, until it is served", () => {
-    store.subscribe("stage", listener);
-    store.take({ type: "error", topic: "stage", problem: { code: "bad-topic", message: "No." } });
-    expect(store.problem("stage")?.message).toBe("No.");
+    store.subscribe("diagram", listener);
+    store.take({ type: "error", topic: "diagram", problem: { code: "bad-topic", message: "No." } });
+    expect(store.problem("diagram")?.message).toBe("No.");
     store.take(snapshot({}));
-    expect(store.problem("stage")).toBeNull();
+    expect(store.problem("diagram")).toBeNull();
   });
 
   it("knows nothing of a topic that had to make room, and asks for it again later", () => {
     vi.useFakeTimers();
-    store.subscribe("stage", listener);
+    store.subscribe("diagram", listener);
     store.take(snapshot({ a: 1 }));
-    store.take({ type: "error", topic: "stage", problem: { code: "too-many", message: "Others need the room." } });
-    expect(store.value("stage")).toBeNull();
+    store.take({ type: "error", topic: "diagram", problem: { code: "too-many", message: "Others need the room." } });
+    expect(store.value("diagram")).toBeNull();
     expect(seen).toEqual([{ a: 1 }, null]);
     store.take(delta({ a: 2 }, 2));
-    expect(store.value("stage")).toBeNull();
+    expect(store.value("diagram")).toBeNull();
     expect(asked).toHaveLength(1);
     vi.advanceTimersByTime(60_000);
-    expect(asked).toEqual(["subscribe stage", "subscribe stage"]);
+    expect(asked).toEqual(["subscribe diagram", "subscribe diagram"]);
     store.take(snapshot({ a: 3 }));
-    expect(store.value("stage")).toEqual({ a: 3 });
+    expect(store.value("diagram")).toEqual({ a: 3 });
     vi.useRealTimers();
   });
 
   it("holds what is shown while frozen, goes on taking in, and shows the newest after", () => {
-    store.subscribe("stage", listener);
+    store.subscribe("diagram", listener);
     store.take(snapshot({ a: 1 }));
     store.freeze();
     store.take(delta({ a: 2 }, 2));
     store.take(delta({ a: 3 }, 3));
-    expect(store.value("stage")).toEqual({ a: 1 });
-    expect(store.newest("stage")).toEqual({ a: 3 });
+    expect(store.value("diagram")).toEqual({ a: 1 });
+    expect(store.newest("diagram")).toEqual({ a: 3 });
     expect(seen).toEqual([{ a: 1 }]);
     store.thaw();
-    expect(store.value("stage")).toEqual({ a: 3 });
+    expect(store.value("diagram")).toEqual({ a: 3 });
     expect(seen).toEqual([{ a: 1 }, { a: 3 }]);
-    expect(asked).toEqual(["subscribe stage"]);
+    expect(asked).toEqual(["subscribe diagram"]);
   });
 
   it("shows a topic that is opened while frozen, as it first came", () => {
     store.freeze();
-    store.subscribe("stage", listener);
+    store.subscribe("diagram", listener);
     store.take(snapshot({ a: 1 }));
     store.take(delta({ a: 2 }, 2));
-    expect(store.value("stage")).toEqual({ a: 1 });
+    expect(store.value("diagram")).toEqual({ a: 1 });
     expect(seen).toEqual([{ a: 1 }]);
   });
 
   it("shows values of the past while frozen, and gives dialogs the latest ones", () => {
     const dialog: unknown[] = [];
-    store.subscribe("stage", listener);
-    store.present.subscribe("stage", (value) => dialog.push(value));
+    store.subscribe("diagram", listener);
+    store.present.subscribe("diagram", (value) => dialog.push(value));
     store.take(snapshot({ a: 3 }));
     const opened: string[] = [];
     store.freeze((topic) => {
       opened.push(topic);
       store.hold(topic, { of: topic }, null, true);
     });
-    store.hold("stage", { a: 1 }, null, true);
-    store.hold("stage", { a: 2 }, null, false);
+    store.hold("diagram", { a: 1 }, null, true);
+    store.hold("diagram", { a: 2 }, null, false);
     store.take(delta({ a: 4 }, 2));
-    expect(store.value("stage")).toEqual({ a: 2 });
-    store.subscribe("story", listener);
+    expect(store.value("diagram")).toEqual({ a: 2 });
+    store.subscribe("summary", listener);
     store.present.subscribe("groups", () => {});
-    expect(opened).toEqual(["story"]);
-    expect(store.topics).toEqual(["stage", "story"]);
+    expect(opened).toEqual(["summary"]);
+    expect(store.topics).toEqual(["diagram", "summary"]);
     store.thaw(true);
     // Null tells that time has jumped.
-    expect(seen).toEqual([{ a: 3 }, null, { a: 1 }, { a: 2 }, { of: "story" }, null, { a: 4 }, null]);
+    expect(seen).toEqual([{ a: 3 }, null, { a: 1 }, { a: 2 }, { of: "summary" }, null, { a: 4 }, null]);
     expect(dialog).toEqual([{ a: 3 }, { a: 4 }]);
   });
 
   it("does not take a snapshot that is no object", () => {
-    store.subscribe("stage", listener);
+    store.subscribe("diagram", listener);
     store.take({ ...snapshot({}), data: [1] });
-    expect(store.value("stage")).toBeNull();
+    expect(store.value("diagram")).toBeNull();
   });
 
   it("holds everything for old once the bridge is another, until its snapshots come", () => {
-    store.subscribe("stage", listener);
+    store.subscribe("diagram", listener);
     store.subscribe("status", () => {});
     store.take(snapshot({ a: 1 }));
     store.take(snapshot({ s: 1 }, 1, 1, "status"));
     expect(store.outdated).toBe(false);
     store.outdate();
-    expect([store.fresh("stage"), store.fresh("status"), store.outdated]).toEqual([false, false, true]);
-    expect(store.value("stage")).toEqual({ a: 1 });
+    expect([store.fresh("diagram"), store.fresh("status"), store.outdated]).toEqual([false, false, true]);
+    expect(store.value("diagram")).toEqual({ a: 1 });
     store.take(delta({ a: 2 }, 2));
-    expect(store.value("stage")).toEqual({ a: 1 });
+    expect(store.value("diagram")).toEqual({ a: 1 });
     store.take(snapshot({ s: 2 }, 1, 1, "status"));
     expect([store.fresh("status"), store.outdated]).toEqual([true, true]);
     store.take(snapshot({ a: 3 }, 1, 1));
     expect(store.outdated).toBe(false);
     // They come by themselves: the hub asks for every topic again.
-    expect(asked).toEqual(["subscribe stage", "subscribe status"]);
+    expect(asked).toEqual(["subscribe diagram", "subscribe status"]);
   });
 
   it("does not wait for a topic that has ended, or of which nothing is shown", () => {
-    store.subscribe("stage", listener);
+    store.subscribe("diagram", listener);
     store.take(snapshot({ a: 1 }));
     store.outdate();
     store.subscribe("groups", () => {});
-    store.take({ type: "error", topic: "stage", problem: { code: "too-many", message: "Too many." } });
+    store.take({ type: "error", topic: "diagram", problem: { code: "too-many", message: "Too many." } });
     expect(store.outdated).toBe(false);
   });
 });

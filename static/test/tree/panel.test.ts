@@ -212,7 +212,7 @@ test("what comes, changes and goes is marked by sign as well as by colour", () =
 test("the story's numerals stand on its rows, also on one that is gone", () => {
   const mark = (n: number, path: string) => ({ n, at: 1, on: "znode" as const, ref: path, path });
   const told = { id: "c1", at: 1, parts: [], marks: [mark(1, "/election/c_0000000000"), mark(2, `/election/c_${digits(1)}`)] };
-  view = { ...view, story: { chapters: { c1: told }, order: ["c1"] } };
+  view = { ...view, story: { entries: { c1: told }, order: ["c1"] } };
   forest.remove(`/election/c_${digits(1)}`);
   draw();
   pass();

@@ -32,7 +32,7 @@ from zkbridge.launcher import run_dir
 from zkbridge.model.process_log import Record
 from zkbridge.model.workload import ASSIGN, STATUS, TASKS, Ledger, in_order, number_of, read
 from zkbridge.model.znode import next_number
-from zkbridge.protocol.events import Story
+from zkbridge.protocol.events import Summary
 from zkbridge.protocol.scenarios import FinishedRun, ScenarioRun
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * SCALE)]
@@ -212,10 +212,10 @@ async def test_what_a_class_must_see_is_so(demo: Command, operator: Person, play
     assert await asyncio.to_thread(standing, demo) == before
     known = await player.known()
     assert (known.past[0].run, known.past[0].state) == (ended.run, "passed")
-    async with Page(operator, "story") as page:  # type: ignore[arg-type]
-        await page.until("the story is there", lambda: page.values.get("story"))
-        story = msgspec.convert(page.values["story"], Story)
-    sentences = [plain(story.chapters[ident].parts) for ident in story.order]
+    async with Page(operator, "summary") as page:  # type: ignore[arg-type]
+        await page.until("the story is there", lambda: page.values.get("summary"))
+        story = msgspec.convert(page.values["summary"], Summary)
+    sentences = [plain(story.entries[ident].parts) for ident in story.order]
     moment, end = TOLD[name]
     assert any(re.fullmatch(moment, sentence) for sentence in sentences[:-1]), "\n".join(sentences)
     assert re.fullmatch(end, sentences[-1]), sentences[-1]

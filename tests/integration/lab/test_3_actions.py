@@ -30,13 +30,13 @@ async def look(page: Page) -> dict[str, Any]:
     """The stage, once its nodes have a leader that knows so."""
     await page.until("the bridge is live", lambda: page.values.get("status", {}).get("state") == "live", 40)
     await page.until(
-        "somebody leads", lambda: leader(page) and page.values["stage"]["nodes"][leader(page)].get("elected")
+        "somebody leads", lambda: leader(page) and page.values["diagram"]["nodes"][leader(page)].get("elected_at")
     )
-    return dict(page.values["stage"])
+    return dict(page.values["diagram"])
 
 
 def leader(page: Page) -> str:
-    return str(page.values.get("stage", {}).get("leader", ""))
+    return str(page.values.get("diagram", {}).get("leader", ""))
 
 
 async def post(person: Person, path: str, body: dict[str, Any] | None = None, **more: Any) -> tuple[int, Any]:
@@ -46,7 +46,7 @@ async def post(person: Person, path: str, body: dict[str, Any] | None = None, **
 async def test_stopping_the_leader_is_shown_within_half_a_second(
     demo: Command, operator: Person, viewer: Person
 ) -> None:
-    async with Page(viewer, "status", "stage", "story") as page:
+    async with Page(viewer, "status", "diagram", "summary") as page:
         old = (await look(page))["leader"]
         began = time.monotonic()
         assert await post(operator, f"/api/nodes/{old}/stop") == (200, {"result": "ok"})
@@ -55,45 +55,45 @@ async def test_stopping_the_leader_is_shown_within_half_a_second(
         claims.hold("Stop, until the next leads in a frame", took, 0.5)
         status, answer = await post(operator, "/api/nodes")
         assert status == 201
-        await page.until("the new node", lambda: page.values["stage"]["nodes"].get(answer["id"], {}).get("znode"))
+        await page.until("the new node", lambda: page.values["diagram"]["nodes"].get(answer["id"], {}).get("znode"))
 
 
 async def test_killing_the_leader_is_shown_when_its_session_has_expired(
     demo: Command, operator: Person, viewer: Person
 ) -> None:
-    async with Page(viewer, "status", "stage", "ensemble") as page:
+    async with Page(viewer, "status", "diagram", "ensemble") as page:
         stage = await look(page)
         await page.until("the ensemble", lambda: page.values.get("ensemble", {}).get("tick"))
         old = stage["leader"]
         limit = (stage["nodes"][old]["timeout"] + page.values["ensemble"]["tick"]) / 1000 + 1
         began = time.monotonic()
         assert (await post(operator, f"/api/nodes/{old}/kill"))[0] == 200
-        await page.until("it is silent", lambda: page.values["stage"]["nodes"][old]["state"] == "silent", 3)
+        await page.until("it is silent", lambda: page.values["diagram"]["nodes"][old]["state"] == "silent", 3)
         await page.until("another leads", lambda: leader(page) not in ("", old), limit + 5)
         took = time.monotonic() - began
         claims.hold("Kill, until the next leads in a frame", took, limit)
-        assert page.values["stage"]["nodes"][old]["cause"] == "kill -9"
+        assert page.values["diagram"]["nodes"][old]["cause"] == "kill -9"
         assert (await post(operator, f"/api/nodes/{old}/kill"))[0] == 409
         assert (await post(operator, f"/api/nodes/{old}/dismiss"))[0] == 200
-        await page.until("it is off the stage", lambda: old not in page.values["stage"]["nodes"])
+        await page.until("it is off the stage", lambda: old not in page.values["diagram"]["nodes"])
         assert (await post(operator, f"/api/nodes/{old}/dismiss"))[0] == 404
         assert (await post(operator, "/api/nodes"))[0] == 201
 
 
 async def test_pausing_and_resuming(demo: Command, operator: Person, viewer: Person) -> None:
-    async with Page(viewer, "status", "stage") as page:
+    async with Page(viewer, "status", "diagram") as page:
         stage = await look(page)
         other = next(i for i, n in stage["nodes"].items() if n["state"] == "alive" and i != stage["leader"])
         assert (await post(operator, f"/api/nodes/{other}/pause"))[0] == 200
-        await page.until("it is paused", lambda: page.values["stage"]["nodes"][other]["state"] == "paused", 3)
+        await page.until("it is paused", lambda: page.values["diagram"]["nodes"][other]["state"] == "paused", 3)
         assert (await post(operator, f"/api/nodes/{other}/resume"))[0] == 200
-        await page.until("it is alive", lambda: page.values["stage"]["nodes"][other]["state"] == "alive", 5)
+        await page.until("it is alive", lambda: page.values["diagram"]["nodes"][other]["state"] == "alive", 5)
 
 
 async def test_the_list_of_changes_names_the_node_that_made_them(
     demo: Command, operator: Person, viewer: Person
 ) -> None:
-    async with Page(viewer, "status", "stage", "changes") as page:
+    async with Page(viewer, "status", "diagram", "changes") as page:
         await look(page)
         status, answer = await post(operator, "/api/nodes")
         assert status == 201
@@ -110,19 +110,19 @@ async def test_the_list_of_changes_names_the_node_that_made_them(
 async def test_a_client_in_the_labs_election_is_drawn_as_it_watches(demo: Command, viewer: Person) -> None:
     """It stands behind all nodes, and watches the leader."""
     client = KazooClient(description.read(demo.path).hosts)
-    async with Page(viewer, "status", "stage") as page:
+    async with Page(viewer, "status", "diagram") as page:
         first = (await look(page))["leader"]
         await asyncio.to_thread(client.start, 20 * SCALE)
         try:
             path = await asyncio.to_thread(client.create, "/election/c_", ephemeral=True, sequence=True)
 
             def own() -> dict[str, Any]:
-                nodes = page.values["stage"]["nodes"].values()
+                nodes = page.values["diagram"]["nodes"].values()
                 return next((node for node in nodes if node.get("znode") == path), {})
 
             await page.until("it is in line", lambda: own().get("place", 0) > 2)
             assert "watches" not in own()
-            await asyncio.to_thread(client.exists, page.values["stage"]["nodes"][first]["znode"], watch=print)
+            await asyncio.to_thread(client.exists, page.values["diagram"]["nodes"][first]["znode"], watch=print)
             await page.until("its watch is drawn", lambda: own().get("watches") == [first])
         finally:
             await asyncio.to_thread(client.stop)
@@ -145,7 +145,7 @@ async def test_the_quorum_is_kept_unless_one_insists(demo: Command, operator: Pe
 
 
 async def test_who_may_not_act_does_not(demo: Command, operator: Person, viewer: Person) -> None:
-    async with Page(viewer, "status", "stage") as page:
+    async with Page(viewer, "status", "diagram") as page:
         stage = await look(page)
         ident = stage["leader"]
         hello = page.of("hello")[0]
@@ -155,13 +155,13 @@ async def test_who_may_not_act_does_not(demo: Command, operator: Person, viewer:
         assert (await post(operator, "/api/nodes/node-99/kill"))[0] == 404
         assert (await post(operator, f"/api/nodes/{ident}/dance"))[0] == 404
         await asyncio.sleep(0.5)
-        assert page.values["stage"]["nodes"][ident]["state"] == "alive"
+        assert page.values["diagram"]["nodes"][ident]["state"] == "alive"
 
 
 @pytest.mark.thorough
 async def test_an_action_without_a_bridge_says_that_nothing_was_done(demo: Command, operator: Person) -> None:
     bridge = demo.running()["bridge"]
-    async with Page(operator, "status", "stage") as page:
+    async with Page(operator, "status", "diagram") as page:
         stage = await look(page)
         os.kill(bridge, signal.SIGSTOP)
         began = time.monotonic()

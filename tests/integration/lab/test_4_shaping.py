@@ -43,7 +43,7 @@ def three_serve(page: Page) -> bool:
 
 
 async def test_a_server_is_added_told_of_and_removed(demo: Command, operator: Person) -> None:
-    async with Page(operator, "status", "ensemble", "story") as page:
+    async with Page(operator, "status", "ensemble", "summary") as page:
         await page.until("three serve", lambda: three_serve(page))
         status, answer = await post(operator, "/api/servers", {})
         assert status == 201, answer
@@ -69,7 +69,7 @@ async def test_a_server_is_added_told_of_and_removed(demo: Command, operator: Pe
 
 @pytest.mark.thorough
 async def test_an_observer_is_added_and_the_leader_removed(demo: Command, operator: Person) -> None:
-    async with Page(operator, "status", "ensemble", "story") as page:
+    async with Page(operator, "status", "ensemble", "summary") as page:
         await page.until("three serve", lambda: three_serve(page))
         status, answer = await post(operator, "/api/servers", {"role": "observer"})
         observer = answer["id"]
@@ -92,11 +92,11 @@ async def test_an_observer_is_added_and_the_leader_removed(demo: Command, operat
 async def test_all_servers_are_restarted_one_after_the_other_and_no_session_ends(
     demo: Command, operator: Person
 ) -> None:
-    async with Page(operator, "status", "ensemble", "servers", "stage", "story") as page:
+    async with Page(operator, "status", "ensemble", "servers", "diagram", "summary") as page:
         await page.until("three serve", lambda: three_serve(page))
-        await page.until("the nodes", lambda: page.values.get("stage", {}).get("nodes"))
+        await page.until("the nodes", lambda: page.values.get("diagram", {}).get("nodes"))
         before = {who: pid for who, pid in demo.running().items() if who.startswith("server-")}
-        sessions = {node["session"] for node in page.values["stage"]["nodes"].values() if node["state"] == "alive"}
+        sessions = {node["session"] for node in page.values["diagram"]["nodes"].values() if node["state"] == "alive"}
         leader = page.values["ensemble"]["leader"]
         status, answer = await post(operator, "/api/ensemble/restart")
         assert status == 200 and answer["next"] != leader, answer
@@ -114,12 +114,12 @@ async def test_all_servers_are_restarted_one_after_the_other_and_no_session_ends
         assert lost == {False}, "there were always two"
 
         def headline() -> str:
-            story = page.values["story"]
-            return "".join(part["text"] for part in story["chapters"][story["order"][-1]]["parts"])
+            story = page.values["summary"]
+            return "".join(part["text"] for part in story["entries"][story["order"][-1]]["parts"])
 
         await page.until("it is the headline", lambda: headline().startswith("Servers 1, 2 and 3 were restarted by"))
         assert not before.items() & demo.running().items()
-        now = {node["session"] for node in page.values["stage"]["nodes"].values() if node["state"] == "alive"}
+        now = {node["session"] for node in page.values["diagram"]["nodes"].values() if node["state"] == "alive"}
         assert sessions and sessions == now
 
 

@@ -28,7 +28,7 @@ def told(page: Page, path: str, called: Callable[[str], str]) -> Told | None:
         return None
     name = group["name"].rpartition("/")[2]  # before a common one, such as 'lock', stands its parent's
     names = {one["session"]: one.get("label") or called(one["session"]) for one in group["members"]}
-    return Told(group["layout"], name, names.get(group.get("leading"), ""), frozenset(names.values()))
+    return Told(group["layout"], name, names.get(group.get("leader_session"), ""), frozenset(names.values()))
 
 
 async def agree(page: Page, path: str, truth: Callable[[], Told | None], called: Callable[[str], str] = str) -> Told:
@@ -45,15 +45,15 @@ async def agree(page: Page, path: str, truth: Callable[[], Told | None], called:
 
 async def says(page: Page, path: str, pattern: str) -> None:
     """Wait until what is said of the system fits."""
-    await _until(page, pattern, lambda: [page.values["groups"]["groups"][path]["says"]])
+    await _until(page, pattern, lambda: [page.values["groups"]["groups"][path]["message"]])
 
 
 async def tells(page: Page, pattern: str) -> None:
     """Wait until a chapter of the story fits."""
 
     def chapters() -> list[str]:
-        story = page.values["story"]
-        return ["".join(part["text"] for part in story["chapters"][one]["parts"]) for one in story["order"]]
+        story = page.values["summary"]
+        return ["".join(part["text"] for part in story["entries"][one]["parts"]) for one in story["order"]]
 
     await _until(page, pattern, chapters)
 

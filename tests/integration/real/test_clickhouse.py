@@ -101,7 +101,7 @@ def clickhouse(ensemble: RunningEnsemble) -> Iterator[ClickHouse]:
 async def test_clickhouse(stack: Stack, clickhouse: ClickHouse) -> None:
     for name in ("ch-1", "ch-2"):
         await asyncio.to_thread(clickhouse.start, name)
-    async with Page(stack, "groups", "story") as page:
+    async with Page(stack, "groups", "summary") as page:
         await agree(page, PATH, lambda: clickhouse.said(active=2))
         await says(page, PATH, r"2 tables, all 4 replicas active\.")
         await asyncio.to_thread(clickhouse.kill, "ch-1")

@@ -75,7 +75,7 @@ def flink(ensemble: RunningEnsemble) -> Iterator[Flink]:
 async def test_flink(stack: Stack, flink: Flink) -> None:
     for name in ("jobmanager-1", "jobmanager-2"):
         flink.start(name)
-    async with Page(stack, "groups", "story") as page:
+    async with Page(stack, "groups", "summary") as page:
         before = await agree(page, PATH, flink.said, flink.called)
         await says(page, PATH, rf"{before.leader} is the leading JobManager, .* is next in line\.")
         await asyncio.to_thread(flink.kill, flink.leading())

@@ -70,7 +70,7 @@ def said(client: KazooClient, recipe: str, members: int) -> Told | None:
 async def test_kazoo(stack: Stack, clients: dict[str, KazooClient]) -> None:
     for name, client in clients.items():
         await asyncio.to_thread(take_part, client, name)
-    async with Page(stack, "groups", "story") as page:
+    async with Page(stack, "groups", "summary") as page:
         for recipe in RECIPES:
             election = await agree(page, f"/kazoo/{recipe}", partial(said, clients["ann"], recipe, members=2))
         groups = page.values["groups"]["groups"]

@@ -81,7 +81,7 @@ def patroni(ensemble: RunningEnsemble) -> Iterator[Patroni]:
 async def test_patroni(stack: Stack, patroni: Patroni) -> None:
     for name in ("pg1", "pg2", "pg3"):
         patroni.start(name)
-    async with Page(stack, "groups", "story") as page:
+    async with Page(stack, "groups", "summary") as page:
         before = await agree(page, PATH, lambda: patroni.said(members=3))
         await says(page, PATH, rf"{before.leader} is the primary\.")
         await asyncio.to_thread(patroni.programs.kill, before.leader)

@@ -128,9 +128,10 @@ def _get_shown_status(page: Page, path: str) -> Status | None:
         return None
     labels = {member["session"]: member.get("label", "") for member in group["members"]}
     shards, replicas = (
-        sum(map(int, re.findall(rf"(\d+) {noun}", " ".join(group.get("wrong", []))))) for noun in ("shard", "replica")
+        sum(map(int, re.findall(rf"(\d+) {noun}", " ".join(group.get("problems", [])))))
+        for noun in ("shard", "replica")
     )
-    overseer = labels.get(group.get("leading"), "")
+    overseer = labels.get(group.get("leader_session"), "")
     return Status(group.get("state", "unknown"), overseer, frozenset(labels.values()), shards, replicas)
 
 
@@ -171,7 +172,7 @@ async def test_status_matches_clusterstatus(ensemble: RunningEnsemble, stack: St
 
             await asyncio.to_thread(solr.stop, first_overseer)
             assert (await _wait_for_agreement(solr, pages, "attention")).inactive_replicas == 4
-            assert [member["name"] for member in page.values["groups"]["groups"][CHROOT]["away"]] == [first_overseer]
+            assert [member["name"] for member in page.values["groups"]["groups"][CHROOT]["missing"]] == [first_overseer]
 
             await asyncio.to_thread(solr.start, first_overseer)
             overseer = (await _wait_for_agreement(solr, pages, "ok")).overseer

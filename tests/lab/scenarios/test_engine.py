@@ -21,7 +21,7 @@ from zkbridge.model.process_log import LabState, Record
 from zkbridge.protocol.base import Message, Ms, Problem, Refused
 from zkbridge.protocol.ensemble import Ensemble, Quorum, Server
 from zkbridge.protocol.frames import Call, Result
-from zkbridge.protocol.groups import Node, Stage
+from zkbridge.protocol.groups import Diagram, Node
 from zkbridge.protocol.lab import Fault, Lab
 from zkbridge.protocol.scenarios import ScenarioRun, Scenarios
 from zkbridge.protocol.status import Status
@@ -54,12 +54,12 @@ class FakeLab:
             servers = {ident: self._server(ident) for ident in sorted(self.servers)}
             quorum = Quorum(len(servers), 2, len(servers) - len(self.down), 1, True, "")
             return Ensemble(servers, quorum, "1", processes=dict.fromkeys(sorted(self.beside), "running"))
-        if topic.name == "stage":
+        if topic.name == "diagram":
             herd = topic.parameters["group"] == HERD.election
             kind, count = ("herd", self.herd) if herd else ("node", self.nodes)
             names = [f"{kind}-{number}" for number in range(1, count + 1)]
             names += [] if herd else [f"0x{number}" for number in range(self.strangers)]
-            return Stage(
+            return Diagram(
                 {
                     name: Node(
                         name,

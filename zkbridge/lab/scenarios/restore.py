@@ -146,7 +146,7 @@ async def _nodes(world: World, before: LabState) -> None:
         # A killed node counts as gone, even if its session is still open.
         chain = _own(world, "starting", "paused", "silent")
         herd = _own(world, "starting", "paused", group=HERD.election)
-        return not any(node.ended is None for node in (*chain, *herd))
+        return not any(node.ended_at is None for node in (*chain, *herd))
 
     give_up, stopped, tried = world.now + PATIENCE * 1000 * world.scale, set[str](), False
     while True:
@@ -166,7 +166,7 @@ async def _as_many(world: World, wanted: int, stopped: set[str], group: Path = C
     """Add or stop nodes until ``wanted`` are alive. The last in line are stopped first. ``stopped``: nodes that were
     already told to stop."""
     alive = _own(world, "alive", group=group)
-    here = [node for node in alive if node.ended is None and node.id not in stopped]
+    here = [node for node in alive if node.ended_at is None and node.id not in stopped]
     for _ in range(len(here), wanted):
         await world.act("node.add", **more)
     for node in here[wanted:]:
@@ -181,7 +181,7 @@ def _at_rest(world: World) -> bool:
 def _herd_as(world: World, wanted: int) -> bool:
     """Whether the herd has as many nodes as before. The sessions of its dead nodes may still be open, because their
     candidates are deleted with the election."""
-    running = [node for node in _own(world, *LIVING, "dead", group=HERD.election) if node.ended is None and node.pid]
+    running = [node for node in _own(world, *LIVING, "dead", group=HERD.election) if node.ended_at is None and node.pid]
     return len(running) == wanted == len(_own(world, "alive", group=HERD.election))
 
 

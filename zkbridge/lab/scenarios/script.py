@@ -24,7 +24,7 @@ from zkbridge.protocol.base import Hex, Message, Ms, Path
 from zkbridge.protocol.editing import Done, Whole
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.frames import Call, Result
-from zkbridge.protocol.groups import Groups, Node, NodeState, Stage
+from zkbridge.protocol.groups import Diagram, Groups, Node, NodeState
 from zkbridge.protocol.lab import Lab
 from zkbridge.protocol.scenarios import Check, ResultSpan, ScenarioQuestion, ScenarioRun, Step, Table, Write
 from zkbridge.protocol.status import Status
@@ -112,8 +112,8 @@ class World:
         assert isinstance(value, kind)
         return value
 
-    def stage(self, group: Path = CHAIN.election) -> Stage:
-        return self.topic(Stage, "stage", group=group)
+    def stage(self, group: Path = CHAIN.election) -> Diagram:
+        return self.topic(Diagram, "diagram", group=group)
 
     def ensemble(self) -> Ensemble:
         return self.topic(Ensemble, "ensemble")
