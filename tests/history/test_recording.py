@@ -229,7 +229,7 @@ async def test_application_alert_does_not_reveal_a_path_that_was_protected_later
         world.put(paths[-1], b'{"leader":1,"isr":[1]}')
         for _ in range(40):
             await recorded.pass_by(2_000)
-        assert "secret-name" in repr(alerts.value().past)
+        assert "secret-name" in repr(alerts.value().resolved)
 
     pruned = [change.path for change in world.tree.apply({"/apps": Znode(locked=True), paths[1]: None})]
     world.cluster_state.on_protected(Revocation(["/apps"], pruned), world.now)

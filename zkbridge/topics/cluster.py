@@ -151,7 +151,7 @@ class ClusterState:
         held = any(change.overloaded for change in changes)
         if held:
             self._reread(now)
-            self._story.note_skipped_changes(now - max(change.lost or 0 for change in changes), now)
+            self._story.note_skipped_changes(now - max(change.gap_ms or 0 for change in changes), now)
         for change in changes:
             if change.kind == "gap":
                 continue
