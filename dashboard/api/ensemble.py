@@ -28,7 +28,7 @@ Role = Literal["participant", "observer"]
 
 
 class AddedServer(Schema):
-    """A new server. It is already running, and follows the leader."""
+    """A server to add. It must already be running and in sync with the leader."""
 
     model_config = ConfigDict(extra="forbid", strict=True)
 
@@ -39,20 +39,20 @@ class AddedServer(Schema):
     client: Port
     role: Role = "participant"
     client_host: Annotated[str, Field(max_length=253)] = ""
-    """The address for clients; all addresses of the server if it is left out."""
+    """The client address. Defaults to all interfaces."""
 
 
-class WantedMembers(Schema):
+class ReconfigRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
     version: Annotated[str, Field(pattern=r"^(0x[0-9a-f]{1,16})?$")] = ""
-    """The version of the configuration that the person saw. A change needs it."""
+    """The expected configuration version, from a preview. Required for a reconfiguration."""
     add: list[AddedServer] = Field(default_factory=list, max_length=50)
     remove: list[Id] = Field(default_factory=list, max_length=50)
     roles: dict[Id, Role] = Field(default_factory=dict, max_length=50)
-    """Members that get or lose their vote."""
+    """New roles, by server ID."""
     force: bool = False
-    """Add a server even if it does not answer."""
+    """Add a server even if it does not respond."""
 
 
 @dataclass
@@ -74,15 +74,15 @@ class Reconfiguration(Command):
 
 
 @router.post("/preview", summary="Preview a reconfiguration", openapi_extra=answers(Preview))
-async def preview(request: HttpRequest, body: WantedMembers) -> HttpResponse:
-    """Changes nothing. New servers are asked at their client ports."""
+async def preview(request: HttpRequest, body: ReconfigRequest) -> HttpResponse:
+    """Changes nothing. New servers are probed on their client ports."""
     await permissions.require(request.auth, "ensemble.reconfig")
     return JsonResponse(await ask(request, "ensemble.preview", body.dict()))
 
 
 @router.post("/reconfig", summary="Reconfigure the ensemble", openapi_extra=answers(Reconfigured, acted=True))
-async def reconfig(request: HttpRequest, body: WantedMembers) -> HttpResponse:
-    """Makes the change once, and only if the configuration still has this ``version``."""
+async def reconfig(request: HttpRequest, body: ReconfigRequest) -> HttpResponse:
+    """Applies the change only if the configuration still has this ``version``. It is never retried."""
     await permissions.require(request.auth, "ensemble.reconfig")
     if not body.version:
         words = "The configuration version is required."
@@ -91,26 +91,26 @@ async def reconfig(request: HttpRequest, body: WantedMembers) -> HttpResponse:
     return await carry_out(request, Reconfiguration("ensemble.reconfig", ", ".join(changed)[:200], body.dict()))
 
 
-class RestartStep(Schema):
+class RollingRestartRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
-    do: Literal["begin", "leave-out", "end"] = "begin"
+    action: Literal["start", "skip", "cancel"] = "start"
     id: Annotated[str, Field(max_length=80)] = ""
-    """The server to leave out."""
+    """The server to skip."""
     force: bool = False
-    """Begin even if clients cannot work while a server restarts."""
+    """Start even if restarting a server loses the quorum."""
 
 
 @router.post(
     "/restart",
-    summary="Start, advance or cancel a rolling restart",
+    summary="Control a rolling restart",
     openapi_extra=answers(RollingRestart, acted=True),
 )
-async def restart(request: HttpRequest, body: RestartStep | None = Body(None)) -> HttpResponse:  # noqa: B008
-    """In a lab, Zooscope restarts them. Elsewhere it says which server you can restart now, and notices when it is
-    back. Topic `servers` shows how far it is."""
-    step = (body or RestartStep()).model_dump(exclude_defaults=True)
-    about = step.get("do", "begin") + (f" {step['id']}" if "id" in step else "")
+async def restart(request: HttpRequest, body: RollingRestartRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
+    """In a lab, Zooscope restarts the servers. Otherwise it reports which server is safe to restart next, and detects
+    each restart. Topic `servers` reports the progress."""
+    step = (body or RollingRestartRequest()).model_dump(exclude_defaults=True)
+    about = step.get("action", "start") + (f" {step['id']}" if "id" in step else "")
     return await act(request, "ensemble.restart", about=about, **step)
 
 
@@ -118,5 +118,5 @@ async def restart(request: HttpRequest, body: RestartStep | None = Body(None)) -
     "/accept", response=ActionResult, summary="Accept the current state of an ensemble that has lost transactions"
 )
 async def accept(request: HttpRequest, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
-    """Changes nothing in the ensemble. Refused if it has lost no changes, as far as Zooscope knows."""
+    """Does not modify the ensemble. Fails if Zooscope has not detected lost transactions."""
     return await act(request, ACCEPT)

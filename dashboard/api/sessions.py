@@ -17,7 +17,7 @@ from dashboard.api.actions import Command, ask, carry_out
 from dashboard.api.schemas import answers
 from dashboard.errors import Refused
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.sessions import Ended, Parting
+from zkbridge.protocol.sessions import Ended, ExpiryPreview
 
 router = Router(tags=["sessions"])
 
@@ -27,14 +27,13 @@ ID = re.compile(r"0x[0-9a-f]{1,16}")
 NO_ID = errors.problem("bad-request", "Invalid session ID.", "A session ID looks like '0x100a2b3c4d50001'.")
 
 
-class Expiry(Schema):
+class ExpireSessionRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
     owned: Annotated[int, Field(ge=0)] | None = None
-    """The number of ephemeral znodes that the person saw. If the session has more now, it is not ended. Optional."""
+    """The ephemeral znode count from the preview. If the session now owns more, it is not expired."""
     mark: Annotated[str, Field(pattern=r"^([0-9a-f]{1,16}-[0-9a-f]{12})?$")] = ""
-    """``mark`` from the preview. If the session owns newer znodes now, or leads other groups, it is not ended.
-    Optional."""
+    """``mark`` from the preview. If the session owns newer znodes or leads other groups, it is not expired."""
 
 
 @dataclass
@@ -55,13 +54,13 @@ class End(Command):
         actions.find_verdict(hub, row, question, "session.verdict")
 
 
-@router.get("/{id}", summary="Preview the impact of expiring a session", openapi_extra=answers(Parting))
+@router.get("/{id}", summary="Preview the impact of expiring a session", openapi_extra=answers(ExpiryPreview))
 async def read(request: HttpRequest, id: str) -> HttpResponse:
     return JsonResponse(await ask(request, "session.preview", {"id": sound_id(id)}))
 
 
 @router.post("/{id}/expire", summary="Expire a session", openapi_extra=answers(Ended, acted=True))
-async def expire(request: HttpRequest, id: str, body: Expiry | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def expire(request: HttpRequest, id: str, body: ExpireSessionRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
     await permissions.check(request.auth, "session.expire", "/")
     parameters: dict[str, Any] = {"id": sound_id(id)}
     if body is not None and body.owned is not None:

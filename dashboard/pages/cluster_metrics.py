@@ -93,11 +93,11 @@ def _status(found: _Families, cluster: str, status: dict[str, Any]) -> None:
 
 def _ensemble(found: _Families, cluster: str, ensemble: dict[str, Any]) -> None:
     quorum = ensemble["quorum"]
-    held = None if quorum.get("unsure") else float(quorum["held"])
+    held = None if quorum.get("uncertain") else float(quorum["has_quorum"])
     found.gauge("has_quorum", "Whether the ensemble has a quorum and a leader.", held, cluster=cluster)
     found.gauge("quorum_voters", "Voting servers, groups or weighted votes.", quorum["size"], cluster=cluster)
-    found.gauge("quorum_required", "Voters required for a quorum.", quorum["needs"], cluster=cluster)
-    can_lose = None if quorum.get("lower_bound") or quorum.get("unsure") else quorum["can_lose"]
+    found.gauge("quorum_required", "Voters required for a quorum.", quorum["required"], cluster=cluster)
+    can_lose = None if quorum.get("lower_bound") or quorum.get("uncertain") else quorum["fault_tolerance"]
     found.gauge(
         "quorum_fault_tolerance", "Further server failures that the quorum tolerates.", can_lose, cluster=cluster
     )

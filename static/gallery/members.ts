@@ -9,7 +9,7 @@ export const MEMBERS: ServerSpec[] = [1, 2, 3].map((n) => ({ id: String(n), host
 
 const quorum = (size: number, up: number) => {
   const needs = Math.floor(size / 2) + 1;
-  return { size, needs, up, can_lose: Math.max(0, up - needs), held: up >= needs, words: `needs ${needs} of ${size}, can lose ${up - needs || "none"}` };
+  return { size, required: needs, up, fault_tolerance: Math.max(0, up - needs), has_quorum: up >= needs, message: `needs ${needs} of ${size}, can lose ${up - needs || "none"}` };
 };
 
 /** `refuses`: the code with which all that is wanted is refused. */
@@ -21,8 +21,8 @@ function previewOf(wanted: Partial<Wanted>, refuses = ""): object {
   const text = `Server ${silent[0]} does not respond: connection refused at its client port 2181, so nothing was changed.`;
   const refused = refuses ? { code: refuses, message: "The ACL of /zookeeper/config does not let Zooscope write it, so it may not reconfigure.", hint: "docs/guide/reconfiguration.md has the steps." } : silent.length && !force ? { code: "invalid-state", message: text, hint: "Start it first." } : null;
   return {
-    version: VERSION, before: MEMBERS, after, quorum_before: quorum(3, 3), quorum_after: quorum(voters.length, voters.length - silent.length), words: arithmetic(3, voters.length),
-    answers: Object.fromEntries(after.map(({ id }) => [id, silent.includes(id) ? { words: "does not respond: connection refused at its client port 2181" } : { words: id === "2" ? "is the leader" : "is a follower, in sync", counts: true }])),
+    version: VERSION, before: MEMBERS, after, quorum_before: quorum(3, 3), quorum_after: quorum(voters.length, voters.length - silent.length), message: arithmetic(3, voters.length),
+    answers: Object.fromEntries(after.map(({ id }) => [id, silent.includes(id) ? { message: "does not respond: connection refused at its client port 2181" } : { message: id === "2" ? "is the leader" : "is a follower, in sync", counts: true, in_sync: true }])),
     notes: remove.length ? ["Removing a server does not stop its process. Clients stay connected to a server that is no longer a member. Stop it afterwards."] : [],
     ...(refused ? { refused } : {}),
   };

@@ -69,8 +69,8 @@ export function ensemble(servers: Server[], more: Some<Ensemble> = {}): Ensemble
   const running = servers.filter((one) => !["down", "unknown"].includes(one.role)).length;
   const held = up >= needs;
   const quorum: Quorum = {
-    size: servers.length, needs, up: running, can_lose: Math.max(0, running - needs), held,
-    words: held ? `needs ${needs} of ${servers.length}, can lose ${running - needs}` : `needs ${needs} of ${servers.length}, only ${running} up`,
+    size: servers.length, required: needs, up: running, fault_tolerance: Math.max(0, running - needs), has_quorum: held,
+    message: held ? `needs ${needs} of ${servers.length}, can lose ${running - needs}` : `needs ${needs} of ${servers.length}, only ${running} up`,
   };
   return {
     servers: Object.fromEntries(servers.map((one) => [one.id, one])), quorum,

@@ -21,13 +21,13 @@ from zkbridge.model.process_log import Record
 from zkbridge.model.visibility import Visibility
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import Problem, Refused
-from zkbridge.protocol.sessions import Loss, Parting, Session, Tells
+from zkbridge.protocol.sessions import ExpiryPreview, GroupImpact, Session, Tells
 from zkbridge.topics.sessions import WatchCounts, mark
 from zkbridge.zookeeper.close_session import Closed, Gone, NotEnded, Unsure
 from zkbridge.zookeeper.session import ZooKeeperError
 from zkbridge.zookeeper.watches import Round, ServerWatches
 
-LEADS = Loss("/election", "election", ["/election/c_1"], 2, led=True)
+LEADS = GroupImpact("/election", "election", ["/election/c_1"], 2, led=True)
 
 A, B, OWN = 0x100000000000001, 0x200000000000002, 0x300000000000003
 
@@ -65,12 +65,14 @@ class ClusterState:
         self.mark = mark([5], [])
         self.tells: Tells = "all"
 
-    def parting(self, ident: str) -> Parting:
+    def parting(self, ident: str) -> ExpiryPreview:
         session = session_of(ident)
         if session not in self.there:
-            return Parting(ident, False)
+            return ExpiryPreview(ident, False)
         refusal = Problem("invalid-state", "This is Zooscope's own session.") if session == OWN else None
-        return Parting(ident, True, Session(ident, server=self.on, timeout=4_000), refusal=refusal, mark=self.mark)
+        return ExpiryPreview(
+            ident, True, Session(ident, server=self.on, timeout=4_000), refusal=refusal, mark=self.mark
+        )
 
     def on_watches(self, counts: WatchCounts) -> None: ...
 

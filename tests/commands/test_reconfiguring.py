@@ -31,7 +31,7 @@ class Members(ReconfigCommands):
         """What is said of whatever is at the port, without its number; and after how long."""
         began = time.monotonic()
         found = await self.preview(Reconfigure(add=[ServerSpec("2", "127.0.0.1", 1, 2, port)]))
-        return found.answers["2"].words.replace(str(port), "PORT"), time.monotonic() - began
+        return found.answers["2"].message.replace(str(port), "PORT"), time.monotonic() - began
 
 
 async def hangs_up(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

@@ -52,7 +52,7 @@ def test_a_member_has_one_name_on_all_pages_also_after_its_end() -> None:
     world.wait(10_000).delete(*sorted(world.tree.owners[1]))
     world.wait(1_000)
     assert world.last.startswith("pg1's session ended")
-    assert [one.name for one in world.value("sessions").gone.values()] == ["pg1"]
+    assert [one.name for one in world.value("sessions").ended.values()] == ["pg1"]
     assert [node.name for node in world.stage.nodes.values()] == ["pg1"]
     assert [one.leader for one in world.value("groups").leader_history[db]] == ["pg1", ""]
     assert "pg1" in [lane.name for lane in world.timeline.lanes]

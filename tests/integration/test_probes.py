@@ -154,6 +154,6 @@ async def test_a_cluster_whose_admin_port_is_told(make_ensemble: Factory) -> Non
                 return next(iter(found.values()), {})
 
             await page.until("AdminServer tells", lambda: detail().get("source") == "AdminServer", 30)
-            assert "lacks" not in detail() and detail()["max_files"] > 0 and detail()["snapshot_at"] > 0
+            assert "missing" not in detail() and detail()["max_files"] > 0 and detail()["snapshot_at"] > 0
             assert page.values["servers"]["quorum"]["headline"] == "1 of 1 up: can lose none"
             assert page.values["ensemble"].get("missing", "") == ""

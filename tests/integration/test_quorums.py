@@ -32,9 +32,9 @@ async def test_one_heavy_server_is_the_quorum(make_ensemble: Factory) -> None:
                 "The quorum depends on server 1 and is lost if it fails."
                 in page.values["servers"]["quorum"]["sentences"]
             )
-            await page.until("what it does not tell", lambda: "lacks" in page.values["servers"]["details"]["1"])
-            lacks = page.values["servers"]["details"]["1"]["lacks"]
-            assert [lack["of"] for lack in lacks] == ["mntr", "AdminServer"]
+            await page.until("what it does not tell", lambda: "missing" in page.values["servers"]["details"]["1"])
+            lacks = page.values["servers"]["details"]["1"]["missing"]
+            assert [lack["source"] for lack in lacks] == ["mntr", "AdminServer"]
 
             # One of three is up, and it is a quorum.
             for server in ("2", "3"):
@@ -49,11 +49,11 @@ async def test_one_heavy_server_is_the_quorum(make_ensemble: Factory) -> None:
             ensemble.kill("1")
             await told(page, "no-quorum", "needs 3 of 5 votes, has 2", "2 of 3 up: no quorum")
             assert [await verdict(ensemble, server) for server in ("2", "3")] == ["looking", "looking"]
-            assert page.values["servers"]["vacant"]
+            assert page.values["servers"]["leaderless_since"]
 
             ensemble.launch("1")
             await told(page, "live", "needs 3 of 5 votes, can lose none", "3 of 3 up: can lose none")
-            reigns = page.values["servers"]["reigns"]
+            reigns = page.values["servers"]["terms"]
             epochs = [reigns[number]["epoch"] for number in sorted(reigns, key=int)]
             assert epochs == sorted(set(epochs)) and len(epochs) > 1, reigns
             last = reigns[max(reigns, key=int)]
@@ -83,7 +83,7 @@ async def told(page: Page, state: str, words: str, headline: str) -> None:
         values = page.values
         if not {"status", "ensemble", "servers"} <= values.keys():
             return False
-        quorum = values["ensemble"]["quorum"]["words"], values["servers"]["quorum"]["headline"]
+        quorum = values["ensemble"]["quorum"]["message"], values["servers"]["quorum"]["headline"]
         return bool((values["status"]["state"], *quorum) == (state, words, headline))
 
     await page.until(f"{state}, {headline}", is_told, 40)

@@ -229,7 +229,7 @@ async def change(bridge: Bridge, ids: str, words: str, **wanted: Any) -> None:
     version = (await bridge.preview(**wanted)).version
     began = time.monotonic()
     done = await bridge.reconfig(version=version, **wanted)
-    assert done.words == words and [spec.id for spec in done.members] == list(ids)
+    assert done.message == words and [spec.id for spec in done.members] == list(ids)
     assert int(done.version, 16) > int(version, 16)
     await bridge.ready(*ids)
     claims.hold("A reconfiguration, until its members are probed", time.monotonic() - began, 2.0)
@@ -255,7 +255,7 @@ async def test_two_at_once_do_not_collide(three: RunningEnsemble) -> None:
         assert problem.code == "wrong-version" and version in problem.message
         await bridge.ready("1", "2", "3", observers=observer)
         done = await bridge.reconfig(version=done.version, roles={observer: "participant"})
-        assert done.words == "3 voters, quorum of 2, fault tolerance rises from 0 to 1"
+        assert done.message == "3 voters, quorum of 2, fault tolerance rises from 0 to 1"
         await bridge.ready("1", "2", "3")
 
 
@@ -266,7 +266,7 @@ async def test_the_leader_is_removed_and_the_answer_found(bridge: Bridge, three:
     found = await bridge.preview(remove=[old])
     assert any("triggers a leader election" in note for note in found.notes)
     assert any("does not stop its process" in note for note in found.notes)
-    assert found.quorum_after.words == "needs 2 of 2, can lose none"
+    assert found.quorum_after.message == "needs 2 of 2, can lose none"
     back = next(spec for spec in found.before if spec.id == old)
     began = time.monotonic()
     done = await bridge.reconfig(version=found.version, remove=[old])

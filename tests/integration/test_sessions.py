@@ -229,17 +229,17 @@ async def test_somebody_ends_a_session_with_a_name_and_everybody_is_told(
         # The bridge may not have seen the others' znodes yet.
         await page.until("all are members", lambda: page.values["sessions"].get("ephemerals") == 3)
         preview = await asyncio.to_thread(person.get, f"/api/sessions/{ident}")
-        assert preview["losses"][0]["led"] and preview["losses"][0]["heir_name"] == "node 1"
+        assert preview["losses"][0]["led"] and preview["losses"][0]["successor_name"] == "node 1"
         _, refused = await asyncio.to_thread(person.post, f"/api/sessions/{own}/expire", {})
         assert refused["problem"]["code"] == "invalid-state" and "Zooscope's own" in refused["problem"]["message"]
         _, grown = await asyncio.to_thread(person.post, f"/api/sessions/{ident}/expire", {"owned": 0})
         assert grown["problem"]["code"] == "invalid-state" and "LOST" not in first.states()
 
         _, done = await asyncio.to_thread(person.post, f"/api/sessions/{ident}/expire", {"owned": 1})
-        assert done["result"] == "ok" and done["owned"] == 1 and done["took"] < WITHIN * SCALE
-        await page.until("it is told", lambda: page.values["sessions"].get("gone", {}).get(ident))
-        assert page.values["sessions"]["gone"][ident]["cause"] == "ended"
-        assert page.values["sessions"]["gone"][ident]["by"] == name
+        assert done["result"] == "ok" and done["owned"] == 1 and done["duration_ms"] < WITHIN * SCALE
+        await page.until("it is told", lambda: page.values["sessions"].get("ended", {}).get(ident))
+        assert page.values["sessions"]["ended"][ident]["cause"] == "ended"
+        assert page.values["sessions"]["ended"][ident]["user"] == name
         wait_for("its owner comes back", lambda: "LOST" in first.states() and first.kazoo.connected)
         _, again = await asyncio.to_thread(person.post, f"/api/sessions/{ident}/expire", {})
         assert again["problem"]["code"] == "no-such-session"

@@ -169,7 +169,11 @@ async def test_failure_behind_a_relay_that_accepts_and_closes_raises_alerts(
         await view.until("only that alert remains", lambda: len(view.alerts) == 1)
         ensemble.kill(ensemble.leader())
         await view.until("the quorum is lost", lambda: "no-quorum:" in view.alerts)
-        since = {view.values["status"]["since"], view.values["servers"]["vacant"], view.alerts["no-quorum:"]["since"]}
+        since = {
+            view.values["status"]["since"],
+            view.values["servers"]["leaderless_since"],
+            view.alerts["no-quorum:"]["since"],
+        }
         assert len(since) == 1
         view.assert_never_shown("maxClientCnxns", "'foreign'", "is not ZooKeeper")
 

@@ -8,10 +8,10 @@ from hypothesis import given
 from tests.model.test_quorum import ensembles, is_quorum
 from zkbridge.model.observations import Member
 from zkbridge.model.quorum import Rule, arithmetic, quorum
-from zkbridge.protocol.ensemble import Arithmetic
+from zkbridge.protocol.ensemble import QuorumSummary
 
 
-def told(members: list[Member], up: str, *, led: bool = True, serving: str | None = None) -> Arithmetic:
+def told(members: list[Member], up: str, *, led: bool = True, serving: str | None = None) -> QuorumSummary:
     rule, serves = Rule.of(members), up if serving is None else serving
     observers = [member.id for member in members if not member.voter]
     return arithmetic(rule, quorum(rule, up, led, serves), up, serves, observers)
@@ -72,8 +72,12 @@ def test_of_groups() -> None:
         "If servers 1, 2, 4 and 5 fail together, the quorum is lost.",
         "In the best case, the quorum survives 5 failures.",
     ]
-    assert found.needs == 2
-    assert [(group.name, group.needs, group.has) for group in found.groups] == [("1", 2, 3), ("2", 2, 3), ("3", 2, 3)]
+    assert found.required == 2
+    assert [(group.name, group.required, group.up_weight) for group in found.groups] == [
+        ("1", 2, 3),
+        ("2", 2, 3),
+        ("3", 2, 3),
+    ]
 
 
 def test_a_group_that_lacks_weight_is_named() -> None:

@@ -221,7 +221,7 @@ LOST = {
 def test_the_end_of_a_session_says_what_the_system_loses(case: Case) -> None:
     world = lay(case)
     world.probe()
-    assert [loss.words for loss in world.value(f"session?id={A:#x}").losses] == [LOST[case.title]]
+    assert [loss.message for loss in world.value(f"session?id={A:#x}").losses] == [LOST[case.title]]
 
 
 def test_no_failover_is_promised_where_patroni_is_paused() -> None:
@@ -230,7 +230,7 @@ def test_no_failover_is_promised_where_patroni_is_paused() -> None:
     world.put(f"{case.path}/config", b'{"pause": true}')
     world.wait(1_000)
     (loss,) = world.value(f"session?id={A:#x}").losses
-    assert loss.words == "pg1 is the primary of orders-db. Patroni is paused: it will not fail over."
+    assert loss.message == "pg1 is the primary of orders-db. Patroni is paused: it will not fail over."
 
 
 def test_what_is_wrong_elsewhere_takes_back_no_promise() -> None:
@@ -240,7 +240,7 @@ def test_what_is_wrong_elsewhere_takes_back_no_promise() -> None:
     world.wait(1_000)
     assert group(world, case).problems == ["1 partition is under-replicated."]
     (loss,) = world.value(f"session?id={A:#x}").losses
-    assert loss.words == LOST["Kafka"]
+    assert loss.message == LOST["Kafka"]
 
 
 def test_how_a_session_ended_is_told_where_servers_tell_of_sessions() -> None:

@@ -195,7 +195,7 @@ def test_a_connect_string_that_names_one_follower_loses_no_quorum() -> None:
     world.probe()
     world.cluster_state.on_session(SessionFacts("live", world.now, 1), world.now)
     world.wait(10_000)
-    assert world.ensemble.quorum.held
+    assert world.ensemble.quorum.has_quorum
     world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
     world.wait(5_000)
     assert world.value("status").state == "stale"

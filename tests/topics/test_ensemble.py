@@ -29,7 +29,7 @@ WORDS = [
 
 @pytest.mark.parametrize(("voters", "up", "words"), WORDS)
 def test_the_arithmetic_in_words(voters: int, up: int, words: str) -> None:
-    assert quorum(Rule(map(str, range(voters))), list(map(str, range(up))), led=True).words == words
+    assert quorum(Rule(map(str, range(voters))), list(map(str, range(up))), led=True).message == words
 
 
 @given(st.integers(2, 9), st.integers(0, 9), st.integers(0, 3), st.booleans())
@@ -47,13 +47,13 @@ def test_a_majority_of_voters_decides_and_observers_do_not(voters: int, up: int,
     ensemble_state = EnsembleState(1000)
     ensemble_state.take(tuple(probes), 0.0)
     found = ensemble_state.quorum()
-    assert (found.size, found.needs, found.up) == (voters, voters // 2 + 1, up)
-    assert found.held == (up > 0 and led and up * 2 > voters)
-    if found.held:
-        assert (up - found.can_lose) * 2 > voters
-        assert (up - found.can_lose - 1) * 2 <= voters
+    assert (found.size, found.required, found.up) == (voters, voters // 2 + 1, up)
+    assert found.has_quorum == (up > 0 and led and up * 2 > voters)
+    if found.has_quorum:
+        assert (up - found.fault_tolerance) * 2 > voters
+        assert (up - found.fault_tolerance - 1) * 2 <= voters
     else:
-        assert found.can_lose == 0
+        assert found.fault_tolerance == 0
 
 
 def probe(ident: str, mode: str, zxid: int | None = 5 << 32, voter: bool = True, at: float = 0.0) -> Probe:
@@ -67,12 +67,12 @@ def test_of_servers_that_never_answered_nothing_is_claimed() -> None:
     world.wait(10_000)
     ensemble = world.ensemble
     assert not ensemble.answered
-    assert ensemble.quorum.words == "is not known, because no server has responded yet"
+    assert ensemble.quorum.message == "is not known, because no server has responded yet"
     assert world.value("status").state == "connecting"
     assert (world.timeline.events, world.timeline.spans) == ({}, {})
     world.probe(s1="leader")
     assert world.ensemble.answered
-    assert world.ensemble.quorum.words == "needs 2 of 2, has 1 confirmed and 1 server unreachable"
+    assert world.ensemble.quorum.message == "needs 2 of 2, has 1 confirmed and 1 server unreachable"
     lane = [(span.kind, span.start) for span in world.timeline.spans.values() if span.lane == "ensemble"]
     assert ("alive", world.now) in lane
     world.probe(s1="")
@@ -81,7 +81,7 @@ def test_of_servers_that_never_answered_nothing_is_claimed() -> None:
 
 def test_enough_servers_without_a_leader_hold_nothing() -> None:
     found = quorum(Rule("abc"), "abc", led=False)
-    assert (found.held, found.words) == (False, "needs 2 of 3, but has no leader")
+    assert (found.has_quorum, found.message) == (False, "needs 2 of 3, but has no leader")
 
 
 def test_a_voter_that_follows_proves_a_leader() -> None:
@@ -89,17 +89,23 @@ def test_a_voter_that_follows_proves_a_leader() -> None:
     ensemble_state.take((probe("1", "follower"),), 0.0)
     assert ensemble_state.quorum_lost is None
     assert ensemble_state.leader == ""
-    assert (ensemble_state.quorum().held, ensemble_state.quorum().can_lose) == (True, 0)
-    assert ensemble_state.quorum().words == "follows a leader that Zooscope does not know"
+    assert (ensemble_state.quorum().has_quorum, ensemble_state.quorum().fault_tolerance) == (True, 0)
+    assert ensemble_state.quorum().message == "follows a leader that Zooscope does not know"
 
 
 def test_followers_of_a_listed_server_that_does_not_answer_have_a_leader_too() -> None:
     ensemble_state = EnsembleState(0)
     ensemble_state.take((probe("1", "looking"), probe("2", "looking"), probe("3", "looking")), 0.0)
     ensemble_state.take((probe("1", "follower"), probe("2", ""), probe("3", "follower")), 0.0)
-    assert (ensemble_state.quorum().held, ensemble_state.quorum().words) == (True, "needs 2 of 3, can lose none")
+    assert (ensemble_state.quorum().has_quorum, ensemble_state.quorum().message) == (
+        True,
+        "needs 2 of 3, can lose none",
+    )
     ensemble_state.take((probe("1", "looking"), probe("2", ""), probe("3", "looking")), 0.0)
-    assert (ensemble_state.quorum().held, ensemble_state.quorum().words) == (False, "needs 2 of 3, but has no leader")
+    assert (ensemble_state.quorum().has_quorum, ensemble_state.quorum().message) == (
+        False,
+        "needs 2 of 3, but has no leader",
+    )
 
 
 def test_an_epoch_that_is_over_is_not_led_again_while_its_successor_is_not_heard() -> None:
@@ -113,7 +119,7 @@ def test_an_epoch_that_is_over_is_not_led_again_while_its_successor_is_not_heard
         ensemble_state.leader == ""
         and ensemble_state.role("1") == "looking"
         and ensemble_state.epoch() is None
-        and ensemble_state.quorum().held
+        and ensemble_state.quorum().has_quorum
     )
     ensemble_state.take((probe("1", "looking", at=2_000), *(probe(i, "", at=2_000) for i in "23")), 2_000.0)
     assert ensemble_state.leader == ""
@@ -124,7 +130,7 @@ def test_an_ensemble_that_was_restored_is_led_with_an_earlier_epoch_after_a_whil
     ensemble_state.take((probe("1", "leader", 6 << 32), probe("2", "follower", 6 << 32)), 0.0)
     for at in range(1_000, 12_000, 1_000):
         ensemble_state.take((probe("1", "leader", 2 << 32, at=at), probe("2", "follower", 2 << 32, at=at)), float(at))
-        assert ensemble_state.leader == ("1" if at >= 10_000 else "") and ensemble_state.quorum().held
+        assert ensemble_state.leader == ("1" if at >= 10_000 else "") and ensemble_state.quorum().has_quorum
     assert ensemble_state.epoch() == 2
 
 

@@ -43,7 +43,9 @@ def test_a_new_leader_gives_each_session_its_whole_timeout() -> None:
     due = stage.nodes["node-2"].expires_at
     assert due is not None and world.now + TIMEOUT <= due <= world.now + TIMEOUT + 1_000
     listed = world.value("sessions").sessions[hexadecimal(world.sessions["node-2"])]
-    assert (listed.expires, listed.expiry) == (due, "estimated"), "the list of sessions counts down to the same moment"
+    assert (listed.expires_at, listed.expiry) == (due, "estimated"), (
+        "the list of sessions counts down to the same moment"
+    )
 
 
 def test_a_node_is_no_silent_one_while_nobody_leads() -> None:

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from zkbridge.model.observations import Details, Member, Probe, Tally
-from zkbridge.protocol.ensemble import Reign
+from zkbridge.protocol.ensemble import LeaderTerm
 from zkbridge.topics.servers import MOST, LeaderHistory
 
 
@@ -34,7 +34,7 @@ class Watch:
         return self
 
     @property
-    def all(self) -> list[Reign]:
+    def all(self) -> list[LeaderTerm]:
         return list(self.reigns.value().values())
 
 
@@ -42,14 +42,14 @@ def test_the_one_that_is_found_leading() -> None:
     watch = Watch().leads("2", 5).leads("2", 5)
     (reign,) = watch.all
     assert (reign.leader, reign.epoch, reign.since, reign.until) == ("2", 5, 2_000, None)
-    assert reign.found and reign.gap_low is None and reign.gap_high is None
+    assert reign.first_observed and reign.gap_low is None and reign.gap_high is None
 
 
 def test_bounds_of_an_election_that_took_some_rounds() -> None:
     watch = Watch().leads("2", 5).leads("2", 5).nobody("connection refused").nobody("connection refused").leads("3", 6)
     old, new = watch.all
-    assert (old.until, old.why) == (4_000, "connection refused")
-    assert (new.leader, new.epoch, new.since, new.found, new.exact) == ("3", 6, 6_000, False, False)
+    assert (old.until, old.reason) == (4_000, "connection refused")
+    assert (new.leader, new.epoch, new.since, new.first_observed, new.exact) == ("3", 6, 6_000, False, False)
     # Lost between 3,000 and 4,000; found between 5,000 and 6,000.
     assert (new.gap_low, new.gap_high) == (1_000, 3_000)
 
@@ -61,7 +61,7 @@ def test_an_election_between_two_rounds() -> None:
 
 def test_the_same_server_elected_anew() -> None:
     old, new = Watch().leads("2", 5).leads("2", 6).all
-    assert (old.why, new.leader, new.epoch) == ("it was reelected", "2", 6)
+    assert (old.reason, new.leader, new.epoch) == ("it was reelected", "2", 6)
 
 
 def test_a_server_that_gets_its_number_leads_on() -> None:
@@ -77,13 +77,13 @@ def test_a_leader_that_was_not_heard_for_a_round_leads_on() -> None:
     assert watch.all[0].until == 3_000
     watch.leads("2", 5)
     (reign,) = watch.all
-    assert (reign.until, reign.why) == (None, "")
+    assert (reign.until, reign.reason) == (None, "")
 
 
 def test_the_record_of_a_killed_process_tells_the_moment_of_the_loss() -> None:
     watch = Watch().leads("2", 5).nobody("its process was killed", ended=2_100.0).leads("3", 6)
     old, new = watch.all
-    assert old.why == "its process was killed"
+    assert old.reason == "its process was killed"
     assert (new.gap_low, new.gap_high) == (3_000 - 2_100, 4_000 - 2_100)
 
 

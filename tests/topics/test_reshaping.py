@@ -134,15 +134,15 @@ def test_ensembles_that_do_not_take_it() -> None:
 def test_nothing_wanted_tells_how_things_are() -> None:
     found = preview(change(THREE, Reconfigure()), ensemble(s1="down", s2="down", s3="looking"), {})
     assert found.refused is None and found.before == found.after
-    assert found.quorum_before.words == "needs 2 of 3, has none"
-    assert found.answers["1"].words == "is down" and found.notes == []
+    assert found.quorum_before.message == "needs 2 of 3, has none"
+    assert found.answers["1"].message == "is down" and found.notes == []
 
 
 def test_who_counts_for_the_new_quorum() -> None:
     found = preview(change(THREE, Reconfigure(add=[spec(4)])), UP, {"4": IN_SYNC})
-    assert found.refused is None and found.quorum_after.words == "needs 3 of 4, can lose 1"
-    assert found.quorum_before.words == "needs 2 of 3, can lose 1"
-    assert found.answers["4"].words == "is a follower, in sync" and found.answers["2"].words == "is the leader"
+    assert found.refused is None and found.quorum_after.message == "needs 3 of 4, can lose 1"
+    assert found.quorum_before.message == "needs 2 of 3, can lose 1"
+    assert found.answers["4"].message == "is a follower, in sync" and found.answers["2"].message == "is the leader"
     assert "no more failures than 3" in found.notes[0]
 
 
@@ -158,7 +158,7 @@ def test_who_counts_for_the_new_quorum() -> None:
 def test_one_that_does_not_follow_is_refused_unless_one_insists(heard: JoiningServer, words: str) -> None:
     changed = change(THREE, Reconfigure(add=[spec(4)]))
     found = preview(changed, UP, {"4": heard})
-    assert found.refused is not None and found.refused.code == "invalid-state" and words in found.answers["4"].words
+    assert found.refused is not None and found.refused.code == "invalid-state" and words in found.answers["4"].message
     assert preview(changed, UP, {"4": heard}, force=True).refused is None
     two = ensemble(s1="down", s2="leading", s3="following")
     assert preview(changed, two, {"4": heard}, force=True).refused.code == "would-lose-quorum"  # type: ignore[union-attr]
@@ -206,7 +206,7 @@ def test_no_quorum_is_ever_lost(kinds: list[str], data: st.DataObject) -> None:
     serve |= {ident for ident in changed.voters if heard.get(ident) == IN_SYNC}
     if found.refused is None and (changed.joining or changed.leaving):
         assert 2 * len(serve) > len(changed.voters) >= 1
-    assert found.quorum_after.needs * 2 > len(changed.voters)
+    assert found.quorum_after.required * 2 > len(changed.voters)
     assert {one.id for one in found.after} == set(found.answers)
 
 

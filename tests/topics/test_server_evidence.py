@@ -90,7 +90,7 @@ def test_leader_that_serves_no_clients_is_recognized_across_a_failover() -> None
     assert roles(world) == ["following", "down", "leading"]
     assert world.ensemble.epoch is None
     world.seconds(2, 11, s1="follower", s3="looking")
-    terms = [(term.leader, term.epoch) for term in world.value("servers").reigns.values()]
+    terms = [(term.leader, term.epoch) for term in world.value("servers").terms.values()]
     assert terms == [("2", 10), ("3", 11)]
 
 
@@ -114,14 +114,14 @@ def test_unreachable_leader_is_not_assumed_to_lead_a_later_epoch() -> None:
     world.seconds(1, 11, s1="follower")
     world.cluster_state.on_pulse(True, world.now)
     assert world.ensemble.leader == ""
-    assert world.value("servers").vacant is None
+    assert world.value("servers").leaderless_since is None
 
 
 def test_standalone_servers_are_not_counted_as_a_quorum_before_the_configuration_is_read() -> None:
     world = Foreign()
     world.members = {server: Member(f"h{server}:2181", f"h{server}", 2181, named=False) for server in "123"}
     world.seconds(1, s1="standalone", s2="standalone", s3="standalone")
-    assert world.ensemble.quorum.unsure
+    assert world.ensemble.quorum.uncertain
     assert "can lose" not in world.told()
 
 
@@ -142,7 +142,7 @@ def test_start_of_a_role_is_exact_only_if_the_change_was_seen() -> None:
 
 def loss_start_times(world: Foreign) -> set[float]:
     alert = world.value("alerts").firing["no-quorum:"]
-    return {world.value("status").since, world.value("servers").vacant, alert.since}
+    return {world.value("status").since, world.value("servers").leaderless_since, alert.since}
 
 
 def test_loss_of_quorum_has_one_start_time() -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from tests.topics.world import World
 from zkbridge.model.observations import Details, Member, Probe, SessionFacts, Tally
-from zkbridge.protocol.ensemble import Lack, Servers
+from zkbridge.protocol.ensemble import MissingMetrics, Servers
 from zkbridge.topics.ensemble import EnsembleState
 
 
@@ -22,7 +22,7 @@ def test_nothing_is_known_at_first() -> None:
 def test_what_a_server_told_stands_beside_its_answer_to_srvr() -> None:
     world = World()
     world.probe()
-    lack = Lack("AdminServer", "its port is not known", "admin_port")
+    lack = MissingMetrics("AdminServer", "its port is not known", "admin_port")
     world.cluster_state.on_details(
         Details(
             "2",
@@ -47,8 +47,8 @@ def test_what_a_server_told_stands_beside_its_answer_to_srvr() -> None:
     two = found.details["2"]
     assert (two.source, two.watches, two.ephemerals, two.data_size, two.open_files) == ("mntr", 7, 3, 293, 46)
     assert (two.followers, two.snapshot_zxid, two.serving) == (2, "0x300000001", world.now - 60_000)
-    (told,) = two.lacks
-    assert (told.of, told.why, told.setting) == (lack.of, lack.why, lack.setting)
+    (told,) = two.missing
+    assert (told.source, told.reason, told.setting) == (lack.source, lack.reason, lack.setting)
     assert found.details["1"].source == ""
 
 
@@ -86,7 +86,7 @@ def test_an_election_is_told_with_the_moment_of_the_kill() -> None:
     world.wait(600)
     world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
     world.probe(s2="", s3="looking", s1="looking")
-    assert servers(world).vacant == world.now
+    assert servers(world).leaderless_since == world.now
     world.now += 500
     world.probe(6, s3="leader", s1="follower")
     elected = world.now
@@ -94,11 +94,11 @@ def test_an_election_is_told_with_the_moment_of_the_kill() -> None:
     told = Details("3", world.now, "mntr", leading=killed + 900, elections=votes, outages=outages)
     world.cluster_state.on_details(told, world.now)
     found = servers(world)
-    old, new = found.reigns.values()
-    assert (old.leader, old.epoch, old.why, old.found) == ("2", 5, "its process was killed", True)
+    old, new = found.terms.values()
+    assert (old.leader, old.epoch, old.reason, old.first_observed) == ("2", 5, "its process was killed", True)
     assert (new.leader, new.epoch, new.since, new.exact) == ("3", 6, killed + 900, True)
     assert (new.election, new.outage, new.gap_low, new.gap_high) == (260, 700, 900, 900)
-    assert found.vacant is None and elected > new.since
+    assert found.leaderless_since is None and elected > new.since
 
 
 def grouped(at: float, **modes: str) -> tuple[Probe, ...]:
@@ -113,18 +113,20 @@ def grouped(at: float, **modes: str) -> tuple[Probe, ...]:
 def test_a_quorum_of_groups_is_lost_by_its_own_rule() -> None:
     ensemble_state = EnsembleState(0)
     ensemble_state.take(grouped(0.0, s2="leader"), 0.0)
-    assert (ensemble_state.quorum().of, ensemble_state.quorum().words) == (
+    assert (ensemble_state.quorum().unit, ensemble_state.quorum().message) == (
         "groups",
         "needs 2 of 3 groups, can lose 1 server",
     )
     ensemble_state.take(grouped(1.0, s2="leader", s1=""), 1.0)
-    assert ensemble_state.quorum().held and ensemble_state.quorum().words == "needs 2 of 3 groups, can lose none"
+    assert (
+        ensemble_state.quorum().has_quorum and ensemble_state.quorum().message == "needs 2 of 3 groups, can lose none"
+    )
     assert [s.id for s in ensemble_state.value(1.0).servers.values() if s.decisive] == ["2", "3", "4", "5"]
     # Three of five are up, a majority of servers, and no quorum.
     ensemble_state.take(grouped(2.0, s2="looking", s3="looking", s4="looking", s1="", s5=""), 2.0)
     found = ensemble_state.quorum()
-    assert (found.held, found.size, found.needs, found.up) == (False, 3, 2, 1)
-    assert found.words == "needs 2 of 3 groups, has 1"
+    assert (found.has_quorum, found.size, found.required, found.up) == (False, 3, 2, 1)
+    assert found.message == "needs 2 of 3 groups, has 1"
     assert ensemble_state.quorum_lost == 2.0
 
 
@@ -134,7 +136,7 @@ def test_the_status_says_no_quorum_by_the_groups() -> None:
     world.wait(500)
     world.cluster_state.on_probes(grouped(world.now, s2="looking", s3="looking", s4="looking", s1="", s5=""), world.now)
     world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
-    assert world.value("ensemble").quorum.held is False
+    assert world.value("ensemble").quorum.has_quorum is False
     assert servers(world).quorum.headline == "3 of 5 up: no quorum"
 
 

@@ -14,7 +14,7 @@ from zkbridge.events.chronicle import Chronicle
 from zkbridge.events.log import Log
 from zkbridge.events.names import Names
 from zkbridge.model.observations import Member, Probe, SessionFacts, SessionSeen, hexadecimal
-from zkbridge.protocol.sessions import Parting, Sessions
+from zkbridge.protocol.sessions import ExpiryPreview, Sessions
 from zkbridge.protocol.topics import BadTopic, parse
 from zkbridge.systems.finder import Finder
 from zkbridge.topics.ensemble import EnsembleState
@@ -216,9 +216,9 @@ def listed(world: World, topic: str = "sessions") -> Sessions:
     return value
 
 
-def parting(world: World, session: int) -> Parting:
+def parting(world: World, session: int) -> ExpiryPreview:
     value = world.value(f"session?id={hexadecimal(session)}")
-    assert isinstance(value, Parting)
+    assert isinstance(value, ExpiryPreview)
     return value
 
 
@@ -227,8 +227,8 @@ def test_a_node_of_the_lab_is_known_by_its_name_with_all_that_it_stands_for() ->
     found = listed(world)
     assert [found.sessions[ident].name for ident in found.order] == ["node-1", "node-2", "node-3"]
     first = found.sessions[found.order[0]]
-    assert (first.node, first.timeout, first.asked, first.owned) == ("node-1", TIMEOUT, TIMEOUT, 1)
-    assert [(place.group, place.leads) for place in first.places] == [("/election", True)]
+    assert (first.node, first.timeout, first.requested_timeout, first.owned) == ("node-1", TIMEOUT, TIMEOUT, 1)
+    assert [(place.group, place.leads) for place in first.roles] == [("/election", True)]
     assert found.total == found.matching == 3 and found.ephemerals == 5
 
 
@@ -292,12 +292,12 @@ def test_what_cannot_be_asked(topic: str) -> None:
 def test_who_leads_next_when_the_leader_goes() -> None:
     world = World().nodes(3)
     lost = parting(world, world.sessions["node-1"]).losses
-    assert [(loss.group, loss.led, loss.heir, loss.heir_name) for loss in lost] == [
+    assert [(loss.group, loss.led, loss.successor, loss.successor_name) for loss in lost] == [
         ("/election", True, world.candidates["node-2"], "node-2")
     ]
-    assert "node-2 (c_0000000001) is next in line" in lost[0].words
+    assert "node-2 (c_0000000001) is next in line" in lost[0].message
     second = {loss.group: loss for loss in parting(world, world.sessions["node-2"]).losses}
-    assert not second["/election"].led and second["/election"].words.endswith("The leader does not change.")
+    assert not second["/election"].led and second["/election"].message.endswith("The leader does not change.")
     assert second["/service_registry"].left == 1
 
 
@@ -331,12 +331,12 @@ def test_nobody_follows_the_last_and_nobody_guesses_where_a_znode_says_who_leads
     world.put("/locks/a/lock-0000000001", owner=A)
     world.wait(500)
     (alone,) = parting(world, A).losses
-    assert alone.led and alone.heir == "" and "it is the only member" in alone.words
+    assert alone.led and alone.successor == "" and "it is the only member" in alone.message
     world.put("/app/leader", b"b", owner=B)
     world.put("/app/workers/w-1", b"a", owner=A)
     world.put("/app/workers/w-2", b"b", owner=B)
     world.wait(500)
-    assert all(loss.heir == "" for loss in parting(world, B).losses)
+    assert all(loss.successor == "" for loss in parting(world, B).losses)
 
 
 def test_readers_of_a_lock_have_no_heir() -> None:
@@ -344,11 +344,11 @@ def test_readers_of_a_lock_have_no_heir() -> None:
     for number, session in enumerate((A, B)):
         world.put(f"/lock/_c_x-__READ__{number:010d}", owner=session)
     world.wait(500)
-    assert [loss.heir for loss in parting(world, A).losses] == [""]
+    assert [loss.successor for loss in parting(world, A).losses] == [""]
 
 
 def test_a_session_that_is_not_there() -> None:
-    assert parting(World(), A) == Parting(hexadecimal(A), False)
+    assert parting(World(), A) == ExpiryPreview(hexadecimal(A), False)
 
 
 # ---- the story ----
@@ -369,7 +369,7 @@ def test_the_story_says_that_a_person_ended_it() -> None:
     assert "session expired" not in world.last and "joined /election as" in world.last
     words = [moment.label for moment in world.timeline.events.values()]
     assert any("session was expired by ann" in label for label in words), words
-    assert listed(world).gone[hexadecimal(0x200000000001000)].by == "ann"
+    assert listed(world).ended[hexadecimal(0x200000000001000)].user == "ann"
 
 
 def test_one_that_was_paused_and_ended_did_not_expire() -> None:
@@ -402,7 +402,7 @@ def test_the_list_and_the_timeline_agree_on_why_a_session_ended() -> None:
         world.wait(after)
         world.expire(who)
         world.probe()
-        assert world.value("sessions").gone[hexadecimal(world.sessions[who])].cause == cause
+        assert world.value("sessions").ended[hexadecimal(world.sessions[who])].cause == cause
         assert words in {one.label for one in world.timeline.events.values() if one.lane == who}
 
 

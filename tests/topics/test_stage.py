@@ -420,7 +420,7 @@ def test_a_persistent_znode_in_the_labs_election_is_told_of_everywhere() -> None
         "2nd in line in the election at /election. It is not ephemeral, so it remains after its client exits."
     )
     (loss,) = world.value(f"session?id={hexadecimal(world.sessions['node-1'])}").losses
-    assert (loss.heir, loss.words.partition(": ")[2]) == (
+    assert (loss.successor, loss.message.partition(": ")[2]) == (
         "",
         "c_0000000001 is next in line, but no session owns it.",
     )

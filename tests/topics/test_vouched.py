@@ -67,7 +67,7 @@ class Foreign(World):
         return " ".join(
             [
                 self.value("status").state,
-                self.ensemble.quorum.words,
+                self.ensemble.quorum.message,
                 servers.quorum.headline,
                 *servers.quorum.sentences,
                 *self.story,
@@ -86,7 +86,10 @@ def test_servers_that_are_nowhere_are_neither_up_nor_down_and_alarm_nobody() -> 
     assert {one.role for one in world.ensemble.servers.values()} == {"unknown"}
     assert {one.address for one in world.ensemble.servers.values()} == {""}
     assert world.alarms == [] and world.value("status").state == "live"
-    assert world.ensemble.quorum.held and world.ensemble.quorum.words == "needs 2 of 3, confirmed by Zooscope's session"
+    assert (
+        world.ensemble.quorum.has_quorum
+        and world.ensemble.quorum.message == "needs 2 of 3, confirmed by Zooscope's session"
+    )
     assert "no quorum" not in world.told() and "lost its quorum" not in world.told()
 
 
@@ -107,7 +110,7 @@ def test_a_session_that_is_served_disproves_that_there_is_no_quorum_whatever_ser
     world.seconds(2, **UP)
     world.seconds(20)
     assert {one.role for one in world.ensemble.servers.values()} == {"down"}
-    assert world.ensemble.quorum.held and world.value("status").state == "live"
+    assert world.ensemble.quorum.has_quorum and world.value("status").state == "live"
     assert "no quorum" not in world.told() and "lost its quorum" not in world.told()
     assert not any("quorum" in words for words in world.alarms)
     world.session("stale")
@@ -121,7 +124,7 @@ def test_without_a_session_it_is_said_of_how_many_servers_nothing_is_known() -> 
     world.session("stale")
     world.members |= {ident: Member(ident, "127.0.0.1", 0, where="nowhere") for ident in "12"}
     world.seconds(10, s3="looking")
-    assert world.ensemble.quorum.words == "needs 2 of 3, has 1 confirmed and 2 servers unreachable"
+    assert world.ensemble.quorum.message == "needs 2 of 3, has 1 confirmed and 2 servers unreachable"
     assert world.value("status").state == "stale" and not any("quorum" in words for words in world.alarms)
 
 
@@ -140,7 +143,7 @@ def test_a_bridge_that_starts_tells_of_no_election_for_names_that_it_learnt() ->
     assert "is led by server 127.0.0.1:23182" in world.story[0]
     world.seconds(3, **UP)
     assert len(world.story) == 1 and "is led by server 2" in world.story[0]
-    reigns = world.value("servers").reigns
+    reigns = world.value("servers").terms
     assert [(reign.leader, reign.epoch) for reign in reigns.values()] == [("2", 10)]
     world.seconds(3, 11, s1="leader", s2="follower", s3="follower")
     assert world.last.startswith("Server 1 was seen leading the ensemble, in epoch 11 (1).")
@@ -152,7 +155,7 @@ def test_the_same_where_servers_turn_out_to_be_at_other_addresses() -> None:
     world.members = {ident: Member(ident, f"zoo{ident}", 2181) for ident in PORTS}
     world.seconds(3, **UP)
     assert len(world.story) == 1
-    assert [reign.leader for reign in world.value("servers").reigns.values()] == ["2"]
+    assert [reign.leader for reign in world.value("servers").terms.values()] == ["2"]
 
 
 def test_plots_have_no_line_of_a_name_that_lasts_until_the_configuration_is_read() -> None:
@@ -208,11 +211,11 @@ def test_a_leader_that_zooscope_alone_cannot_reach_leads_all_the_same() -> None:
     for _ in range(10):
         world.seconds(1, s1="follower", s3="follower")
         world.cluster_state.on_pulse(True, world.now)
-    assert world.value("status").state == "live" and world.ensemble.quorum.held
+    assert world.value("status").state == "live" and world.ensemble.quorum.has_quorum
     second = world.ensemble.servers["2"]
     assert world.ensemble.leader == "2" and second.role == "leading" and world.ensemble.epoch == 10
     assert second.reason == "the other servers follow it, but it does not respond to Zooscope: connection refused"
-    assert world.alarms == [] and [reign.leader for reign in world.value("servers").reigns.values()] == ["2"]
+    assert world.alarms == [] and [reign.leader for reign in world.value("servers").terms.values()] == ["2"]
     world.cluster_state.on_pulse(False, world.now)
     assert world.ensemble.leader == "" and world.ensemble.servers["2"].role == "down"
     world.seconds(3, 11, s1="leader", s3="follower")
@@ -237,8 +240,8 @@ def test_an_observer_that_serves_shows_that_there_is_a_leader(up: tuple[str, ...
     world.members = {ident: Member(ident, "127.0.0.1", port, named=False) for ident, port in PORTS.items()}
     world.session("stale")
     world.seconds(20, **dict.fromkeys(up, "observer"))
-    assert world.ensemble.quorum.held
-    assert world.ensemble.quorum.words == "follows a leader that Zooscope does not know"
+    assert world.ensemble.quorum.has_quorum
+    assert world.ensemble.quorum.message == "follows a leader that Zooscope does not know"
     assert world.value("status").state == "stale" and "no quorum" not in world.told()
 
 
@@ -246,7 +249,10 @@ def test_a_session_that_is_served_disproves_that_nobody_leads() -> None:
     """Enough servers answer, and none of them is seen to have a leader."""
     world = Foreign()
     world.seconds(20, s1="looking", s2="looking")
-    assert world.ensemble.quorum.held and world.ensemble.quorum.words == "needs 2 of 3, confirmed by Zooscope's session"
+    assert (
+        world.ensemble.quorum.has_quorum
+        and world.ensemble.quorum.message == "needs 2 of 3, confirmed by Zooscope's session"
+    )
     assert world.value("status").state == "live" and not any("quorum" in words for words in world.alarms)
     assert "no quorum" not in world.told() and "none leads" not in world.told()
     assert "there is no leader" not in world.told()
@@ -262,8 +268,8 @@ def test_servers_that_only_answer_late_have_lost_no_quorum(modes: dict[str, str]
     world.late = True
     world.session("stale")
     world.seconds(4, **modes)
-    assert not world.ensemble.quorum.held and world.ensemble.quorum.unsure
-    assert f"confirmed and {3 - len(modes)} servers unreachable" in world.ensemble.quorum.words
+    assert not world.ensemble.quorum.has_quorum and world.ensemble.quorum.uncertain
+    assert f"confirmed and {3 - len(modes)} servers unreachable" in world.ensemble.quorum.message
     assert world.value("status").state == "stale"
     world.session("live")
     world.seconds(1, **UP)
@@ -317,4 +323,4 @@ def test_a_lab_knows_that_servers_serve_nobody_while_they_are_paused() -> None:
         world.say(f"server-{server}", "asked", action="server.pause", by="ada")
     late = [Probe(Member(ident, "127.0.0.1", 2181), world.now, late=True) for ident in "12"]
     world.cluster_state.on_probes((*late, Probe(Member("3", "127.0.0.1", 2183), world.now, "follower")), world.now)
-    assert world.ensemble.quorum.words == "needs 2 of 3, has 1" and not world.ensemble.quorum.unsure
+    assert world.ensemble.quorum.message == "needs 2 of 3, has 1" and not world.ensemble.quorum.uncertain

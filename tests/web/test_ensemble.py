@@ -60,7 +60,7 @@ async def test_nobody_may_where_nothing_is_changed(
 
 
 async def test_a_preview_is_told_and_not_written_down(admin: Person, hub: FakeHub) -> None:
-    hub.outcome = {"words": "2 servers", "notes": []}
+    hub.outcome = {"message": "2 servers", "notes": []}
     response = await admin.post(PREVIEW, {"add": [SEAT], "roles": {"2": "observer"}})
     assert (response.status_code, response.json()) == (200, hub.outcome)
     [(method, parameters, _)] = hub.calls
@@ -69,7 +69,7 @@ async def test_a_preview_is_told_and_not_written_down(admin: Person, hub: FakeHu
 
 
 async def test_a_change_is_written_down_and_called_once(admin: Person, hub: FakeHub) -> None:
-    hub.outcome = {"version": "0x6", "members": [], "words": "2 servers"}
+    hub.outcome = {"version": "0x6", "members": [], "message": "2 servers"}
     key = {"X-Request-Id": "7c0b4f0a-8e8b-4b52-9c33-0b1d6f4f2a11"}
     for _ in range(2):
         response = await admin.post(RECONFIG, WANTED, headers=key)

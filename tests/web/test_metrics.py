@@ -62,7 +62,14 @@ ENSEMBLE = {
         },
         'odd "id"\\\n': {"id": "3", "address": "a:3", "role": "down", "since": 1.0, "latency": 9.0},
     },
-    "quorum": {"size": 3, "needs": 2, "up": 2, "can_lose": 0, "held": True, "words": "needs 2 of 3, can lose none"},
+    "quorum": {
+        "size": 3,
+        "required": 2,
+        "up": 2,
+        "fault_tolerance": 0,
+        "has_quorum": True,
+        "message": "needs 2 of 3, can lose none",
+    },
     "leader": "1",
 }
 SESSIONS = {"sessions": {}, "order": [], "offset": 0, "matching": 4, "total": 4, "ephemerals": 9, "connections": False}

@@ -22,7 +22,7 @@ async def rows() -> list[AuditEntry]:
 
 async def test_an_operator_ends_a_session(operator: Person, hub: FakeHub, monkeypatch: pytest.MonkeyPatch) -> None:
     on_cluster(monkeypatch, allow_changes=True, protected=("/kept",))
-    hub.outcome = {"id": ID, "server": "zk1:2181", "took": 17.0, "owned": 2}
+    hub.outcome = {"id": ID, "server": "zk1:2181", "duration_ms": 17.0, "owned": 2}
     response = await operator.post(EXPIRE, {"owned": 2})
     assert response.status_code == 200 and response.json() == {"result": "ok", **hub.outcome}
     assert hub.calls == [("session.expire", {"id": ID, "owned": 2, "spared": ["/zookeeper", "/kept"]}, "operator")]

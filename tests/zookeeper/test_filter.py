@@ -162,6 +162,6 @@ def test_counts_that_have_hidden_znodes_in_them_are_not_told() -> None:
     assert hidden.probes((probe,))[0].znodes is None
     shown = hidden.details(details)
     assert (shown.watches, shown.ephemerals, shown.data_size, shown.open_files) == (None, None, None, 74)
-    assert [lack.of for lack in shown.lacks] == ["hidden"]
+    assert [lack.source for lack in shown.lacks] == ["hidden"]
     found = hidden.lab(lab)
     assert found is not None and (found.election, found.registry) == ("", "/registry")

@@ -116,8 +116,8 @@ async def test_monitor_tells_the_same_where_mntr_is_not_allowed() -> None:
 async def test_where_only_srvr_is_allowed_it_is_said_what_would_allow_more() -> None:
     found = await inspect(words(mntr=REFUSED))
     assert (found.source, found.watches, found.snapshot_at) == ("", None, None)
-    assert [lack.of for lack in found.lacks] == ["mntr", "AdminServer"]
-    assert found.lacks[0].why == "mntr is not in 4lw.commands.whitelist"
+    assert [lack.source for lack in found.lacks] == ["mntr", "AdminServer"]
+    assert found.lacks[0].reason == "mntr is not in 4lw.commands.whitelist"
     assert "mntr in 4lw.commands.whitelist" in found.lacks[0].setting
     assert "admin_port" in found.lacks[1].setting
 
@@ -156,7 +156,7 @@ async def test_a_mntr_that(kind: str) -> None:
     assert found.source == "" and found.watches is None
     assert found.snapshot_zxid == 0x100000007, "AdminServer is asked all the same"
     (lack,) = found.lacks
-    assert lack.of == "mntr" and reason in lack.why and "whitelist" not in lack.setting
+    assert lack.source == "mntr" and reason in lack.reason and "whitelist" not in lack.setting
 
 
 MONITORS: dict[str, tuple[Handler, str]] = {
@@ -190,8 +190,8 @@ async def test_an_adminserver_that(kind: str) -> None:
     found = await inspect(words(mntr=REFUSED), commands(monitor=handler, last_snapshot=handler), deadline)
     assert (found.source, found.watches, found.snapshot_zxid) == ("", None, None)
     if reason:
-        assert [lack.of for lack in found.lacks] == ["mntr", "AdminServer"]
-        assert reason in found.lacks[1].why and "admin.enableServer" in found.lacks[1].setting
+        assert [lack.source for lack in found.lacks] == ["mntr", "AdminServer"]
+        assert reason in found.lacks[1].reason and "admin.enableServer" in found.lacks[1].setting
 
 
 async def test_nobody_is_followed_elsewhere() -> None:
@@ -230,7 +230,7 @@ async def test_values_of_a_wrong_kind_are_no_answer(odd: str) -> None:
 async def test_a_snapshot_that_cannot_be(answer: bytes) -> None:
     found = await inspect(words(mntr=MNTR), commands(last_snapshot=http(answer)))
     assert found.source == "mntr" and found.snapshot_zxid is None
-    assert [lack.of for lack in found.lacks] == ["AdminServer"]
+    assert [lack.source for lack in found.lacks] == ["AdminServer"]
 
 
 @given(

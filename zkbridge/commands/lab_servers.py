@@ -58,7 +58,7 @@ class LabServerCommands:
                     raise
                 raise await self._undone(name, refused) from None
             self._say(name, "joined")
-            return {"id": spec.id, "version": done.version, "message": done.words}
+            return {"id": spec.id, "version": done.version, "message": done.message}
 
     async def remove(self, ident: str, ask: Callable[[], None]) -> dict[str, Any]:
         """Take a server out of the ensemble, and end its process."""
@@ -85,7 +85,7 @@ class LabServerCommands:
                     f"Server {ident} has left the ensemble, but its process may still run: {error.problem.message}",
                     "Remove the server again.",
                 ) from None
-            return {"version": done.version, "message": done.words} if done is not None else {}
+            return {"version": done.version, "message": done.message} if done is not None else {}
 
     async def wipe(self, ident: str, do: Callable[[], Awaitable[None]]) -> dict[str, Any]:
         """Let a member start without data, so that it copies everything from the leader. ``do`` wipes it. Returns

@@ -20,9 +20,9 @@ from zkbridge.model.znode import unpack
 from zkbridge.protocol.base import Problem, Refused
 from zkbridge.protocol.editing import Verdict
 from zkbridge.protocol.ensemble import (
-    Answering,
     Ensemble,
     JudgeMembers,
+    MemberStatus,
     Preview,
     Quorum,
     Reconfigure,
@@ -217,12 +217,12 @@ def _check_spec(spec: ServerSpec, others: Mapping[str, ServerSpec]) -> None:
 
 
 def _check_quorum(
-    change: MembershipChange, ensemble: Ensemble, answers: Mapping[str, Answering], counts: Collection[str]
+    change: MembershipChange, ensemble: Ensemble, answers: Mapping[str, MemberStatus], counts: Collection[str]
 ) -> None:
     size, needs = len(change.voters), len(change.voters) // 2 + 1
     if len(counts) >= needs:
         return
-    missing = [f"server {ident} {answers[ident].words}" for ident in change.voters if ident not in counts]
+    missing = [f"server {ident} {answers[ident].message}" for ident in change.voters if ident not in counts]
     raise ImpossibleChange(
         "would-lose-quorum",
         f"The new configuration needs {needs} of {size} participants for a quorum, but {_of_them(len(counts))} "
@@ -232,7 +232,7 @@ def _check_quorum(
 
 
 def _check_joining(
-    change: MembershipChange, heard: Mapping[str, JoiningServer], answers: Mapping[str, Answering]
+    change: MembershipChange, heard: Mapping[str, JoiningServer], answers: Mapping[str, MemberStatus]
 ) -> None:
     for ident, found in heard.items():
         if found.mode in ("leader", "standalone"):
@@ -241,52 +241,52 @@ def _check_joining(
                 f"Server {ident} is the leader of a separate ensemble, so it would not join this one.",
                 "Start it with an empty data directory, and list this ensemble's members in its configuration file.",
             )
-        if found.mode not in ("follower", "observer") or not answers[ident].words.endswith("in sync"):
+        if found.mode not in ("follower", "observer") or not answers[ident].in_sync:
             raise ImpossibleChange(
                 "invalid-state",
-                f"Server {ident} {answers[ident].words}, so nothing was changed.",
+                f"Server {ident} {answers[ident].message}, so nothing was changed.",
                 "Start the server with a configuration that lists the current members and the server itself, and "
                 "wait until it is in sync. If you force the change, the ensemble counts it as a server that is down.",
             )
 
 
-def _answering(ident: str, spec: ServerSpec, ensemble: Ensemble, heard: Mapping[str, JoiningServer]) -> Answering:
+def _answering(ident: str, spec: ServerSpec, ensemble: Ensemble, heard: Mapping[str, JoiningServer]) -> MemberStatus:
     found = heard.get(ident)
     if found is not None:
         return _joiner(spec, ensemble, found)
     server = ensemble.servers.get(ident)
     if server is None:
-        return Answering("has not responded yet")
+        return MemberStatus("has not responded yet")
     if server.role == "observing" and spec.role == "participant":
-        return Answering("is an observer and does not count until it becomes a participant")
+        return MemberStatus("is an observer and does not count until it becomes a participant")
     if server.role in ("following", "observing"):
         late = server.behind is not None and server.behind > LAG
         words = {"following": "is a follower", "observing": "is an observer"}[server.role]
         behind = f"{server.behind:,} transactions behind" if late else "in sync"
-        return Answering(f"{words}, {behind}", server.role == "following" and not late)
+        return MemberStatus(f"{words}, {behind}", server.role == "following" and not late, in_sync=not late)
     if server.role in ("leading", "standalone"):
-        return Answering("is the leader", True)
+        return MemberStatus("is the leader", True)
     if server.role == "unknown":
-        return Answering(f"is in an unknown state{f': {server.reason}' if server.reason else ''}")
-    return Answering(f"is {server.role}{f': {server.reason}' if server.reason else ''}")
+        return MemberStatus(f"is in an unknown state{f': {server.reason}' if server.reason else ''}")
+    return MemberStatus(f"is {server.role}{f': {server.reason}' if server.reason else ''}")
 
 
-def _joiner(spec: ServerSpec, ensemble: Ensemble, found: JoiningServer) -> Answering:
+def _joiner(spec: ServerSpec, ensemble: Ensemble, found: JoiningServer) -> MemberStatus:
     if found.mode in ("leader", "standalone"):
-        return Answering("is the leader of a separate ensemble")
+        return MemberStatus("is the leader of a separate ensemble")
     if found.mode == "looking":
-        return Answering("responds but has no leader")
+        return MemberStatus("responds but has no leader")
     if found.mode not in ("follower", "observer"):
-        return Answering(f"does not respond: {found.reason or 'reason unknown'}")
+        return MemberStatus(f"does not respond: {found.reason or 'reason unknown'}")
     words = "is a follower" if found.mode == "follower" else "is an observer"
     leader = ensemble.servers.get(ensemble.leader)
     zxid = int(leader.zxid, 16) if leader is not None and leader.zxid else None
     if zxid is not None and found.zxid is not None:
         if zxid >> 32 > found.zxid >> 32 and zxid & 0xFFFFFFFF:
-            return Answering(f"{words}, but has no transaction of the current epoch")
+            return MemberStatus(f"{words}, but has no transaction of the current epoch")
         if zxid >> 32 == found.zxid >> 32 and zxid - found.zxid > LAG:
-            return Answering(f"{words}, {zxid - found.zxid:,} transactions behind")
-    return Answering(f"{words}, in sync", found.mode == "follower" and spec.role == "participant")
+            return MemberStatus(f"{words}, {zxid - found.zxid:,} transactions behind")
+    return MemberStatus(f"{words}, in sync", found.mode == "follower" and spec.role == "participant", in_sync=True)
 
 
 def _notes(change: MembershipChange, ensemble: Ensemble) -> Iterator[str]:

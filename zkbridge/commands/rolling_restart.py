@@ -34,9 +34,9 @@ class RestartCommands:
 
     async def restart(self, params: dict[str, Any]) -> Message:
         asked, ensemble, now = read_params(params, RestartServers), self._ensemble(), self._clock()
-        if asked.do == "begin":
+        if asked.action == "start":
             self._plan.begin(ensemble, asked.by, now, force=asked.force)
-        elif asked.do == "leave-out":
+        elif asked.action == "skip":
             self._plan.leave_out(asked.id, ensemble, now)
         else:
             self._plan.end(now)
@@ -53,10 +53,10 @@ class RestartCommands:
                 continue
             try:
                 # Nobody would know of its restart if it came back before it was missed.
-                if stopped and (known.ended is not None or known.servers[stopped].state != "waits"):
+                if stopped and (known.ended_at is not None or known.servers[stopped].state != "pending"):
                     ident, stopped = stopped, ""
                     await self._do("server.start", ident, known)
-                elif not stopped and known.ended is None and known.safe:
+                elif not stopped and known.ended_at is None and known.safe:
                     await self._do("server.stop", known.next, known)
                     stopped = known.next
             except Refused as refused:
@@ -66,6 +66,6 @@ class RestartCommands:
     async def _do(self, method: str, ident: str, known: RollingRestart) -> None:
         """Raise `Refused`."""
         how = {"force": known.forced, "seconds": AWAY} if method == "server.stop" else {}
-        problem = (await self._answer(Call(0, method, {"id": ident, **how}, known.by))).problem
+        problem = (await self._answer(Call(0, method, {"id": ident, **how}, known.user))).problem
         if problem is not None:
             raise Refused(problem.code, problem.message, problem.hint)

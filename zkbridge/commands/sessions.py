@@ -20,7 +20,7 @@ from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES, close_sessi
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Message, Refused
 from zkbridge.protocol.editing import Verdict
-from zkbridge.protocol.sessions import Ended, Expire, Lost, Parting, Preview, Session
+from zkbridge.protocol.sessions import Ended, Expire, ExpiryPreview, Lost, Preview, Session
 from zkbridge.topics.sessions import OWN_SESSION, SessionTopics, since, too_large_to_close
 from zkbridge.zookeeper.auth import Identity
 from zkbridge.zookeeper.close_session import Closed, Gone, NotEnded, Unsure, end
@@ -63,7 +63,7 @@ class Expiring:
             "session.verdict": self.verdict,
         }
 
-    async def preview(self, params: Params) -> Parting:
+    async def preview(self, params: Params) -> ExpiryPreview:
         return self._shown.parting(hexadecimal(session_of(read_params(params, Preview).id)))
 
     async def expire(self, params: Params) -> Ended:
@@ -138,7 +138,7 @@ class Expiring:
             text = f"The ensemble is not responding, {so}."
             raise Refused("invalid-state", text, "Try again in a few seconds.") from None
 
-    def _check(self, wanted: Expire, session: int, parting: Parting) -> None:
+    def _check(self, wanted: Expire, session: int, parting: ExpiryPreview) -> None:
         refusal = OWN_SESSION if session == self._asker.session.id else parting.refusal
         if refusal is not None:
             raise Refused(refusal.code, refusal.message, refusal.hint)

@@ -682,13 +682,13 @@ class Chronicle:
         if leader and leader != self.led:
             self.led, self.led_since = leader, now
         self.quorum, self.leader = quorum, leader
-        if quorum.held:
+        if quorum.has_quorum:
             self._held = True
             if self.lost is not None:
                 self._regained = self._add(ev.QuorumRestored, now, cause=("quorum", ""))
                 self.lost.duration_ms = self._regained.since
                 self.lost = None
-        elif self._held and lost is not None and quorum.size and (quorum.up < quorum.needs or now - lost > _UNLED):
+        elif self._held and lost is not None and quorum.size and (quorum.up < quorum.required or now - lost > _UNLED):
             self._held = False
             self.lost = self._add(ev.QuorumLost, lost, key=("quorum", ""))
         if epoch is not None:

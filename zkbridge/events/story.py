@@ -736,8 +736,8 @@ class Storyteller:
         if quorum.size == 1:
             told.text(".")
             return
-        answer = f"{quorum.up or 'none'} of {quorum.size} {quorum.of} {'responds' if quorum.up < 2 else 'respond'}"
-        why = "but there is no leader" if quorum.up >= quorum.needs else f"and {quorum.needs} are needed"
+        answer = f"{quorum.up or 'none'} of {quorum.size} {quorum.unit} {'responds' if quorum.up < 2 else 'respond'}"
+        why = "but there is no leader" if quorum.up >= quorum.required else f"and {quorum.required} are needed"
         told.text(f": {answer}, {why}.")
 
     def _tell_election(self, told: Sentence, draft: Draft, quorum: Quorum) -> bool:
@@ -752,7 +752,7 @@ class Storyteller:
             event.who for event in events if isinstance(event, (ev.ServerDown, ev.ServerFollowing, ev.ServerLeading))
         }
         fell = f"server-{chronicle.led}" in fallen and (not chronicle.leader or f"server-{chronicle.leader}" in unseen)
-        if fell or not (chronicle.leader or quorum.held):
+        if fell or not (chronicle.leader or quorum.has_quorum):
             told.text(" Writes are blocked until the ensemble elects a new leader.")
             return True
         elected = any(
@@ -790,9 +790,9 @@ class Storyteller:
             told.text(" The ensemble is a single server." if quorum is not None and quorum.size else "")
             return False
         if not chronicle.leader:
-            told.text(f" The ensemble has {quorum.size} {quorum.of}.")
+            told.text(f" The ensemble has {quorum.size} {quorum.unit}.")
             return False
-        told.text(f" The ensemble of {quorum.size} {quorum.of} is led by ").server(chronicle.leader)
+        told.text(f" The ensemble of {quorum.size} {quorum.unit} is led by ").server(chronicle.leader)
         told.mark("server", chronicle.leader, draft.latest, label="leads the ensemble").text(".")
         return False
 

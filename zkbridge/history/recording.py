@@ -61,7 +61,7 @@ COUNTED = MEASURED | frozenset(
 )
 """The same, outside a lab."""
 
-HEARD = {"diagram": ("nodes", {"last_seen_at"}), "sessions": ("sessions", {"heard", "expires", "expiry"})}
+HEARD = {"diagram": ("nodes", {"last_seen_at"}), "sessions": ("sessions", {"last_seen_at", "expires_at", "expiry"})}
 """Fields that are not recorded outside a lab: they are true for a second only. By topic, with the objects that have
 them."""
 

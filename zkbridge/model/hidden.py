@@ -13,7 +13,7 @@ from zkbridge.model.observations import Details, LabFacts, Probe
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Path
-from zkbridge.protocol.ensemble import Lack
+from zkbridge.protocol.ensemble import MissingMetrics
 
 
 class Hidden:
@@ -43,8 +43,8 @@ class Hidden:
         """The same for the other counts that include hidden znodes."""
         if not self.hidden:
             return details
-        lacks = (*details.lacks, Lack("hidden", "server counts include hidden znodes"))
-        return msgspec.structs.replace(details, watches=None, ephemerals=None, data_size=None, lacks=lacks)
+        lacks = (*details.lacks, MissingMetrics("hidden", "server counts include hidden znodes"))
+        return msgspec.structs.replace(details, watches=None, ephemerals=None, data_size=None, missing=lacks)
 
     def lab(self, lab: LabFacts | None) -> LabFacts | None:
         """The facts about a lab, without its groups if these are hidden."""

@@ -13,7 +13,7 @@ from typing import Literal
 import msgspec
 
 from zkbridge.protocol.base import Ms, Problem
-from zkbridge.protocol.ensemble import Lack
+from zkbridge.protocol.ensemble import MissingMetrics
 from zkbridge.protocol.status import SERVED
 
 _HEXADECIMAL = re.compile(r"0x[0-9a-fA-F]{1,16}")
@@ -208,7 +208,7 @@ class Details(msgspec.Struct, frozen=True):
     snapshot_zxid: int | None = None
     snapshot_at: Ms | None = None
     """By the server's own clock."""
-    lacks: tuple[Lack, ...] = ()
+    lacks: tuple[MissingMetrics, ...] = ()
     session_counters: SessionCounters | None = None
 
 

@@ -12,7 +12,7 @@ from typing import Literal, Protocol
 import msgspec
 
 from zkbridge.model.text import count, listing
-from zkbridge.protocol.ensemble import Arithmetic, Quorum, QuorumGroup
+from zkbridge.protocol.ensemble import Quorum, QuorumGroup, QuorumSummary
 
 Unit = Literal["servers", "groups", "votes"]
 
@@ -246,17 +246,17 @@ def verdict(rule: Rule, evidence: QuorumEvidence) -> Quorum:
     if not rule.voters or evidence.unled:
         return known
     needs = f"needs {_of(rule)}"
-    if evidence.vouched and not known.held:
+    if evidence.vouched and not known.has_quorum:
         text = f"{needs}, confirmed by Zooscope's session"
-        return msgspec.structs.replace(known, held=True, can_lose=0, words=text, lower_bound=True)
-    if not known.held and rule.holds([*evidence.serving, *evidence.silent]):
+        return msgspec.structs.replace(known, has_quorum=True, fault_tolerance=0, message=text, lower_bound=True)
+    if not known.has_quorum and rule.holds([*evidence.serving, *evidence.silent]):
         text = f"{needs}, has {known.up or 'none'} confirmed and {count(len(evidence.silent), 'server')} unreachable"
-        return msgspec.structs.replace(known, words=text, unsure=True, lower_bound=True)
-    if known.held and evidence.doubted and not evidence.vouched:
+        return msgspec.structs.replace(known, message=text, uncertain=True, lower_bound=True)
+    if known.has_quorum and evidence.doubted and not evidence.vouched:
         text = f"{needs}, has {known.up}, but the leader is not responding"
-        return msgspec.structs.replace(known, can_lose=0, words=text, lower_bound=True)
-    if known.held and evidence.unknown:
-        return msgspec.structs.replace(known, words=f"{needs}, has at least {known.up}", lower_bound=True)
+        return msgspec.structs.replace(known, fault_tolerance=0, message=text, lower_bound=True)
+    if known.has_quorum and evidence.unknown:
+        return msgspec.structs.replace(known, message=f"{needs}, has at least {known.up}", lower_bound=True)
     return known
 
 
@@ -264,7 +264,7 @@ def quorum(rule: Rule, up: Collection[str], led: bool, serving: Collection[str] 
     """The arithmetic of ``rule`` with ``up`` that answer and ``serving`` (all of these, when not given) that serve;
     ``led`` when one of them leads."""
     if not rule.voters:
-        return Quorum(0, 0, 0, 0, False, "no servers known", unsure=True)
+        return Quorum(0, 0, 0, 0, False, "no servers known", uncertain=True, membership_known=False)
     size, needs, has = rule.size, rule.needs, rule.counted(up)
     held = led and has >= needs
     spare = rule.spare(up if serving is None else serving)
@@ -297,20 +297,20 @@ def arithmetic(
     serving: Collection[str],
     observers: Sequence[str],
     has_foreign: bool = False,
-) -> Arithmetic:
+) -> QuorumSummary:
     """A quorum in words: what it takes, what it can lose, and whose loss would hurt.
 
     ``quorum`` is the verdict on ``up`` and ``serving``, as `zkbridge.topics.ensemble` has it. ``has_foreign``:
     whether the connect string also leads to other installations.
     """
     groups = rule.groups or (VotingGroup("", dict.fromkeys(rule.voters, 1), rule.voters),)
-    worst = rule.worst(serving) if quorum.held and not quorum.lower_bound else ()
+    worst = rule.worst(serving) if quorum.has_quorum and not quorum.lower_bound else ()
     sentences = [
         *_what_it_takes(rule, quorum),
-        *(_what_it_can_lose(rule, quorum, serving, worst) if quorum.held else _what_is_missing(rule, quorum, up)),
+        *(_what_it_can_lose(rule, quorum, serving, worst) if quorum.has_quorum else _what_is_missing(rule, quorum, up)),
         *_who_does_not_count(rule, up, serving, observers),
     ]
-    return Arithmetic(
+    return QuorumSummary(
         "Separate installations: only one is shown" if has_foreign else _headline(rule, quorum, up),
         sentences,
         [
@@ -332,21 +332,23 @@ def _headline(rule: Rule, quorum: Quorum, up: Collection[str]) -> str:
     if not rule.voters:
         return "No servers are known"
     told = f"{len(up)} of {len(rule.voters)} up"
-    if quorum.unsure:
+    if quorum.uncertain:
         return f"{len(up)} of {len(rule.voters)} responding: quorum unknown"
-    if not quorum.held:
+    if not quorum.has_quorum:
         return f"{told}: no quorum"
     if quorum.lower_bound:
-        if quorum.unknown and quorum.words.startswith("needs"):
+        if quorum.unknown and quorum.membership_known:
             return f"Quorum holds: state of {quorum.unknown} of {count(len(rule.voters), 'voter')} unknown"
         return "Quorum holds: not every voter is confirmed"
-    return f"{told}: can lose {quorum.can_lose or 'none'}"
+    return f"{told}: can lose {quorum.fault_tolerance or 'none'}"
 
 
 def _what_it_takes(rule: Rule, quorum: Quorum) -> list[str]:
-    if not rule.voters or not quorum.words.startswith("needs"):
+    if not rule.voters or not quorum.membership_known:
         return (
-            [f"The ensemble {quorum.words}." if quorum.held else f"The quorum {quorum.words}."] if rule.voters else []
+            [f"The ensemble {quorum.message}." if quorum.has_quorum else f"The quorum {quorum.message}."]
+            if rule.voters
+            else []
         )
     if rule.unit == "groups":
         return [
@@ -360,16 +362,16 @@ def _what_it_takes(rule: Rule, quorum: Quorum) -> list[str]:
 
 
 def _what_it_can_lose(rule: Rule, quorum: Quorum, serving: Collection[str], worst: tuple[str, ...]) -> list[str]:
-    if not quorum.words.startswith("needs"):
+    if not quorum.membership_known:
         return []
     if quorum.lower_bound:
-        proof = ["There is a quorum, because Zooscope's own session is working."] if quorum.up < quorum.needs else []
-        if quorum.can_lose:
-            return [f"The ensemble can lose at least {count(quorum.can_lose, 'server')}."]
+        proof = ["There is a quorum, because Zooscope's own session is working."] if quorum.up < quorum.required else []
+        if quorum.fault_tolerance:
+            return [f"The ensemble can lose at least {count(quorum.fault_tolerance, 'server')}."]
         return [*proof, "The fault tolerance is unknown, because Zooscope cannot confirm every voter."]
     if len(rule.voters) == 1:
         return []
-    spare, decisive = quorum.can_lose, rule.decisive(serving)
+    spare, decisive = quorum.fault_tolerance, rule.decisive(serving)
     lucky = len(serving) - rule.fewest(serving)
     told = []
     if spare:
@@ -391,14 +393,14 @@ def _what_it_can_lose(rule: Rule, quorum: Quorum, serving: Collection[str], wors
 def _what_is_missing(rule: Rule, quorum: Quorum, up: Collection[str]) -> list[str]:
     if not rule.voters:
         return []
-    if quorum.up >= quorum.needs and not quorum.unsure:
+    if quorum.up >= quorum.required and not quorum.uncertain:
         return ["Enough servers are up, but there is no leader. Writes fail until one is elected."]
-    if quorum.words.startswith("is not known"):
+    if not quorum.membership_known:
         return []
-    if quorum.unsure:
+    if quorum.uncertain:
         return ["Too few servers respond to determine whether there is a quorum."]
     if rule.unit != "groups":
-        lacks = quorum.needs - quorum.up
+        lacks = quorum.required - quorum.up
         return [f"{count(lacks, 'more ' + rule.unit[:-1])} must come up to restore the quorum."]
     short = [
         f"group {one.name} has weight {one.has(up)} but needs {one.needs}"

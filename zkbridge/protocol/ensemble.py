@@ -75,26 +75,30 @@ class Server(Message, frozen=True):
 
 
 class Quorum(Message, frozen=True):
-    """``held`` is true while the ensemble serves Zooscope's own session, unless a test shows that nothing is agreed on.
-    Otherwise it needs enough servers that answer, and one that leads or has a leader.
-    ``size``, ``needs`` and ``up`` count what ``of`` says: servers; groups of a hierarchical quorum, of which ``up``
-    have the majority of their own weight; or the votes of its only group."""
+    """The state of the quorum.
+
+    ``has_quorum`` is true while Zooscope's own session works, unless a test shows that writes are not committed.
+    Otherwise it requires enough responding servers, one of which is the leader or follows one. ``size``, ``required``
+    and ``up`` count ``unit``: servers, the groups of a hierarchical quorum, or the weighted votes of its only group.
+    """
 
     size: int
-    needs: int
+    required: int
     up: int
-    can_lose: int
+    fault_tolerance: int
     """How many more servers can fail, whichever they are."""
-    held: bool
-    words: str
+    has_quorum: bool
+    message: str
     """The same in words: 'needs 2 of 3, can lose 1'"""
-    of: Literal["servers", "groups", "votes"] = "servers"
-    unsure: bool = False
-    """Whether it is not known if there is a quorum. Then ``held`` is false."""
+    unit: Literal["servers", "groups", "votes"] = "servers"
+    uncertain: bool = False
+    """Whether it is not known if there is a quorum. Then ``has_quorum`` is false."""
     unknown: int = 0
     """The number of voters whose role is ``unknown``."""
     lower_bound: bool = False
-    """Whether ``up`` and ``can_lose`` may be too low, because Zooscope cannot see every voter."""
+    """Whether ``up`` and ``fault_tolerance`` may be too low, because Zooscope cannot see every voter."""
+    membership_known: bool = True
+    """Whether the voters are known. If not, ``size`` and ``required`` describe only the known addresses."""
 
 
 class Ensemble(Message, frozen=True):
@@ -123,17 +127,17 @@ class Ensemble(Message, frozen=True):
 # Topic ``servers``: what servers tell beyond topic ``ensemble``, their quorum in words, and who has led them.
 
 
-class Lack(Message, frozen=True):
+class MissingMetrics(Message, frozen=True):
     """Something that a server did not tell."""
 
-    of: Literal["mntr", "AdminServer", "hidden"]
+    source: Literal["mntr", "AdminServer", "hidden"]
     """Where it would come from; ``hidden``: it is left out because some znodes are hidden on this cluster."""
-    why: str
+    reason: str
     setting: str = ""
     """Which setting would help."""
 
 
-class Detail(Message, frozen=True):
+class ServerDetail(Message, frozen=True):
     """What one server told beyond `Server`."""
 
     latency_min: float | None = None
@@ -156,7 +160,7 @@ class Detail(Message, frozen=True):
     snapshot_zxid: Hex = ""
     snapshot_at: Ms | None = None
     """When that snapshot was written, by the server's clock."""
-    lacks: list[Lack] = []
+    missing: list[MissingMetrics] = []
 
 
 class QuorumGroup(Message, frozen=True):
@@ -165,27 +169,27 @@ class QuorumGroup(Message, frozen=True):
     name: str
     """Its number in the configuration; empty if there are no groups."""
     weight: int
-    needs: int
-    has: int
+    required: int
+    up_weight: int
     """The weight of the servers that answer."""
     weights: dict[str, int]
     """The weight of each voter, by id."""
 
 
-class Arithmetic(Message, frozen=True):
+class QuorumSummary(Message, frozen=True):
     """The quorum in words and numbers."""
 
     headline: str
     """Such as '3 of 5 up: can lose none'"""
     sentences: list[str]
     groups: list[QuorumGroup]
-    needs: int
+    required: int
     """How many groups need their majority."""
     worst: list[str] = []
     """The smallest set of servers whose failure would end the quorum; empty if there is none."""
 
 
-class Reign(Message, frozen=True):
+class LeaderTerm(Message, frozen=True):
     """For how long one server led. A new election makes a new one, be it of the same server."""
 
     epoch: int
@@ -194,11 +198,11 @@ class Reign(Message, frozen=True):
     """When it began to lead."""
     exact: bool = False
     """Whether ``since`` is from the leader itself. Otherwise it is when Zooscope first saw it lead."""
-    found: bool = False
+    first_observed: bool = False
     """Whether it is the first leader that Zooscope saw. It may have led before that."""
     until: Ms | None = None
     """When Zooscope first saw that it no longer led."""
-    why: str = ""
+    reason: str = ""
     """Why it ended, if that is known."""
     gap_low: float | None = None
     """How long nobody led before it, in ms: at least."""
@@ -213,52 +217,51 @@ class Reign(Message, frozen=True):
 class RestartedServer(Message, frozen=True):
     """One server of a `RollingRestart`."""
 
-    state: Literal["waits", "away", "back", "left-out"] = "waits"
-    """``away``: it has not answered since then. ``back``: it serves again. ``left-out``: somebody chose not to restart
-    it."""
-    away: Ms | None = None
+    state: Literal["pending", "restarting", "restarted", "skipped"] = "pending"
+    """``restarting``: the server is down. ``restarted``: it is serving again. ``skipped``: a user skipped it."""
+    down_at: Ms | None = None
     """Since when it did not answer."""
-    back: Ms | None = None
+    up_at: Ms | None = None
     """When it served again."""
 
 
 class RollingRestart(Message, frozen=True):
     """All servers are restarted, one after the other."""
 
-    by: str
+    user: str
     """Who began it."""
-    began: Ms
+    started_at: Ms
     servers: dict[str, RestartedServer]
-    words: str
+    message: str
     """What to do now, or what to wait for."""
     next: str = ""
     """The server that is to be restarted next."""
     safe: bool = False
     """Whether it can be restarted now."""
-    ended: Ms | None = None
+    ended_at: Ms | None = None
     forced: bool = False
     """Whether the quorum may be lost meanwhile."""
 
 
 class Servers(Message, frozen=True):
-    details: dict[str, Detail]
+    details: dict[str, ServerDetail]
     """The servers by id, without those that are down or know no leader."""
-    quorum: Arithmetic
-    reigns: dict[str, Reign]
+    quorum: QuorumSummary
+    terms: dict[str, LeaderTerm]
     """The last 50, by number. The latest has the highest number."""
-    began: Ms
+    observed_since: Ms
     """Since when Zooscope has watched who leads."""
-    vacant: Ms | None = None
+    leaderless_since: Ms | None = None
     """Since when there has been no quorum, and so no leader."""
     restart: RollingRestart | None = None
     """The one that is under way, or else the last one."""
 
 
 class RestartServers(Request, frozen=True):
-    """``ensemble.restart``. ``leave-out`` goes on without the server ``id``, and ``end`` stops. Answered with the
+    """``ensemble.restart``. ``skip`` continues without the server ``id``, and ``cancel`` stops. Answered with the
     `RollingRestart`. Refused with 'would-lose-quorum' if the quorum needs all servers, unless with ``force``."""
 
-    do: Literal["begin", "leave-out", "end"] = "begin"
+    action: Literal["start", "skip", "cancel"] = "start"
     id: str = ""
     force: bool = False
     by: str = ""
@@ -299,13 +302,15 @@ class Reconfigure(Request, frozen=True):
     """Add a server although it does not answer, or has not caught up. A quorum is never lost by it."""
 
 
-class Answering(Message, frozen=True):
+class MemberStatus(Message, frozen=True):
     """How a server of the new configuration is now."""
 
-    words: str
-    """'follows, in sync'"""
+    message: str
+    """'is a follower, in sync'"""
     counts: bool = False
     """Whether it counts for the new configuration's quorum at once."""
+    in_sync: bool = False
+    """Whether it is a follower or an observer that has caught up with the leader."""
 
 
 class Preview(Message, frozen=True):
@@ -316,9 +321,9 @@ class Preview(Message, frozen=True):
     after: list[ServerSpec]
     quorum_before: Quorum
     quorum_after: Quorum
-    words: str
+    message: str
     """'4 voters, quorum of 3, fault tolerance stays at 1'"""
-    answers: dict[str, Answering]
+    answers: dict[str, MemberStatus]
     notes: list[str] = []
     """What is to be known before it is done: a new election, processes that go on."""
     refused: Problem | None = None
@@ -329,7 +334,7 @@ class Reconfigured(Message, frozen=True):
 
     version: Hex
     members: list[ServerSpec]
-    words: str
+    message: str
     reconciled: bool = False
     """The answer was lost, and the configuration read instead."""
 

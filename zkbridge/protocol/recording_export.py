@@ -47,32 +47,34 @@ FIELDS: dict[type[Message], str] = {
         "id address role since voter decisive group weight version zxid behind latency connections outstanding znodes"
         " process pid reason guessed recent requests link link_since actions since_or_earlier contact"
     ),
-    ensemble.Quorum: "size needs up can_lose held words of unsure unknown lower_bound",
-    ensemble.Servers: "details quorum reigns began vacant restart",
-    ensemble.Detail: (
-        "latency_min latency_max source watches ephemerals data_size serving open_files max_files followers observers"
-        " snapshot_zxid snapshot_at lacks"
+    ensemble.Quorum: (
+        "size required up fault_tolerance has_quorum message unit uncertain unknown lower_bound membership_known"
     ),
-    ensemble.Lack: "of why setting",
-    ensemble.Arithmetic: "headline sentences groups needs worst",
-    ensemble.QuorumGroup: "name weight needs has weights",
-    ensemble.Reign: "epoch leader since exact found until why gap_low gap_high election outage",
-    ensemble.RollingRestart: "by began servers words next safe ended forced",
-    ensemble.RestartedServer: "state away back",
+    ensemble.Servers: "details quorum terms observed_since leaderless_since restart",
+    ensemble.ServerDetail: (
+        "latency_min latency_max source watches ephemerals data_size serving open_files max_files followers observers"
+        " snapshot_zxid snapshot_at missing"
+    ),
+    ensemble.MissingMetrics: "source reason setting",
+    ensemble.QuorumSummary: "headline sentences groups required worst",
+    ensemble.QuorumGroup: "name weight required up_weight weights",
+    ensemble.LeaderTerm: "epoch leader since exact first_observed until reason gap_low gap_high election outage",
+    ensemble.RollingRestart: "user started_at servers message next safe ended_at forced",
+    ensemble.RestartedServer: "state down_at up_at",
     alerts.Alerts: "rules firing resolved changed_at sender",
     alerts.AlertRule: "kind severity description state",
     alerts.Alert: "rule severity since fired_at message subject value unknown recovering",
     alerts.ResolvedAlert: "rule severity since fired_at ended_at message subject",
     sessions.Sessions: (
-        "sessions order offset matching total unconnected ephemerals gone held connections countdowns missing watched"
-        " churn"
+        "sessions order offset matching total unconnected ephemerals ended has_leader connections countdowns missing"
+        " watches_counted_at churn"
     ),
     sessions.Session: (
-        "id name node client server connected timeout asked heard expires expiry requests watches owned owns stands "
-        "places own since"
+        "id name node client server connected timeout requested_timeout last_seen_at expires_at expiry requests"
+        " watches owned owns role_count roles own since"
     ),
-    sessions.Place: "group kind path leads znodes",
-    sessions.Departed: "id at name client cause by",
+    sessions.GroupRole: "group kind path leads znodes",
+    sessions.EndedSession: "id at name client cause user",
     sessions.SessionChurn: "ended complete estimated",
     groups.Groups: "groups leader_history omitted_count",
     groups.Group: (
@@ -186,8 +188,8 @@ class TopicExporter:
             groups.Node: self._export_node,
             groups.Fired: self._has_allowed_path,
             sessions.Session: self._export_session,
-            sessions.Departed: self._export_session,
-            sessions.Place: self._has_allowed_path,
+            sessions.EndedSession: self._export_session,
+            sessions.GroupRole: self._has_allowed_path,
             alerts.Alerts: self._export_alerts,
             scenarios.ScenarioRun: self._export_play,
         }

@@ -53,7 +53,7 @@ MESSAGES: tuple[type, ...] = (
     plots.Charts,
     alerts.Alerts,
     sessions.Sessions,
-    sessions.Parting,
+    sessions.ExpiryPreview,
     scenarios.Scenarios,
     workload.Workload,
     phones.Classroom,

@@ -17,7 +17,7 @@ Tells = Literal["all", "connected", ""]
 """Which sessions without ephemeral znodes the servers report: all, only connected ones, or none."""
 
 
-class Place(Message, frozen=True):
+class GroupRole(Message, frozen=True):
     """A group in which a session has znodes. If it leads, its other znodes there are a second place."""
 
     group: Path
@@ -45,14 +45,14 @@ class Session(Message, frozen=True):
     """Whether it has a connection; absent if not all servers list theirs."""
     timeout: int = 0
     """The negotiated timeout in ms."""
-    asked: int = 0
+    requested_timeout: int = 0
     """The timeout that its client asked for, in ms; only nodes of a lab report this."""
-    heard: Ms | None = None
+    last_seen_at: Ms | None = None
     """When its server last answered it."""
-    expires: Ms | None = None
+    expires_at: Ms | None = None
     """When it ends, unless it is heard before."""
     expiry: Literal["", "server", "estimated"] = ""
-    """Where ``expires`` comes from: the ensemble's leader, or an estimate from ``heard`` and the timeout."""
+    """Where ``expires_at`` comes from: the ensemble's leader, or an estimate from ``last_seen_at`` and the timeout."""
     requests: float | None = None
     """How many requests it sends in a second, with heartbeats: in the last 5 to 10 s. Absent if its server does not
     count them."""
@@ -63,9 +63,9 @@ class Session(Message, frozen=True):
     """The number of its ephemeral znodes."""
     owns: list[Path] = []
     """The first three of them."""
-    stands: int = 0
+    role_count: int = 0
     """How many places in groups it has."""
-    places: list[Place] = []
+    roles: list[GroupRole] = []
     """The first three of them; those that lead come first."""
     own: bool = False
     """Zooscope's own session, which nobody can end."""
@@ -74,7 +74,7 @@ class Session(Message, frozen=True):
     sources: Sources | None = None
 
 
-class Departed(Message, frozen=True):
+class EndedSession(Message, frozen=True):
     """A session that ended a few seconds ago."""
 
     id: Hex
@@ -85,7 +85,7 @@ class Departed(Message, frozen=True):
     cause: Cause = ""
     """``closed``: by its client; ``expired``; ``ended``: by a person, with Zooscope; ``disconnected``: its connection
     is gone, and it is not known whether the session still exists. Empty if nothing is known."""
-    by: str = ""
+    user: str = ""
     """Who ended it."""
     sources: Sources | None = None
 
@@ -113,8 +113,8 @@ class Sessions(Message, frozen=True):
     """How many of these are known to have no connection."""
     ephemerals: int = 0
     """The number of their ephemeral znodes."""
-    gone: dict[Hex, Departed] = {}
-    held: bool = True
+    ended: dict[Hex, EndedSession] = {}
+    has_leader: bool = True
     """Whether the ensemble has a leader. Without a leader, no session expires."""
     connections: bool = True
     """Whether all servers that serve clients list their connections. Otherwise, sessions without ephemeral znodes may
@@ -123,13 +123,13 @@ class Sessions(Message, frozen=True):
     """Whether the ensemble's leader reports when sessions expire."""
     missing: str = ""
     """What the servers do not report, and the setting that would help."""
-    watched: Ms | None = None
+    watches_counted_at: Ms | None = None
     """When servers were asked last who watches what; absent if nobody has asked."""
     churn: SessionChurn | None = None
     """Absent without the learner and without the leader's ``mntr`` or AdminServer."""
 
 
-class Loss(Message, frozen=True):
+class GroupImpact(Message, frozen=True):
     """What the end of a session does to one group."""
 
     group: Path
@@ -140,13 +140,13 @@ class Loss(Message, frozen=True):
     """How many members would stay."""
     led: bool = False
     """Whether one of the members that would go leads or holds the lock."""
-    heir: Path = ""
+    successor: Path = ""
     """The path of the member that would lead then; empty if nobody would, or if that is not known."""
-    heir_name: str = ""
-    words: str = ""
+    successor_name: str = ""
+    message: str = ""
 
 
-class Parting(Message, frozen=True):
+class ExpiryPreview(Message, frozen=True):
     """What ends with a session, if it is ended now."""
 
     id: Hex
@@ -154,7 +154,7 @@ class Parting(Message, frozen=True):
     session: Session | None = None
     owns: list[Path] = []
     """The first 200 of its ephemeral znodes; ``session.owned`` counts all."""
-    losses: list[Loss] = []
+    losses: list[GroupImpact] = []
     """The first 50 groups that would change."""
     groups: int = 0
     """How many groups would change."""
@@ -171,7 +171,7 @@ class Parting(Message, frozen=True):
 
 
 class Preview(Request, frozen=True):
-    """``session.preview``. Value: `Parting`."""
+    """``session.preview``. Value: `ExpiryPreview`."""
 
     id: Hex
 
@@ -195,7 +195,7 @@ class Ended(Message, frozen=True):
     id: Hex
     server: str
     """host:port of the server that it was closed on."""
-    took: float
+    duration_ms: float
     """ms from the first contact with the server to its acknowledgement."""
     owned: int
     """Ephemerals that it had, and that went with it."""
@@ -228,7 +228,7 @@ class Asked(Message, frozen=True):
 
     server: str
     """Its id."""
-    how: str = ""
+    source: str = ""
     """'AdminServer' or the four-letter word; '' where it told nothing."""
     watches: int = 0
     """Watches that it told of, each of one session on one znode."""
@@ -258,7 +258,7 @@ class Watching(Message, frozen=True):
 class Watches(Message, frozen=True):
     at: Ms
     """When the servers were asked; a question that comes soon after another is answered from the same."""
-    took: float
+    duration_ms: float
     """ms."""
     servers: list[Asked]
     paths: dict[Path, Watchers]

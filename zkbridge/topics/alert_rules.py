@@ -47,11 +47,11 @@ def _no_quorum(rule: Rule, figures: Figures) -> Findings | None:
     ensemble = figures.ensemble
     if ensemble is None or not ensemble.answered:
         return None
-    held = ensemble.quorum.held
+    held = ensemble.quorum.has_quorum
     if not held and not figures.no_quorum:
         return {"": UNKNOWN}
-    words = f"The ensemble has no quorum: it {ensemble.quorum.words}."
-    if ensemble.quorum.up >= ensemble.quorum.needs:
+    words = f"The ensemble has no quorum: it {ensemble.quorum.message}."
+    if ensemble.quorum.up >= ensemble.quorum.required:
         words = "The ensemble has no leader: enough servers are up, but writes fail until one is elected."
     return {"": Finding(not held, held, words=words, since=ensemble.lost_since)}
 
@@ -61,10 +61,10 @@ def _no_spare(rule: Rule, figures: Figures) -> Findings | None:
     if ensemble is None or not ensemble.answered:
         return None
     quorum = ensemble.quorum
-    if quorum.unsure or (quorum.lower_bound and not quorum.can_lose) or figures.restarting:
+    if quorum.uncertain or (quorum.lower_bound and not quorum.fault_tolerance) or figures.restarting:
         return {"": UNKNOWN}
-    words = f"The ensemble has no fault tolerance left: it {quorum.words}."
-    return {"": Finding(not quorum.can_lose, quorum.can_lose > 0, words=words)}
+    words = f"The ensemble has no fault tolerance left: it {quorum.message}."
+    return {"": Finding(not quorum.fault_tolerance, quorum.fault_tolerance > 0, words=words)}
 
 
 def _server_down(rule: Rule, figures: Figures) -> Findings | None:
@@ -92,7 +92,7 @@ def _outside_quorum(rule: Rule, figures: Figures) -> Findings | None:
             return UNKNOWN
         if server.role in NOT_SERVING:
             return Finding(True, False, words=f"{name} is running but has not joined the quorum. Check its log.")
-        if server.role == "unknown" and server.contact == "lost" and ensemble.quorum.held:
+        if server.role == "unknown" and server.contact == "lost" and ensemble.quorum.has_quorum:
             reason = clean(server.reason, 160)
             return Finding(True, False, words=f"{name} stopped responding and may be outside the quorum: {reason}.")
         return UNKNOWN

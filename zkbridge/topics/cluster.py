@@ -244,8 +244,8 @@ class ClusterState:
             self._finder.locate(self._sessions.host)
         ensemble = self._ensemble_state.value(now)
         if self.restart_plan.look(ensemble, now) and (restart := self.restart_plan.value) is not None:
-            restarted = [ident for ident, server in restart.servers.items() if server.state == "back"]
-            self._chronicle.restarted(restarted, restart.by, now)
+            restarted = [ident for ident, server in restart.servers.items() if server.state == "restarted"]
+            self._chronicle.restarted(restarted, restart.user, now)
         touched = self.alert_monitor.probed(ensemble, now)
         self._stamps.touch("ensemble", "servers", "diagram", "status", *touched)
         if differ:

@@ -240,12 +240,12 @@ class EnsembleState:
         return self._follower_epoch() > self._reign
 
     def _track_loss(self, quorum: Quorum, now: Ms) -> None:
-        if self.unled or not (quorum.held or quorum.unsure):
+        if self.unled or not (quorum.has_quorum or quorum.uncertain):
             if self._loss_started is None:
                 self._loss_started = self._roles[self._led][1] if self.unled else now
             self.quorum_lost = self._loss_started
             return
-        if quorum.held:
+        if quorum.has_quorum:
             if self.quorum_lost is not None:
                 self.regained = now
             self._loss_started = None
@@ -348,7 +348,19 @@ class EnsembleState:
             reason = "the configuration has not been read yet"
         if voters and reason:
             text = f"is not known, because {reason}"
-            return Quorum(rule.size, rule.needs, 0, 0, False, text, rule.unit, True, unknown, lower_bound=True)
+            return Quorum(
+                rule.size,
+                rule.needs,
+                0,
+                0,
+                False,
+                text,
+                rule.unit,
+                True,
+                unknown,
+                lower_bound=True,
+                membership_known=False,
+            )
         led, doubted = self.leader in voters or follows, bool(self.doubted()) and not self._agrees
         evidence = QuorumEvidence(up, self.serving(), self._silent, led, self.vouched, doubted, self.unled, unknown)
         quorum = verdict(rule, evidence)
@@ -359,7 +371,15 @@ class EnsembleState:
             text = "has a leader, but the configuration has not been read"
         else:
             return quorum
-        return msgspec.structs.replace(quorum, held=True, unsure=False, can_lose=0, words=text, lower_bound=True)
+        return msgspec.structs.replace(
+            quorum,
+            has_quorum=True,
+            uncertain=False,
+            fault_tolerance=0,
+            message=text,
+            lower_bound=True,
+            membership_known=False,
+        )
 
     def value(
         self,
@@ -369,7 +389,7 @@ class EnsembleState:
     ) -> Ensemble:
         """``link_of`` gives the state of a process' links to other servers, and ``since`` gives its beginning."""
         lead, found = self._probes.get(self.leader), self.quorum()
-        decisive = frozenset(self.rule.decisive(self.serving()) if found.held and not found.lower_bound else ())
+        decisive = frozenset(self.rule.decisive(self.serving()) if found.has_quorum and not found.lower_bound else ())
         return Ensemble(
             {
                 ident: self._server(

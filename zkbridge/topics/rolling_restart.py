@@ -35,14 +35,14 @@ class RestartPlan:
 
     @property
     def under_way(self) -> bool:
-        return self.value is not None and self.value.ended is None
+        return self.value is not None and self.value.ended_at is None
 
     def begin(self, ensemble: Ensemble, by: str, now: Ms, *, force: bool) -> None:
         """Raise `Refused` if a server does not serve, or if the quorum needs all of them and ``force`` is not given."""
         if self.under_way:
             raise Refused("invalid-state", "A rolling restart is already in progress.")
         away = [ident for ident, server in ensemble.servers.items() if server.role not in SERVING]
-        if away or not ensemble.quorum.held:
+        if away or not ensemble.quorum.has_quorum:
             words = f"{_servers(away, 'is not serving', 'are not serving')}." if away else "There is no quorum."
             raise Refused("invalid-state", words, "Start the rolling restart when all servers are serving.")
         voters = [ident for ident, server in ensemble.servers.items() if server.voter]
@@ -57,42 +57,46 @@ class RestartPlan:
     def leave_out(self, ident: str, ensemble: Ensemble, now: Ms) -> None:
         """Go on without this server. Raise `Refused` if it does not wait for a restart."""
         known = self._running()
-        if ident not in known.servers or known.servers[ident].state != "waits":
+        if ident not in known.servers or known.servers[ident].state != "pending":
             raise Refused("invalid-state", f"Server {ident[:20]} is not pending a restart.")
-        self.value = self._judged(_with(known, ident, RestartedServer("left-out")), ensemble, now)
+        self.value = self._judged(_with(known, ident, RestartedServer("skipped")), ensemble, now)
 
     def end(self, now: Ms, words: str = "Canceled before all servers were restarted.") -> None:
         """``words`` say why. Raise `Refused` if none is under way."""
-        self.value = msgspec.structs.replace(self._running(), ended=now, next="", safe=False, words=words)
+        self.value = msgspec.structs.replace(self._running(), ended_at=now, next="", safe=False, message=words)
 
     def look(self, ensemble: Ensemble, now: Ms) -> bool:
         """Take in how the servers are ``now``. True if the last one has just come back."""
         self.restarting.clear()
         known = self.value
-        if known is None or known.ended is not None:
+        if known is None or known.ended_at is not None:
             return False
         for ident, server in ensemble.servers.items():
             one = known.servers.get(ident)
             if one is None:
                 continue
-            if server.role == "down" and one.state in ("waits", "left-out"):
-                known = _with(known, ident, RestartedServer("away", server.since))
-            elif server.role in SERVING and one.state == "away":
-                known = _with(known, ident, RestartedServer("back", one.away, server.since))
-            elif one.state == "away" and one.away is not None and now - one.away < EXPECTED:
+            if server.role == "down" and one.state in ("pending", "skipped"):
+                known = _with(known, ident, RestartedServer("restarting", server.since))
+            elif server.role in SERVING and one.state == "restarting":
+                known = _with(known, ident, RestartedServer("restarted", one.down_at, server.since))
+            elif one.state == "restarting" and one.down_at is not None and now - one.down_at < EXPECTED:
                 self.restarting.add(ident)
         self.value = self._judged(known, ensemble, now)
-        return self.value.ended is not None
+        return self.value.ended_at is not None
 
     def _running(self) -> RollingRestart:
-        if self.value is None or self.value.ended is not None:
+        if self.value is None or self.value.ended_at is not None:
             raise Refused("invalid-state", "No rolling restart is in progress.")
         return self.value
 
     def _judged(self, known: RollingRestart, ensemble: Ensemble, now: Ms) -> RollingRestart:
         """With the server that is next, and whether it is safe."""
-        waiting = [ident for ident, one in known.servers.items() if one.state == "waits" and ident in ensemble.servers]
-        away = [ident for ident, one in known.servers.items() if one.state == "away" and ident in ensemble.servers]
+        waiting = [
+            ident for ident, one in known.servers.items() if one.state == "pending" and ident in ensemble.servers
+        ]
+        away = [
+            ident for ident, one in known.servers.items() if one.state == "restarting" and ident in ensemble.servers
+        ]
         # Observers first, and the leader last, so that there is only one election.
         waiting.sort(key=lambda ident: (ident == ensemble.leader, ensemble.servers[ident].voter))
         following = waiting[0] if waiting else ""
@@ -101,14 +105,14 @@ class RestartPlan:
             if self._lab:
                 words = f"{_servers(away, 'is', 'are')} restarting."
         elif not following:
-            back = [ident for ident, one in known.servers.items() if one.state == "back"]
+            back = [ident for ident, one in known.servers.items() if one.state == "restarted"]
             words = f"{_servers(back, 'was', 'were')} restarted." if back else "No server was restarted."
-            return msgspec.structs.replace(known, next="", safe=False, words=words, ended=now)
+            return msgspec.structs.replace(known, next="", safe=False, message=words, ended_at=now)
         elif hindrance := _hindrance(following, ensemble, forced=known.forced):
             words = hindrance
         else:
-            return msgspec.structs.replace(known, next=following, safe=True, words=self._asked(following, ensemble))
-        return msgspec.structs.replace(known, next=following, safe=False, words=words)
+            return msgspec.structs.replace(known, next=following, safe=True, message=self._asked(following, ensemble))
+        return msgspec.structs.replace(known, next=following, safe=False, message=words)
 
     def _asked(self, ident: str, ensemble: Ensemble) -> str:
         if self._lab:
@@ -125,7 +129,7 @@ def _hindrance(following: str, ensemble: Ensemble, *, forced: bool) -> str:
     """Why this server should not be restarted now; '' if it can."""
     servers = ensemble.servers
     serving = [ident for ident, server in servers.items() if server.voter and server.role in VOTING]
-    if not ensemble.quorum.held or not ensemble.leader:
+    if not ensemble.quorum.has_quorum or not ensemble.leader:
         return "Waiting for a leader to be elected."
     if not forced and not Rule.of(servers.values()).holds([ident for ident in serving if ident != following]):
         missing = [ident for ident, server in servers.items() if server.voter and ident not in serving]

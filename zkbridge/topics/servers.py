@@ -9,7 +9,7 @@ import msgspec
 from zkbridge.model.observations import Details, Probe, Tally, hexadecimal
 from zkbridge.model.quorum import arithmetic
 from zkbridge.protocol.base import Ms
-from zkbridge.protocol.ensemble import SERVING, Detail, Lack, Reign, Servers
+from zkbridge.protocol.ensemble import SERVING, LeaderTerm, MissingMetrics, ServerDetail, Servers
 from zkbridge.topics.ensemble import EnsembleState
 
 MOST = 50
@@ -133,7 +133,7 @@ class LeaderHistory:
         if low - _CLOSE <= leading <= high + _CLOSE:
             reign.begun, reign.exact = (leading, leading), True
 
-    def value(self) -> dict[str, Reign]:
+    def value(self) -> dict[str, LeaderTerm]:
         return {str(reign.number): _told(reign) for reign in self._reigns}
 
 
@@ -153,12 +153,12 @@ def _latest(before: Tally | None, after: Tally | None) -> float | None:
     return max(0.0, after.total - before.total) if after.count == before.count + 1 else None
 
 
-def _told(reign: _Leadership) -> Reign:
+def _told(reign: _Leadership) -> LeaderTerm:
     low = high = None
     if reign.lost is not None:
         low = max(0.0, reign.begun[0] - reign.lost[1])
         high = max(low, reign.begun[1] - reign.lost[0])
-    return Reign(
+    return LeaderTerm(
         reign.epoch,
         reign.leader,
         reign.begun[1],
@@ -237,11 +237,11 @@ class ServerDetails:
             ensemble_state.quorum_lost,
         )
 
-    def _detail(self, ident: str, least: float | None, most: float | None, now: Ms) -> Detail:
+    def _detail(self, ident: str, least: float | None, most: float | None, now: Ms) -> ServerDetail:
         told = self._details.get(ident)
         if told is None or now - told.at > STALE:
-            return Detail(least, most)
-        return Detail(
+            return ServerDetail(least, most)
+        return ServerDetail(
             least,
             most,
             told.source,
@@ -255,5 +255,5 @@ class ServerDetails:
             told.observers,
             hexadecimal(told.snapshot_zxid) if told.snapshot_zxid is not None else "",
             told.snapshot_at,
-            [Lack(lack.of, lack.why, lack.setting) for lack in told.lacks],
+            [MissingMetrics(lack.source, lack.reason, lack.setting) for lack in told.lacks],
         )

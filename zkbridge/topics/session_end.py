@@ -10,7 +10,7 @@ from zkbridge.model.text import begins, clean, count
 from zkbridge.model.znode import name_of
 from zkbridge.protocol.base import Hex, Path
 from zkbridge.protocol.groups import Group, Member
-from zkbridge.protocol.sessions import Loss, Place
+from zkbridge.protocol.sessions import GroupImpact, GroupRole
 from zkbridge.systems.finder import Finder
 from zkbridge.topics.group_slots import ranked
 
@@ -18,23 +18,23 @@ LISTED = 20
 """Members of one group that are listed of what goes."""
 
 
-def places(groups: Iterable[Group]) -> dict[int, list[Place]]:
+def places(groups: Iterable[Group]) -> dict[int, list[GroupRole]]:
     """Session to its places in groups, those that lead first."""
-    found: dict[int, list[Place]] = {}
+    found: dict[int, list[GroupRole]] = {}
     for group in groups:
         paths: dict[tuple[Hex, bool], list[Path]] = {}
         for member in group.members:
             if member.session:
                 paths.setdefault((member.session, member.path == group.leader), []).append(member.path)
         for (session, leads), its in paths.items():
-            place = Place(group.path, group.kind, min(its), leads, len(its))
+            place = GroupRole(group.path, group.kind, min(its), leads, len(its))
             found.setdefault(signed(session), []).append(place)
     for each in found.values():
         each.sort(key=lambda place: (not place.leads, place.group))
     return found
 
 
-def losses(session: int, finder: Finder, holder: Callable[[int], str]) -> list[Loss]:
+def losses(session: int, finder: Finder, holder: Callable[[int], str]) -> list[GroupImpact]:
     """The groups that change when ``session`` ends, those that lose their leader first.
 
     ``holder`` names the node that owns a session, '' where none is known.
@@ -46,7 +46,7 @@ def losses(session: int, finder: Finder, holder: Callable[[int], str]) -> list[L
     return sorted(found, key=lambda loss: (not loss.led, loss.group))
 
 
-def _loss(ident: str, group: Group, holder: Callable[[int], str]) -> Loss:
+def _loss(ident: str, group: Group, holder: Callable[[int], str]) -> GroupImpact:
     going = [member.path for member in group.members if member.session == ident]
     staying = [member for member in group.members if member.session != ident]
     led, ordered = group.leader_session == ident, _by_order(group)
@@ -64,7 +64,7 @@ def _loss(ident: str, group: Group, holder: Callable[[int], str]) -> Loss:
         words = _role(group, led, len(staying), *called)
     else:
         words = _words(group, len(going), len(staying), led, following, name, ordered)
-    return Loss(group.path, group.kind, going[:LISTED], len(staying), led, heir, name, words)
+    return GroupImpact(group.path, group.kind, going[:LISTED], len(staying), led, heir, name, words)
 
 
 def _called(session: Hex, holder: Callable[[int], str]) -> str:

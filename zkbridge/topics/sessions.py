@@ -19,7 +19,16 @@ from zkbridge.model.text import count
 from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES, close_session_bytes
 from zkbridge.protocol import topics
 from zkbridge.protocol.base import Ms, Problem
-from zkbridge.protocol.sessions import Cause, Departed, Loss, Parting, Place, Session, Sessions, Tells
+from zkbridge.protocol.sessions import (
+    Cause,
+    EndedSession,
+    ExpiryPreview,
+    GroupImpact,
+    GroupRole,
+    Session,
+    Sessions,
+    Tells,
+)
 from zkbridge.protocol.topics import BadTopic, Topic
 from zkbridge.systems.finder import Finder
 from zkbridge.topics import session_end
@@ -28,7 +37,7 @@ from zkbridge.topics.session_churn import ChurnTracker
 from zkbridge.topics.stamps import Stamps
 
 
-def mark(czxids: Iterable[int], losses: Iterable[Loss]) -> str:
+def mark(czxids: Iterable[int], losses: Iterable[GroupImpact]) -> str:
     """The newest ephemeral znode of a session, and the groups that it leads."""
     led = "\n".join(sorted(loss.group for loss in losses if loss.led))
     return f"{max(czxids, default=0):x}-{hashlib.sha256(led.encode()).hexdigest()[:12]}"
@@ -372,7 +381,7 @@ class Row(msgspec.Struct, frozen=True):
     name: str
     node: str
     owned: int
-    places: list[Place]
+    places: list[GroupRole]
     watches: int | None = None
 
 
@@ -449,7 +458,7 @@ class SessionTopics:
         if self._session_registry.fade(now):
             self._stamps.touch("sessions")
 
-    def value(self, topic: Topic) -> Sessions | Parting:
+    def value(self, topic: Topic) -> Sessions | ExpiryPreview:
         """Raises `BadTopic`."""
         return self.parting(check_id(topic)) if topic.name == "session" else self._list(topic)
 
@@ -497,12 +506,12 @@ class SessionTopics:
             churn=self.churn.value,
         )
 
-    def parting(self, ident: str) -> Parting:
+    def parting(self, ident: str) -> ExpiryPreview:
         """What would end together with the session ``ident`` (hex)."""
         session = signed(ident)
         known = self._session_registry.sessions.get(session)
         if not session or known is None:
-            return Parting(ident, False)
+            return ExpiryPreview(ident, False)
         ident = hexadecimal(session)
         owned = self._tree.owners.get(session, ())
         row = self._row(known, len(owned), session_end.places(self._finder.all()).get(session, []))
@@ -514,7 +523,7 @@ class SessionTopics:
             refusal = OWN_SESSION
         elif close_bytes > MAX_CLOSE_SESSION_BYTES:
             refusal = too_large_to_close(close_bytes, is_lower_bound=is_lower_bound)
-        return Parting(
+        return ExpiryPreview(
             ident,
             True,
             self._session(row, ident),
@@ -549,7 +558,7 @@ class SessionTopics:
             ]
         return self._rows
 
-    def _row(self, known: Known, owned: int, places: list[Place]) -> Row:
+    def _row(self, known: Known, owned: int, places: list[GroupRole]) -> Row:
         watches = self._watches.of(known)
         if known.session == self._facts.session:
             return Row(known, OWN, "", owned, places, watches)
@@ -570,27 +579,27 @@ class SessionTopics:
             server=server,
             connected=known.connected,
             timeout=timeout or (self._facts.timeout if own else 0),
-            asked=process.timeout_asked,
-            heard=known.heard,
-            expires=known.expires,
+            requested_timeout=process.timeout_asked,
+            last_seen_at=known.heard,
+            expires_at=known.expires,
             expiry="" if known.expires is None else "server" if known.sure else "estimated",
             requests=known.requests,
             watches=row.watches,
             owned=row.owned,
             owns=sorted(owned)[:OWNS] if len(owned) <= 1_000 else list(islice(owned, OWNS)),
-            stands=len(row.places),
-            places=row.places[:PLACES],
+            role_count=len(row.places),
+            roles=row.places[:PLACES],
             own=own,
             since=known.since,
             sources=self._chronicle.names.sources(row.node or ident),
         )
 
-    def _gone(self) -> dict[str, Departed]:
+    def _gone(self) -> dict[str, EndedSession]:
         found = {}
         for session, gone in self._session_registry.gone.items():
             ident, name = hexadecimal(session), self._chronicle.holder(session)
             sources = self._chronicle.names.sources(self._chronicle.who(ident))
-            found[ident] = Departed(ident, gone.at, name, gone.known.client, gone.cause, gone.by, sources)
+            found[ident] = EndedSession(ident, gone.at, name, gone.known.client, gone.cause, gone.by, sources)
         return found
 
     def _fits(self, row: Row, wanted: str) -> bool:

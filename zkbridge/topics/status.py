@@ -57,18 +57,18 @@ def value(
         and claimable
         and quorum is not None
         and quorum.size > 0
-        and not quorum.held
+        and not quorum.has_quorum
         and quorum_lost is not None
     )
     problem = facts.problem
     since = facts.since
     if lost and quorum is not None and quorum_lost is not None:
         since = quorum_lost
-        text = f"The ensemble has no quorum: it {quorum.words}."
+        text = f"The ensemble has no quorum: it {quorum.message}."
         hint = "It recovers once enough servers are running and have elected a leader."
         if quorum.size == 1:
             text, hint = "The only server is not serving requests.", "Reads and writes fail until it recovers."
-        elif quorum.up >= quorum.needs:
+        elif quorum.up >= quorum.required:
             text = "Enough servers are up, but there is no leader. Writes fail until one is elected."
         # An expired certificate, for example, also fails the probes, and is the more useful thing to report.
         if problem is None or problem.code not in PRECISE_CODES:

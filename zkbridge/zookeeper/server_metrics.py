@@ -13,7 +13,7 @@ import msgspec
 
 from zkbridge.model.observations import Details, Member
 from zkbridge.protocol.base import Ms
-from zkbridge.protocol.ensemble import Lack
+from zkbridge.protocol.ensemble import MissingMetrics
 from zkbridge.zookeeper import mntr
 from zkbridge.zookeeper.admin_server import AdminServers, NotTold
 from zkbridge.zookeeper.four_letter_words import NoAnswer, not_allowed, refusal, send
@@ -62,7 +62,7 @@ class MetricsReader:
         self._serving, self._clock, self._monotonic, self._tls = serving, clock, monotonic, tls
         self._deadline = deadline
         self._admin = AdminServers(deadline)
-        self._refused: dict[str, tuple[float, Lack]] = {}
+        self._refused: dict[str, tuple[float, MissingMetrics]] = {}
 
     async def run(self, on_details: Callable[[Details], None]) -> None:
         """Ask in rounds, until cancelled."""
@@ -113,7 +113,7 @@ class MetricsReader:
             told, at = await self._mntr(member)
             return mntr.details(member.id, at, "mntr", told)
         except NotTold as told:
-            lack = Lack("mntr", str(told), _WHITELIST if "whitelist" in str(told) else "")
+            lack = MissingMetrics("mntr", str(told), _WHITELIST if "whitelist" in str(told) else "")
         if member.admin_port is not None:
             try:
                 begun = self._clock()
@@ -132,7 +132,7 @@ class MetricsReader:
         if member.id in self._refused:
             at, lack = self._refused[member.id]
             if self._monotonic() - at < AGAIN:
-                raise NotTold(lack.why)
+                raise NotTold(lack.reason)
         try:
             answer = await send(member.host, member.port, b"mntr", self._deadline, MAX_ANSWER, tls=self._tls)
             refused = refusal(answer)
@@ -140,7 +140,7 @@ class MetricsReader:
                 raise _NotServing
             if refused:
                 why = not_allowed("mntr")
-                self._refused[member.id] = (self._monotonic(), Lack("mntr", why))
+                self._refused[member.id] = (self._monotonic(), MissingMetrics("mntr", why))
                 raise NotTold(why)
             return mntr.of_mntr(answer), self._between(begun)
         except NoAnswer as error:
@@ -149,10 +149,10 @@ class MetricsReader:
             kind = "the response is a web page" if answer.lstrip()[:1] == b"<" else f"invalid response ({odd})"
             raise NotTold(f"mntr: {kind}") from None
 
-    async def _snapshot(self, member: Member) -> tuple[tuple[int, Ms] | None, Lack | None]:
+    async def _snapshot(self, member: Member) -> tuple[tuple[int, Ms] | None, MissingMetrics | None]:
         if member.admin_port is None:
-            return None, Lack("AdminServer", "the AdminServer port is not configured", _PORT)
+            return None, MissingMetrics("AdminServer", "the AdminServer port is not configured", _PORT)
         try:
             return await self._admin.last_snapshot(member.host, member.admin_port), None
         except NotTold as told:
-            return None, Lack("AdminServer", str(told), _ADMIN.format(member.admin_port))
+            return None, MissingMetrics("AdminServer", str(told), _ADMIN.format(member.admin_port))

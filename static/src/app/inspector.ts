@@ -32,7 +32,7 @@ export function overview(view: View): TemplateResult {
     <dl class="facts">
       ${ensemble && ensemble.answered !== false
         ? html`<dt>Quorum</dt>
-            <dd>${ensemble.quorum.words}</dd>`
+            <dd>${ensemble.quorum.message}</dd>`
         : nothing}
       <dt>Tree</dt>
       <dd>${status.znodes ? plural(status.znodes, "znode") : "not loaded"}</dd>

@@ -4,7 +4,7 @@ import { isAsked } from "../class/question";
 import { followServers, lacksOf, serversOf } from "../ensemble/server_details";
 import { linkActions } from "../lab/links";
 import { ago, capital, count, plural, size, timeOfDay, visible, zxidWords } from "../lib/format";
-import type { Detail, Ensemble, Server } from "../protocol";
+import type { ServerDetail, Ensemble, Server } from "../protocol";
 import { actionList } from "../cluster/actions";
 import { byMajority, SERVER_ACTIONS, serverConsequence, voters } from "../cluster/consequences";
 import type { View } from "../lib/view";
@@ -37,18 +37,18 @@ export function serverPane(view: View, id: string): TemplateResult {
       ${fact("Open files", detail?.open_files === undefined ? undefined : `${count(detail.open_files)}${detail.max_files === undefined ? "" : ` of ${count(detail.max_files)}`}`)}
       ${fact("Snapshot", detail?.snapshot_at === undefined ? undefined : html`${ago(view.now - detail.snapshot_at)}${detail.snapshot_zxid ? html`, <span class="mono">${zxidWords(detail.snapshot_zxid)}</span>` : nothing}`)}
       ${fact("Vote", server.voter === false || byMajority(ensemble) ? undefined : together(server.group ? `group ${visible(server.group)}` : "", `weight ${server.weight ?? 1}`))}
-      ${fact("Quorum", ensemble.quorum.words)} ${fact("Version", server.version ? visible(server.version) : undefined)}
+      ${fact("Quorum", ensemble.quorum.message)} ${fact("Version", server.version ? visible(server.version) : undefined)}
       ${fact("Process", server.pid && server.process === "running" ? String(server.pid) : server.process ? server.process : undefined)}
       ${fact("Network", server.link ? html`<b class="broken-link">${server.link === "slow" ? "slow" : server.link} ${server.link === "slow" ? "links with" : "from"} the other servers</b>` : undefined)}
     </dl>
     ${server.decisive && voters(ensemble) > 1 ? html`<p class="aside">If it fails, the quorum is lost.</p>` : nothing}
-    ${lacksOf(detail).map((lack) => html`<p class="aside">Missing metrics: ${visible(lack.why)}.${lack.setting ? ` Requires ${visible(lack.setting)}.` : ""}</p>`)}
+    ${lacksOf(detail).map((lack) => html`<p class="aside">Missing metrics: ${visible(lack.reason)}.${lack.setting ? ` Requires ${visible(lack.setting)}.` : ""}</p>`)}
     ${actions(view, server, ensemble)}
   `;
 }
 
 /** Prefer the server's own uptime. Otherwise Zooscope knows the start of a role only if it saw the change. */
-export function roleSince(server: Server, detail: Detail | undefined, now: number): string | undefined {
+export function roleSince(server: Server, detail: ServerDetail | undefined, now: number): string | undefined {
   if (server.role === "unknown") return undefined;
   const reported = UP.includes(server.role) && server.since_or_earlier ? detail?.serving : undefined;
   if (reported === undefined && server.since_or_earlier) return `since ${timeOfDay(server.since)} or earlier`;
@@ -61,7 +61,7 @@ const together = (...parts: string[]): string | undefined => parts.filter(Boolea
 
 const counted = (n: number | undefined, one: string, many?: string): string => (n === undefined ? "" : plural(n, one, many));
 
-function latency(server: Server, detail: Detail | undefined): string | undefined {
+function latency(server: Server, detail: ServerDetail | undefined): string | undefined {
   if (server.latency === undefined) return undefined;
   const { latency_min: least, latency_max: most } = detail ?? {};
   const whole = `${round(server.latency)} ms on average since it started serving${least === undefined || most === undefined ? "" : `, ${Number(round(least))} to ${Number(round(most))}`}`;
@@ -84,7 +84,7 @@ function roleSentence(server: Server, ensemble: Ensemble): string {
   const others = Object.values(ensemble.servers).filter((one) => ["following", "observing", "unknown"].includes(one.role)).length;
   switch (server.role) {
     case "leading":
-      return `It orders all writes and sends them to ${others === 1 ? "the other server" : `the ${others} other servers`}. A write is committed when ${byMajority(ensemble) ? `${ensemble.quorum.needs} of ${ensemble.quorum.size} servers have` : "a quorum has"} it on disk.`;
+      return `It orders all writes and sends them to ${others === 1 ? "the other server" : `the ${others} other servers`}. A write is committed when ${byMajority(ensemble) ? `${ensemble.quorum.required} of ${ensemble.quorum.size} servers have` : "a quorum has"} it on disk.`;
     case "following":
       return ensemble.leader
         ? `It follows server ${ensemble.leader}. It serves reads and forwards writes to the leader.`

@@ -39,7 +39,7 @@ export function withoutAnswers<Shown extends View>(view: Shown): Shown {
     stage: stage && { ...stage, next: "", nodes: each(stage.nodes, ({ place: _, ...node }) => node) },
     ensemble: ensemble && {
       ...ensemble,
-      quorum: { ...ensemble.quorum, words: ensemble.quorum.held ? "holds" : ensemble.quorum.words.replace(/^needs [^,]*, (but )?/, "") },
+      quorum: { ...ensemble.quorum, membership_known: false, message: ensemble.quorum.has_quorum ? "holds" : ensemble.quorum.message.replace(/^needs [^,]*, (but )?/, "") },
       servers: each(ensemble.servers, (server) => ({ ...server, decisive: false })),
     },
   };

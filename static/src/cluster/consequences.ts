@@ -50,10 +50,10 @@ const WIPE = "It starts empty and syncs a snapshot from the leader.";
 export const voters = (ensemble: Ensemble): number => Object.values(ensemble.servers).filter((server) => server.voter !== false).length;
 
 /** Whether it is known that there is no quorum. */
-export const isLost = (quorum: Quorum): boolean => !quorum.held && !quorum.unsure;
+export const isLost = (quorum: Quorum): boolean => !quorum.has_quorum && !quorum.uncertain;
 
 /** Whether servers are counted, each as much as any other. */
-export const byMajority = (ensemble: Ensemble): boolean => (ensemble.quorum.of ?? "servers") === "servers";
+export const byMajority = (ensemble: Ensemble): boolean => (ensemble.quorum.unit ?? "servers") === "servers";
 
 // What each action would do now, in words. Pure.
 
@@ -212,15 +212,15 @@ const DOING: Record<string, string> = { "server.stop": "Stopping", "server.kill"
 
 export function quorumWithout(server: Server, ensemble: Ensemble, method = "server.kill"): QuorumAfter {
   const doing = DOING[method] ?? "Killing";
-  const { size, needs, up } = ensemble.quorum;
+  const { size, required: needs, up } = ensemble.quorum;
   const name = `server ${server.id}`;
   if (server.voter === false)
     return { up, lost: false, words: `${doing} ${name} does not affect the quorum, because it has no vote.` };
   if (!byMajority(ensemble)) return withoutOfGroups(server, ensemble, method);
-  const counts = ensemble.quorum.held ? serves(server) : server.role !== "down" && server.role !== "unknown";
-  const left = Math.max(0, (ensemble.quorum.held ? serving(ensemble) : up) - (counts ? 1 : 0));
+  const counts = ensemble.quorum.has_quorum ? serves(server) : server.role !== "down" && server.role !== "unknown";
+  const left = Math.max(0, (ensemble.quorum.has_quorum ? serving(ensemble) : up) - (counts ? 1 : 0));
   const lost = left < needs;
-  if (!ensemble.quorum.held)
+  if (!ensemble.quorum.has_quorum)
     return { up: left, lost: true, words: `${noQuorum(ensemble)}. ${doing} ${name} would leave ${left} of ${size} servers, and ${needs} are needed.` };
   if (lost)
     return {
@@ -243,9 +243,9 @@ const noQuorum = (ensemble: Ensemble): string => (isLost(ensemble.quorum) ? "The
 /** Where votes weigh differently, the bridge says whose loss would end the quorum. */
 function withoutOfGroups(server: Server, ensemble: Ensemble, method: string): QuorumAfter {
   const doing = DOING[method] ?? "Killing";
-  const { up, held } = ensemble.quorum;
+  const { up, has_quorum: held } = ensemble.quorum;
   const name = `server ${server.id}`;
-  if (!held) return { up, lost: true, words: `${noQuorum(ensemble)}: the ensemble ${ensemble.quorum.words}.` };
+  if (!held) return { up, lost: true, words: `${noQuorum(ensemble)}: the ensemble ${ensemble.quorum.message}.` };
   if (server.decisive)
     return { up, lost: true, words: `${doing} ${name} would lose the quorum: the other servers do not have enough votes. Until it is ${method === "server.pause" ? "resumed" : "started again"} nothing can be written and no session can expire.` };
   return { up, lost: false, words: `${doing} ${name} keeps the quorum: the other servers have enough votes.` };
@@ -255,7 +255,7 @@ export function serverConsequence(action: Action, server: Server, ensemble: Ense
   const possible = server.actions?.includes(verb(action)) ?? false;
   if (action.method === "server.start") {
     if (!possible) return server.process === "paused" ? "It is paused. Resume it instead." : "It is running.";
-    const { size, up, held } = ensemble.quorum;
+    const { size, up, has_quorum: held } = ensemble.quorum;
     const now = held ? serving(ensemble) : up;
     return server.voter === false ? "It serves reads again." : !byMajority(ensemble) ? "It catches up and votes again." : `It catches up. Then ${Math.min(size, now + 1)} of ${size} servers are up.`;
   }
@@ -266,10 +266,10 @@ export function serverConsequence(action: Action, server: Server, ensemble: Ense
   const after = quorumWithout(server, ensemble, action.method);
   if (action.method === "server.pause" && !after.lost) return server.role === "leading" ? "Pauses the process. The other servers elect a new leader." : "Pauses the process. It accepts connections but does not respond.";
   if (server.voter === false) return "Its clients move to other servers. The quorum is not affected.";
-  if (!ensemble.quorum.held) return `${noQuorum(ensemble)}.`;
+  if (!ensemble.quorum.has_quorum) return `${noQuorum(ensemble)}.`;
   if (!byMajority(ensemble)) return after.lost ? "The quorum is lost." : "There is still a quorum.";
   if (after.lost) return `Leaves ${after.up} of ${ensemble.quorum.size}. The quorum is lost.`;
-  const spare = after.up - ensemble.quorum.needs;
+  const spare = after.up - ensemble.quorum.required;
   return `Leaves ${after.up} of ${ensemble.quorum.size}. There is still a quorum, and it can lose ${spare || "no"} more.`;
 }
 

@@ -152,15 +152,15 @@ function meterFor(ensemble: Ensemble): Meter {
   // Votes may weigh anything: more than fit are drawn in proportion.
   const scaled = (count: number): number => (quorum.size > size ? Math.round((count / quorum.size) * size) : count);
   // `unknown` counts servers. With groups or weights it says only that what is missing may not be down.
-  const notDown = quorum.unknown && (quorum.of ?? "servers") !== "servers" ? size : scaled(quorum.up + (quorum.unknown ?? 0));
+  const notDown = quorum.unknown && (quorum.unit ?? "servers") !== "servers" ? size : scaled(quorum.up + (quorum.unknown ?? 0));
   const squares: Meter["squares"] = Array.from({ length: size }, (_, i) => ({ x: i * step, state: i < scaled(quorum.up) ? "up" : i < notDown ? "unknown" : "down" }));
-  return { squares, bar: quorum.words.startsWith("needs") ? scaled(quorum.needs) * step - 2 : null, side, width: size * step - 4 };
+  return { squares, bar: quorum.membership_known !== false ? scaled(quorum.required) * step - 2 : null, side, width: size * step - 4 };
 }
 
 function quorumWords(ensemble: Ensemble): { strong: string; rest: string } {
   const { quorum } = ensemble;
-  const words = visible(quorum.words);
-  if (inOrder(ensemble.servers).length === 1 && quorum.size <= 1 && !quorum.lower_bound) return { strong: "one server", rest: quorum.held ? "no fault tolerance" : words };
+  const words = visible(quorum.message);
+  if (inOrder(ensemble.servers).length === 1 && quorum.size <= 1 && !quorum.lower_bound) return { strong: "one server", rest: quorum.has_quorum ? "no fault tolerance" : words };
   return { strong: isLost(quorum) ? "no quorum:" : "quorum", rest: words };
 }
 

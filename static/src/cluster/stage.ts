@@ -392,9 +392,9 @@ export function ensembleNotes(ensemble: Ensemble): string[] {
   if (ensemble.answered === false) return ["No ZooKeeper server has responded yet."];
   if (Object.keys(ensemble.servers).length === 1 && !ensemble.quorum.lower_bound)
     return [`has only one server. ${leader ? "If it stops, nothing" : "Nothing"} can be read or written${leader ? "" : " until it runs again"}.`, "has only one server."];
-  if (ensemble.quorum.unsure) return ["may have a leader: too few servers are reachable to confirm it.", "may have a leader."];
-  if (!ensemble.quorum.held && ensemble.quorum.up >= ensemble.quorum.needs) return ["has no leader. Nothing can be written until one is elected.", "has no leader."];
-  if (!ensemble.quorum.held) return ["cannot elect a leader, because too few servers are up.", "has no leader."];
+  if (ensemble.quorum.uncertain) return ["may have a leader: too few servers are reachable to confirm it.", "may have a leader."];
+  if (!ensemble.quorum.has_quorum && ensemble.quorum.up >= ensemble.quorum.required) return ["has no leader. Nothing can be written until one is elected.", "has no leader."];
+  if (!ensemble.quorum.has_quorum) return ["cannot elect a leader, because too few servers are up.", "has no leader."];
   if (!leader) return ["has a leader, but Zooscope cannot identify it.", "has a leader."];
   return [
     `elected its own leader, server ${leader}, in a separate election. All writes go through it.`,

@@ -359,9 +359,9 @@ function walk(event: KeyboardEvent): void {
 export function quorumLine(ensemble: Ensemble): string {
   const { quorum } = ensemble;
   if (ensemble.answered === false || quorum.size <= 1) return "";
-  if (isLost(quorum)) return `No quorum: ${visible(quorum.words)}.`;
-  if (quorum.unsure || quorum.lower_bound || (quorum.of && quorum.of !== "servers")) return `It ${visible(quorum.words)}.`;
-  return `${quorum.up} of ${quorum.size} up: can lose ${quorum.can_lose || "none"}.`;
+  if (isLost(quorum)) return `No quorum: ${visible(quorum.message)}.`;
+  if (quorum.uncertain || quorum.lower_bound || (quorum.unit && quorum.unit !== "servers")) return `It ${visible(quorum.message)}.`;
+  return `${quorum.up} of ${quorum.size} up: can lose ${quorum.fault_tolerance || "none"}.`;
 }
 
 function ensembleLine(view: View, ensemble: Ensemble): TemplateResult {

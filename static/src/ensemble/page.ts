@@ -7,7 +7,7 @@ import { icon, styles } from "../lib/icons";
 import { momentLink } from "../lib/moment";
 import type { View } from "../lib/view";
 import type { FullView } from "../znode/dialog";
-import type { Ensemble, QuorumGroup, Reign, Server, Servers } from "../protocol";
+import type { Ensemble, QuorumGroup, LeaderTerm, Server, Servers } from "../protocol";
 import { plotsSection } from "./plots";
 import { reconfigPart } from "./reconfig";
 import { restartButton, restartSection } from "./restart";
@@ -70,16 +70,16 @@ function quorumMeter(servers: Servers, ensemble: Ensemble, asked: boolean): Temp
 
 function drawGroup(group: QuorumGroup, ensemble: Ensemble, asked: boolean): TemplateResult {
   const list = squares(group, ensemble.servers);
-  const { places, bar, width } = layout(list, group.needs);
-  const held = group.has >= group.needs;
+  const { places, bar, width } = layout(list, group.required);
+  const held = group.up_weight >= group.required;
   const hasUnknown = list.some((square) => square.is === "unknown");
   return html`<div class="meter-group ${group.name ? "" : "is-whole"}">
     <div class="meter-row" style=${styles({ width: `${width}px` })}>
       ${list.map((one, i) => html`<span class="vote is-${one.is} ${one.weight ? "" : "is-idle"}" style=${styles({ left: `${places[i]!.left}px`, width: `${places[i]!.width}px` })}>${visible(shortNumber(one.id))}</span>`)}
-      ${bar === null || list.length < 2 || asked ? nothing : html`<span class="enough" style=${styles({ left: `${bar}px` })}>${group.name ? nothing : html`<span>${group.needs} needed</span>`}</span>`}
+      ${bar === null || list.length < 2 || asked ? nothing : html`<span class="enough" style=${styles({ left: `${bar}px` })}>${group.name ? nothing : html`<span>${group.required} needed</span>`}</span>`}
     </div>
     ${group.name && !asked
-      ? html`<p class="meter-name ${held || hasUnknown ? "" : "is-short"}"><b>group ${visible(group.name)}</b> ${hasUnknown ? "at least " : ""}${group.has} of ${group.weight}${group.weight ? (held ? ", has a majority" : `, needs ${group.needs}`) : ", not counted"}</p>`
+      ? html`<p class="meter-name ${held || hasUnknown ? "" : "is-short"}"><b>group ${visible(group.name)}</b> ${hasUnknown ? "at least " : ""}${group.up_weight} of ${group.weight}${group.weight ? (held ? ", has a majority" : `, needs ${group.required}`) : ", not counted"}</p>`
       : nothing}
   </div>`;
 }
@@ -96,14 +96,14 @@ function spoken(servers: Servers, ensemble: Ensemble): string {
 const SHOWN = 12;
 
 /** The latest first. */
-function inTime(servers: Servers): [number, Reign][] {
-  return Object.entries(servers.reigns).map(([number, reign]): [number, Reign] => [Number(number), reign]).sort(([a], [b]) => b - a);
+function inTime(servers: Servers): [number, LeaderTerm][] {
+  return Object.entries(servers.terms).map(([number, reign]): [number, LeaderTerm] => [Number(number), reign]).sort(([a], [b]) => b - a);
 }
 
-const latest = (servers: Servers): Reign | undefined => inTime(servers)[0]?.[1];
+const latest = (servers: Servers): LeaderTerm | undefined => inTime(servers)[0]?.[1];
 
 /** How long nobody led: '0.9 s', 'less than 1.0 s', '1.0 to 3.0 s'; '' where it is not known. */
-export function gapWords(reign: Reign): string {
+export function gapWords(reign: LeaderTerm): string {
   const { gap_low: low, gap_high: high } = reign;
   if (low === undefined || high === undefined) return "";
   if (duration(low) === duration(high)) return duration(high);
@@ -111,7 +111,7 @@ export function gapWords(reign: Reign): string {
 }
 
 /** The best that is known of how long it took until this one led: what it measured itself, or what was seen. */
-export function took(reign: Reign): string {
+export function took(reign: LeaderTerm): string {
   if (reign.outage !== undefined) return duration(reign.outage);
   return gapWords(reign) || "not observed";
 }
@@ -122,38 +122,38 @@ function reignsSection(view: View): TemplateResult | typeof nothing {
   const reigns = servers ? inTime(servers) : [];
   if (Object.values(view.ensemble?.servers ?? {}).some((one) => one.role === "standalone") && reigns.length < 2) return nothing;
   return html`<section class="ens-part" aria-labelledby="ens-reigns">
-    <header class="ens-head"><h2 id="ens-reigns">Leader elections</h2>${servers ? html`<p>observed since ${timeOfDay(servers.began)}</p>` : nothing}</header>
+    <header class="ens-head"><h2 id="ens-reigns">Leader elections</h2>${servers ? html`<p>observed since ${timeOfDay(servers.observed_since)}</p>` : nothing}</header>
     ${reigns.length
       ? html`<div class="reigns-header" aria-hidden="true"><span>Epoch</span><span>Leader</span><span>Term</span><span>Election</span></div>
         <ol class="reigns">
-          ${servers!.vacant === undefined ? nothing : html`<li class="reign is-vacant"><span class="reign-epoch">–</span><span class="reign-who">no leader</span><span class="reign-when">since ${timeOfDay(servers!.vacant)}</span><span class="reign-how">for ${age(view.now - servers!.vacant)}</span></li>`}
+          ${servers!.leaderless_since === undefined ? nothing : html`<li class="reign is-vacant"><span class="reign-epoch">–</span><span class="reign-who">no leader</span><span class="reign-when">since ${timeOfDay(servers!.leaderless_since)}</span><span class="reign-how">for ${age(view.now - servers!.leaderless_since)}</span></li>`}
           ${reigns.slice(0, SHOWN).map(([, reign]) => row(view, reign))}
         </ol>
         ${reigns.length > SHOWN
           ? html`<details class="reigns-more"><summary>${reigns.length - SHOWN} earlier</summary><ol class="reigns">${reigns.slice(SHOWN).map(([, reign]) => row(view, reign))}</ol></details>`
           : nothing}
-        ${reigns.length > 1 || servers!.vacant !== undefined ? resolution(reigns.map(([, reign]) => reign)) : nothing}`
+        ${reigns.length > 1 || servers!.leaderless_since !== undefined ? resolution(reigns.map(([, reign]) => reign)) : nothing}`
       : html`<p class="ens-aside">${servers ? "Zooscope has not seen a leader yet." : "No data yet."}</p>`}
   </section>`;
 }
 
-function row(view: View, reign: Reign): TemplateResult {
+function row(view: View, reign: LeaderTerm): TemplateResult {
   const until = reign.until;
   return html`<li class="reign ${until === undefined ? "is-now" : ""}">
     <span class="reign-epoch" title="epoch ${reign.epoch}"><span class="sr">epoch </span>${reign.epoch}</span>
     <span class="reign-who"><button @click=${() => view.send({ want: "select", what: { kind: "server", id: reign.leader } })}>server ${visible(reign.leader)}</button></span>
-    <span class="reign-when">${reign.found && !reign.exact ? `before ${timeOfDay(reign.since)}` : momentLink(view, reign.since)}${until === undefined ? nothing : ` – ${timeOfDay(until)}`}<small>${lasted(reign, view.now)}</small></span>
-    <span class="reign-how">${how(reign)}${reign.why ? html` <small>Ended: ${visible(reign.why)}.</small>` : nothing}</span>
+    <span class="reign-when">${reign.first_observed && !reign.exact ? `before ${timeOfDay(reign.since)}` : momentLink(view, reign.since)}${until === undefined ? nothing : ` – ${timeOfDay(until)}`}<small>${lasted(reign, view.now)}</small></span>
+    <span class="reign-how">${how(reign)}${reign.reason ? html` <small>Ended: ${visible(reign.reason)}.</small>` : nothing}</span>
   </li>`;
 }
 
-function lasted(reign: Reign, now: number): string {
-  if (reign.until !== undefined) return `, ${reign.found && !reign.exact ? "for " : ""}${duration(reign.until - reign.since)}${reign.found && !reign.exact ? " or longer" : ""}`;
-  return reign.found && !reign.exact ? "" : `, ${ago(now - reign.since)}`;
+function lasted(reign: LeaderTerm, now: number): string {
+  if (reign.until !== undefined) return `, ${reign.first_observed && !reign.exact ? "for " : ""}${duration(reign.until - reign.since)}${reign.first_observed && !reign.exact ? " or longer" : ""}`;
+  return reign.first_observed && !reign.exact ? "" : `, ${ago(now - reign.since)}`;
 }
 
-function how(reign: Reign): TemplateResult {
-  if (reign.found) return html`<span>Election not observed.</span>`;
+function how(reign: LeaderTerm): TemplateResult {
+  if (reign.first_observed) return html`<span>Election not observed.</span>`;
   const gap = gapWords(reign);
   const own = [
     reign.outage === undefined ? "" : duration(reign.outage),
@@ -163,7 +163,7 @@ function how(reign: Reign): TemplateResult {
 }
 
 /** What the bounds rest on, in a sentence. */
-function resolution(reigns: readonly Reign[]): TemplateResult {
+function resolution(reigns: readonly LeaderTerm[]): TemplateResult {
   const own = reigns.some((one) => one.election !== undefined || one.exact);
   return html`<p class="ens-aside">Zooscope polls the servers once a second (twice during a failure), so observed election times are approximate.
     ${own ? "Times reported by the leader (mntr, AdminServer) are exact." : "Enable mntr or AdminServer for exact times."}</p>`;
@@ -216,14 +216,14 @@ function standings(view: View, ensemble: Ensemble, servers: Servers): TemplateRe
   return html`<dl class="quorum-facts">
     ${leader && reign
       ? html`<div><dt>${ensemble.servers[leader]?.role === "standalone" ? "Standalone" : "Leader"}</dt><dd><b>server ${visible(leader)}</b> <small>${since(view, reign)}</small></dd></div>`
-      : html`<div><dt>Leader</dt><dd><b>${isLost(ensemble.quorum) ? "none" : "unknown"}</b>${servers.vacant === undefined ? nothing : html` <small>since ${timeOfDay(servers.vacant)}, ${ago(view.now - servers.vacant)}</small>`}</dd></div>`}
+      : html`<div><dt>Leader</dt><dd><b>${isLost(ensemble.quorum) ? "none" : "unknown"}</b>${servers.leaderless_since === undefined ? nothing : html` <small>since ${timeOfDay(servers.leaderless_since)}, ${ago(view.now - servers.leaderless_since)}</small>`}</dd></div>`}
     ${ensemble.epoch === undefined ? nothing : html`<div><dt>Epoch</dt> <dd><b>${ensemble.epoch}</b></dd></div>`}
-    ${leader && reign && !reign.found ? html`<div><dt>Last election</dt><dd><b>${took(reign)}</b>${reign.outage === undefined ? nothing : html` <small>excluding detection</small>`}</dd></div>` : nothing}
+    ${leader && reign && !reign.first_observed ? html`<div><dt>Last election</dt><dd><b>${took(reign)}</b>${reign.outage === undefined ? nothing : html` <small>excluding detection</small>`}</dd></div>` : nothing}
   </dl>`;
 }
 
-function since(view: View, reign: Reign): string {
-  if (reign.found && !reign.exact) return `since ${timeOfDay(reign.since)} or earlier`;
+function since(view: View, reign: LeaderTerm): string {
+  if (reign.first_observed && !reign.exact) return `since ${timeOfDay(reign.since)} or earlier`;
   return `since ${timeOfDay(reign.since)}, ${ago(view.now - reign.since)}`;
 }
 

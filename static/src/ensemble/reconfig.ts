@@ -152,8 +152,8 @@ interface Preview {
   after: ServerSpec[];
   quorum_before: Quorum;
   quorum_after: Quorum;
-  words: string;
-  answers: Record<string, { words: string; counts?: boolean }>;
+  message: string;
+  answers: Record<string, { message: string; counts?: boolean; in_sync?: boolean }>;
   notes?: string[];
   refused?: Problem | null;
 }
@@ -235,14 +235,14 @@ export class ReconfigDialog extends FormDialog {
 
   protected done(value: Outcome["value"]): void {
     this.context.close();
-    this.context.toasts.add("done", `${this.name}: done.`, `${String(value["words"] ?? "")}.`);
+    this.context.toasts.add("done", `${this.name}: done.`, `${String(value["message"] ?? "")}.`);
   }
 
   private member(spec: ServerSpec, draft: MembersDraft, preview: Preview): TemplateResult {
     const fate = draft.fate(spec);
     const leaves = draft.leaves(spec.id);
     const role = draft.roleOf(spec);
-    const now = preview.answers[spec.id]?.words ?? "";
+    const now = preview.answers[spec.id]?.message ?? "";
     return html`<li data-fate=${fate}>
       <p><b>server ${visible(spec.id)}</b> ${fate ? html`<em>${fate}</em>` : html`<span>${role === "observer" ? "(observer)" : "(participant)"}${now ? ` ${visible(now)}` : ""}</span>`}<small class="mono"><span>${visible(address(spec.host, spec.quorum))}:${spec.election}</span>${spec.client ? html` · <span>${visible(address(spec.client_host || spec.host, spec.client))}</span>` : nothing}</small></p>
       <button type="button" class="btn-line" ?disabled=${leaves} @click=${() => this.edit(() => draft.setRole(spec, role === "observer" ? "participant" : "observer"))}>${role === "observer" ? "Make participant" : "Make observer"}<span class="sr"> server ${visible(spec.id)}</span></button>
@@ -261,7 +261,7 @@ export class ReconfigDialog extends FormDialog {
         ${one("quorum", "Quorum port", "For followers.")} ${one("election", "Election port", "For elections.")}
       </div>
       ${choices<Role>("role", "Role", joining.role, ROLES, (role) => this.edit(() => (joining.role = role)))}
-      ${answer && joining.ready ? html`<p class="rc-answer" data-counts=${answer.counts === true}>${icon(answer.words.endsWith("in sync") ? "i-check" : "i-warn")}It ${visible(answer.words)}.</p>` : note("plain", "Start the new server first. Its configuration must list the current members and itself.")}
+      ${answer && joining.ready ? html`<p class="rc-answer" data-counts=${answer.counts === true}>${icon(answer.in_sync ? "i-check" : "i-warn")}It ${visible(answer.message)}.</p>` : note("plain", "Start the new server first. Its configuration must list the current members and itself.")}
       <button type="button" class="zn-quiet" @click=${this.stopAdding}>Discard new server</button>
     </fieldset>`;
   }
@@ -269,10 +269,10 @@ export class ReconfigDialog extends FormDialog {
   private outcome(draft: MembersDraft, preview: Preview, refused: Problem | null): TemplateResult | typeof nothing {
     if (!draft.ready) return nothing;
     if (this.stale) return html`<p class="rc-asking" aria-live="polite">Loading the preview…</p>`;
-    const side = (title: string, quorum: Quorum) => html`<div><dt>${title}</dt><dd><b>${quorum.size === 1 ? "1 voter" : `${quorum.size} voters`}</b> ${visible(quorum.words)}</dd></div>`;
+    const side = (title: string, quorum: Quorum) => html`<div><dt>${title}</dt><dd><b>${quorum.size === 1 ? "1 voter" : `${quorum.size} voters`}</b> ${visible(quorum.message)}</dd></div>`;
     return html`<section class="rc-outcome" aria-live="polite" data-refused=${refused !== null}>
       <dl>${side("Before", preview.quorum_before)}<i aria-hidden="true">${icon("i-right")}</i>${side("After", preview.quorum_after)}</dl>
-      <p>${visible(preview.words)}.</p>
+      <p>${visible(preview.message)}.</p>
       ${(preview.notes ?? []).map((words) => html`<p class="rc-note">${visible(words)}</p>`)}
     </section>`;
   }

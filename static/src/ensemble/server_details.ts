@@ -3,7 +3,7 @@ import { follow } from "../lib/store";
 import { plural, visible } from "../lib/format";
 import { icon } from "../lib/icons";
 import type { View } from "../lib/view";
-import type { Detail, Lack, Server, Servers } from "../protocol";
+import type { ServerDetail, MissingMetrics, Server, Servers } from "../protocol";
 
 // Topic `servers`, for all panels that show servers.
 
@@ -25,25 +25,25 @@ export const stateOf = (server: Server): ServerState => STATES[server.role];
 
 // What servers do not report. Equal notes are shown once for all servers, with the setting that would help.
 
-const WOULD_TELL: Record<Lack["of"], string> = {
+const WOULD_TELL: Record<MissingMetrics["source"], string> = {
   mntr: "Watches, ephemerals, data size, open files and uptime",
   AdminServer: "Last snapshot and session expiry times",
   hidden: "Watches, ephemerals and data size",
 };
 
-export const lacksOf = (detail: Detail | undefined): readonly Lack[] => detail?.lacks ?? [];
+export const lacksOf = (detail: ServerDetail | undefined): readonly MissingMetrics[] => detail?.missing ?? [];
 
 export interface Missing {
-  lack: Lack;
+  lack: MissingMetrics;
   servers: string[];
 }
 
 /** The same lack of several servers once. Ports differ from server to server, and make no difference. */
-export function gathered(list: readonly Server[], details: Readonly<Record<string, Detail>>): Missing[] {
+export function gathered(list: readonly Server[], details: Readonly<Record<string, ServerDetail>>): Missing[] {
   const found = new Map<string, Missing>();
   for (const { id } of list)
     for (const lack of lacksOf(details[id])) {
-      const key = `${lack.of} ${lack.why} ${lack.setting ?? ""}`.replace(/\b\d{2,5}\b/g, "N");
+      const key = `${lack.source} ${lack.reason} ${lack.setting ?? ""}`.replace(/\b\d{2,5}\b/g, "N");
       const known = found.get(key);
       if (known) known.servers.push(id);
       else found.set(key, { lack, servers: [id] });
@@ -51,7 +51,7 @@ export function gathered(list: readonly Server[], details: Readonly<Record<strin
   return [...found.values()];
 }
 
-export function lacksNote(list: readonly Server[], details: Readonly<Record<string, Detail>>): TemplateResult | typeof nothing {
+export function lacksNote(list: readonly Server[], details: Readonly<Record<string, ServerDetail>>): TemplateResult | typeof nothing {
   const all = gathered(list, details);
   if (!all.length) return nothing;
   const telling = list.filter(({ id }) => details[id]).length;
@@ -60,9 +60,9 @@ export function lacksNote(list: readonly Server[], details: Readonly<Record<stri
 
 function sentence({ lack, servers }: Missing, telling: number): TemplateResult {
   const by = servers.length === telling && telling > 1 ? "all servers" : servers.length > 5 ? plural(servers.length, "server") : `server${servers.length > 1 ? "s" : ""} ${servers.map(visible).join(", ")}`;
-  const what = WOULD_TELL[lack.of];
-  if (lack.of === "hidden") return html`<b>${what}</b>: ${visible(lack.why)}.`;
-  return html`<b>${what}</b> (${by}): ${visible(lack.why)}.${lack.setting ? html` <span class="lack-setting">Requires ${visible(lack.setting)}.</span>` : nothing}`;
+  const what = WOULD_TELL[lack.source];
+  if (lack.source === "hidden") return html`<b>${what}</b>: ${visible(lack.reason)}.`;
+  return html`<b>${what}</b> (${by}): ${visible(lack.reason)}.${lack.setting ? html` <span class="lack-setting">Requires ${visible(lack.setting)}.</span>` : nothing}`;
 }
 
 // A server as a square with its number. The shape shows its role, and the word beside it says it.

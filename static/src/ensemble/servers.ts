@@ -5,7 +5,7 @@ import { inOrder } from "../cluster/server";
 import { addressWords, ROLE_WORDS, roleDuration, roleWord } from "../cluster/words";
 import { age, count, plural, rounded, size, timeOfDay, visible, zxidWords } from "../lib/format";
 import type { View } from "../lib/view";
-import type { Detail, Ensemble, Server } from "../protocol";
+import type { ServerDetail, Ensemble, Server } from "../protocol";
 import { lacksNote, lacksOf, serversOf, slab, stateOf } from "./server_details";
 
 // What the table tells of each server: a figure, and below it a smaller one.
@@ -23,7 +23,7 @@ export interface Column {
   name: string;
   /** Said on the heading, for those who wonder. */
   title: string;
-  cell: (server: Server, detail: Detail | undefined, now: number) => Cell;
+  cell: (server: Server, detail: ServerDetail | undefined, now: number) => Cell;
   /** What tells it, where `srvr` does not. */
   needs?: "mntr" | "AdminServer";
 }
@@ -78,7 +78,7 @@ export const COLUMNS: readonly Column[] = [
 ];
 
 /** Its role in one or two words, and what a person should know besides. */
-function roleWords(server: Server, detail: Detail | undefined, now: number): { word: string; more: string } {
+function roleWords(server: Server, detail: ServerDetail | undefined, now: number): { word: string; more: string } {
   const word = roleWord(server, ROLE_WORDS);
   if (server.role === "down" || server.role === "unknown" || server.role === "looking" || server.role === "read-only") {
     return { word, more: [visible(server.reason ?? ""), roleDuration(server, now)].filter(Boolean).join(", ") };
@@ -115,11 +115,11 @@ export function common(list: readonly Server[]): string {
 }
 
 /** Columns that some server fills: an empty one tells nothing that the note below does not tell better. */
-export function filled(list: readonly Server[], details: Readonly<Record<string, Detail>>, now: number): Column[] {
+export function filled(list: readonly Server[], details: Readonly<Record<string, ServerDetail>>, now: number): Column[] {
   return COLUMNS.filter((column) => list.some((server) => column.cell(server, details[server.id], now).main !== ""));
 }
 
-function table(view: View, ensemble: Ensemble, list: Server[], details: Readonly<Record<string, Detail>>, version: string): TemplateResult {
+function table(view: View, ensemble: Ensemble, list: Server[], details: Readonly<Record<string, ServerDetail>>, version: string): TemplateResult {
   const columns = filled(list, details, view.now);
   return html`<table class="servers" role="table">
     <thead role="rowgroup">
@@ -131,13 +131,13 @@ function table(view: View, ensemble: Ensemble, list: Server[], details: Readonly
   </table>`;
 }
 
-function row(view: View, ensemble: Ensemble, server: Server, detail: Detail | undefined, columns: Column[], version: string): TemplateResult {
+function row(view: View, ensemble: Ensemble, server: Server, detail: ServerDetail | undefined, columns: Column[], version: string): TemplateResult {
   const chosen = view.selection?.kind === "server" && view.selection.id === server.id;
   const select = (): void => view.send({ want: "select", what: { kind: "server", id: server.id } });
   const { word, more } = roleWords(server, detail, view.now);
   const named = /^\d{1,3}$/.test(server.id);
   const known = server.version && server.version !== version ? ` · ${visible(server.version)}` : "";
-  const lacks = lacksOf(detail).map((lack) => lack.of);
+  const lacks = lacksOf(detail).map((lack) => lack.source);
   return html`<tr role="row" class="is-${stateOf(server)}" data-server=${server.id} ?data-chosen=${chosen} @click=${select}>
     <th role="rowheader" scope="row">
       <button class="server-name" aria-pressed=${chosen} @click=${(event: Event) => { event.stopPropagation(); select(); }}>
@@ -156,8 +156,8 @@ function row(view: View, ensemble: Ensemble, server: Server, detail: Detail | un
 /** What its vote is worth, where votes differ; that its loss alone would end the quorum is said by the quorum's own words. */
 function weighing(server: Server, ensemble: Ensemble): TemplateResult | typeof nothing {
   if (server.voter === false) return html`<span class="server-vote">no vote</span>`;
-  if (ensemble.quorum.of === undefined || ensemble.quorum.of === "servers") return nothing;
-  return html`<span class="server-vote">${ensemble.quorum.of === "groups" ? `group ${visible(server.group ?? "")}, ` : ""}weight ${server.weight ?? 1}</span>`;
+  if (ensemble.quorum.unit === undefined || ensemble.quorum.unit === "servers") return nothing;
+  return html`<span class="server-vote">${ensemble.quorum.unit === "groups" ? `group ${visible(server.group ?? "")}, ` : ""}weight ${server.weight ?? 1}</span>`;
 }
 
 function cell(column: Column, { main, small, bad }: Cell, lacks: readonly string[]): TemplateResult {

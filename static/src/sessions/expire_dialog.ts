@@ -5,7 +5,7 @@ import { count, duration, plural, sequence, visible, znodePath } from "../lib/fo
 import { glyph, icon, severityMeter } from "../lib/icons";
 import { sessionTopic } from "../lib/session_topics";
 import type { View } from "../lib/view";
-import type { Node, Parting } from "../protocol";
+import type { Node, ExpiryPreview } from "../protocol";
 import { type Outcome } from "../lib/api";
 
 // The dialog that ends a session. While it is open, it shows the current znodes of the session, and who leads next.
@@ -19,7 +19,7 @@ const NAMED = 8;
 
 export class ExpireDialog extends FormDialog {
   readonly kind = "expire";
-  private parting: Parting | null = null;
+  private parting: ExpiryPreview | null = null;
   private readonly stop: () => void;
   private confirm = "";
   /** It changes faster than anybody agrees: whatever it owns by then. */
@@ -34,7 +34,7 @@ export class ExpireDialog extends FormDialog {
     super(context);
     this.stop = context.store.subscribe(sessionTopic(id), (value) => {
       // While it is sent, the dialog shows what was agreed to, not what is left of it.
-      if (!this.busy) this.parting = value as Parting | null;
+      if (!this.busy) this.parting = value as ExpiryPreview | null;
       context.redraw();
     });
   }
@@ -90,18 +90,18 @@ export class ExpireDialog extends FormDialog {
     const { context, id, parting } = this;
     const agreed = this.whatever ? {} : { owned: parting?.session?.owned ?? 0, mark: parting?.mark ?? "" };
     const outcome = await context.actions.request("POST", `/api/sessions/${encodeURIComponent(id)}/expire`, agreed);
-    if (!outcome.ok) this.parting = context.store.value<Parting>(sessionTopic(id)) ?? parting;
+    if (!outcome.ok) this.parting = context.store.value<ExpiryPreview>(sessionTopic(id)) ?? parting;
     return outcome;
   }
 
   protected done(value: Outcome["value"]): void {
-    const { took, owned } = value as { took?: number; owned?: number };
+    const { duration_ms: took, owned } = value as { duration_ms?: number; owned?: number };
     const went = owned ? `${plural(owned, "znode")} ${owned === 1 ? "was" : "were"} deleted` : "No znodes were deleted";
     this.context.close();
     this.context.toasts.add("done", `Expired ${this.label}.`, `${went}${took === undefined ? "" : ` (${duration(took)})`}.`);
   }
 
-  private words(parting: Parting): TemplateResult {
+  private words(parting: ExpiryPreview): TemplateResult {
     const { session, owns = [], losses = [], groups = 0, warnings = [], close_bytes: closeBytes = 0, close_bytes_is_lower_bound: isLowerBound = false } = parting;
     const owned = session?.owned ?? owns.length;
     const where = [session?.client ? `client ${visible(session.client)}` : "", session?.server ? `on ${/^\d+$/.test(session.server) ? "server " : ""}${visible(session.server)}` : ""].filter(Boolean).join(", ");
@@ -115,7 +115,7 @@ export class ExpireDialog extends FormDialog {
       ${isLowerBound ? html`<p>Part of the tree is not visible, so it may own more. Zooscope checks the full size with the server before closing the session.</p>` : nothing}
       ${losses.length
         ? html`<h3 class="ss-sub">${plural(groups, "group")} affected</h3>
-            <ul class="ss-losses">${losses.slice(0, NAMED).map((loss) => html`<li data-led=${loss.led ?? false}>${visible(loss.words ?? "")}</li>`)}${groups > NAMED ? html`<li class="more">and ${count(groups - NAMED)} more</li>` : nothing}</ul>`
+            <ul class="ss-losses">${losses.slice(0, NAMED).map((loss) => html`<li data-led=${loss.led ?? false}>${visible(loss.message ?? "")}</li>`)}${groups > NAMED ? html`<li class="more">and ${count(groups - NAMED)} more</li>` : nothing}</ul>`
         : nothing}
       ${warnings.length ? html`<p class="ss-after">${warnings.slice(1).join(" ")}</p>` : nothing}`;
   }

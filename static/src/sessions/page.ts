@@ -12,7 +12,7 @@ import { onlyNow } from "../lib/moment";
 import { type SessionsQuery, FIRST, type SessionOrder, sessionsTopic, sessionTopic, type Show, SESSION_ROWS } from "../lib/session_topics";
 import type { View } from "../lib/view";
 import type { FullView } from "../znode/dialog";
-import type { Departed, Parting, Place, Session, Sessions } from "../protocol";
+import type { EndedSession, ExpiryPreview, GroupRole, Session, Sessions } from "../protocol";
 import { clientsView, lensOf } from "./clients";
 import { ExpireDialog } from "./expire_dialog";
 import { watchedBy, Watching, watchPage } from "../znode/watches";
@@ -27,7 +27,7 @@ const REST = 200;
 /** A row: a session, or one that has gone a few seconds ago and stays until that is read. */
 export interface Line {
   session: Session;
-  gone: Departed | null;
+  gone: EndedSession | null;
 }
 
 class SessionList {
@@ -39,7 +39,7 @@ class SessionList {
   lines: readonly Line[] = [];
   /** The session whose row is open, and what ends with it. */
   open = "";
-  parting: Parting | null = null;
+  parting: ExpiryPreview | null = null;
   readonly watching = new Watching(() => this.redraw());
   readonly lives = new LifeList(() => this.redraw());
   private topic = "";
@@ -110,7 +110,7 @@ class SessionList {
     this.open = id === this.open ? "" : id;
     if (this.open && this.view)
       this.stopOne = this.view.store.subscribe(sessionTopic(this.open), (value) => {
-        this.parting = value as Parting | null;
+        this.parting = value as ExpiryPreview | null;
         this.redraw();
       });
     this.redraw();
@@ -143,7 +143,7 @@ export function linesOf(value: Sessions, before: readonly Line[]): Line[] {
     return session ? [{ session, gone: null }] : [];
   });
   before.forEach(({ session }, index) => {
-    const gone = value.gone?.[session.id];
+    const gone = value.ended?.[session.id];
     if (gone && !value.sessions[session.id]) lines.splice(Math.min(index, lines.length), 0, { session, gone });
   });
   return lines;
@@ -153,7 +153,7 @@ export function linesOf(value: Sessions, before: readonly Line[]): Line[] {
 
 function expiryCell(session: Session, now: number, value: Sessions | null): TemplateResult {
   const rest = timeLeft(session, now);
-  if (!rest) return html`<span class="ss-left" data-known="false">${ring(null)}<span><b>—</b><small>${value?.held === false ? "suspended" : "unknown"}</small></span></span>`;
+  if (!rest) return html`<span class="ss-left" data-known="false">${ring(null)}<span><b>—</b><small>${value?.has_leader === false ? "suspended" : "unknown"}</small></span></span>`;
   const over = rest.ms <= 0;
   return html`<span class="ss-left" data-out=${runsOut(session, now)} data-sure=${session.expiry === "server"} title=${expiryWords(session, now)}>
     ${ring(rest.part)}<span><b>${over ? "due" : countdown(rest.ms)}</b><small>${session.expiry === "server" ? "from leader" : "estimated"}</small></span>
@@ -183,7 +183,7 @@ function detail(view: FullView, list: SessionList, session: Session): TemplateRe
     <section>
       <h3>Identity</h3>
       <p class="mono">${visible(session.id)}</p>
-      <p>${clientWords(session.client)} ${session.heard === undefined ? nothing : `Last seen ${ago(Math.max(0, view.now - session.heard))}.`}</p>
+      <p>${clientWords(session.client)} ${session.last_seen_at === undefined ? nothing : `Last seen ${ago(Math.max(0, view.now - session.last_seen_at))}.`}</p>
       ${session.node ? html`<p><button type="button" class="link" @click=${() => view.send({ want: "select", what: { kind: "node", id: session.node ?? "" } })}>Show ${visible(session.node)}</button></p>` : nothing}
       <p><button type="button" class="link" @click=${() => (list.show("writes"), list.lives.only(view, session.id))}>Show writes</button></p>
       ${ending(view, session, parting)}
@@ -194,20 +194,20 @@ function detail(view: FullView, list: SessionList, session: Session): TemplateRe
     </section>
     <section>
       <h3>Impact of expiry</h3>
-      ${parting.losses?.length ? html`<ul class="ss-losses">${parting.losses.map((loss) => html`<li data-led=${loss.led ?? false}>${visible(loss.words ?? "")}</li>`)}</ul>` : html`<p class="ss-note">No detected group would be affected.</p>`}
+      ${parting.losses?.length ? html`<ul class="ss-losses">${parting.losses.map((loss) => html`<li data-led=${loss.led ?? false}>${visible(loss.message ?? "")}</li>`)}</ul>` : html`<p class="ss-note">No detected group would be affected.</p>`}
       ${more((parting.groups ?? 0) - (parting.losses?.length ?? 0))}
     </section>
     ${view.may.has("watches.read") ? html`<section><h3>Watches</h3>${watches(view, list, session)}</section>` : nothing}
   </div>`;
 }
 
-function owns(view: View, { owns = [], session }: Parting): TemplateResult {
+function owns(view: View, { owns = [], session }: ExpiryPreview): TemplateResult {
   if (!owns.length) return html`<p class="ss-note">No visible ephemeral znodes.</p>`;
   return html`<div class="ss-owns">${owns.slice(0, SOME).map((path) => znodeLink(view, path))}</div>
     ${more((session?.owned ?? owns.length) - Math.min(SOME, owns.length))}`;
 }
 
-function ending(view: FullView, session: Session, { refusal }: Parting): TemplateResult | typeof nothing {
+function ending(view: FullView, session: Session, { refusal }: ExpiryPreview): TemplateResult | typeof nothing {
   if (!view.may.has("session.expire")) return nothing;
   if (refusal?.code === "too-large") return note("problem", `${refusal.message} ${refusal.hint ?? ""}`);
   if (refusal) return html`<p class="ss-note">${refusal.message}</p>`;
@@ -273,7 +273,7 @@ function heading(list: SessionList, { order, words }: (typeof COLUMNS)[number]):
 function row(view: FullView, list: SessionList, { session, gone }: Line, shown: typeof COLUMNS): TemplateResult {
   const open = list.open === session.id && !gone;
   const fresh = session.since !== undefined && view.now - session.since < 6_000;
-  const { node, timeout = 0, asked = 0, owned = 0, requests, watches } = session;
+  const { node, timeout = 0, requested_timeout: asked = 0, owned = 0, requests, watches } = session;
   const number = (column: SessionOrder, name: string, known: unknown) =>
     shown.some(({ order }) => order === column) ? html`<td data-name=${name} class="ss-number">${gone || known === undefined ? "—" : known}</td>` : nothing;
   return html`<tr class="ss-row" data-gone=${gone !== null} data-fresh=${fresh && !gone} data-open=${open} data-lost=${session.connected === false}>
@@ -282,11 +282,11 @@ function row(view: FullView, list: SessionList, { session, gone }: Line, shown: 
       <td data-name="Server">${server(view, session)}</td>
       <td data-name="Client"><span class="mono">${session.client ? visible(session.client) : "—"}</span></td>
       <td data-name="Timeout">${timeout ? duration(timeout) : "—"}${asked && asked !== timeout ? html`<small>requested ${duration(asked)}</small>` : nothing}</td>
-      <td data-name="Last seen">${session.heard === undefined ? "—" : ago(Math.max(0, view.now - session.heard))}</td>
+      <td data-name="Last seen">${session.last_seen_at === undefined ? "—" : ago(Math.max(0, view.now - session.last_seen_at))}</td>
       ${number("requests", "Requests/s", requests && rounded(requests))}
       ${number("watches", "Watches", watches && count(watches))}
       <td data-name="Ephemerals" class="ss-number">${gone ? "—" : owned ? count(owned) : html`<span class="none">none</span>`}</td>
-      <td class="ss-places">${node === undefined && !session.places?.length ? nothing : (session.places ?? []).map((place) => member(view, place))}${more((session.stands ?? 0) - (session.places?.length ?? 0))}</td>
+      <td class="ss-places">${node === undefined && !session.roles?.length ? nothing : (session.roles ?? []).map((place) => member(view, place))}${more((session.role_count ?? 0) - (session.roles?.length ?? 0))}</td>
     </tr>
     ${open ? html`<tr class="ss-detail"><td colspan=${shown.length}>${detail(view, list, session)}</td></tr>` : nothing}`;
 }
@@ -308,7 +308,7 @@ function server(view: View, session: Session): TemplateResult {
   return html`${name}`;
 }
 
-function member(view: View, place: Place): TemplateResult {
+function member(view: View, place: GroupRole): TemplateResult {
   const { znodes = 1 } = place;
   const words = place.leads ? (place.kind === "lock" ? "holds lock" : "leader of") : { "": znodes > 1 ? `${count(znodes)} ephemerals in` : "ephemeral in", election: "candidate in", lock: "waiting for lock", membership: "member of", registry: "registered in" }[place.kind];
   return html`<button type="button" class="ss-place" title=${visible(place.path)} @click=${() => view.send({ want: "select", what: { kind: "znode", path: place.path } })}>
@@ -351,7 +351,7 @@ export function sessionsPage(view: FullView): TemplateResult {
     <header class="ss-head">
       <div>
         <h1 class="title">Sessions</h1>
-        <p class="why">${value ? summary(value, value.held !== false) : list.problem || "Loading…"}</p>
+        <p class="why">${value ? summary(value, value.has_leader !== false) : list.problem || "Loading…"}</p>
         ${value ? html`<p class="why">${formatChurn(value.churn)}</p>` : nothing}
       </div>
       ${tabs(view, list)}
@@ -390,7 +390,7 @@ function tools(view: FullView, list: SessionList): TemplateResult {
 
 /** Servers are not asked by themselves, because each has to go through all of its watches. */
 function countWatches(view: FullView, { value, watching }: SessionList): TemplateResult {
-  const at = value?.watched;
+  const at = value?.watches_counted_at;
   const counting = (): void => void watching.ask(view.znodes.actions);
   return html`<button type="button" class="btn-quiet" title="Queries each server once. This is expensive on servers with many watches." ?disabled=${view.liveness.held} aria-busy=${watching.busy} @click=${counting}>
       ${icon("i-bolt")}${watching.busy ? "Counting…" : "Count watches"}
@@ -405,9 +405,9 @@ function body(view: FullView, list: SessionList, value: Sessions): TemplateResul
 /** What is not told, and what would have it told. */
 function missing(value: Sessions): TemplateResult | typeof nothing {
   const notes = [];
-  if (value.held === false) notes.push("The ensemble has no leader. Until it has one, no session expires.");
+  if (value.has_leader === false) notes.push("The ensemble has no leader. Until it has one, no session expires.");
   if (value.connections === false) notes.push("Some servers do not list their connections. Sessions without ephemeral znodes may be missing.");
-  if (value.countdowns === false && value.held !== false) notes.push("The leader does not report when sessions expire. Countdowns are estimated or not shown.");
+  if (value.countdowns === false && value.has_leader !== false) notes.push("The leader does not report when sessions expire. Countdowns are estimated or not shown.");
   if (!notes.length) return nothing;
   return html`<div class="ss-missing">${icon("i-info")}<p>${notes.join(" ")}${value.missing ? html` <small>${value.missing}</small>` : nothing}</p></div>`;
 }

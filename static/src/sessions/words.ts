@@ -1,11 +1,11 @@
 // Sessions in words: the time until one expires, why it ended, and who it belongs to. Pure.
 import { countdown, plural, visible } from "../lib/format";
-import type { Departed, Session, SessionChurn, Sessions } from "../protocol";
+import type { EndedSession, Session, SessionChurn, Sessions } from "../protocol";
 
 /** How much of its time a session has left, from 1 to 0; null where that is not known. */
 export function timeLeft(session: Session, now: number): { ms: number; part: number } | null {
-  if (session.expires === undefined) return null;
-  const ms = Math.max(0, session.expires - now);
+  if (session.expires_at === undefined) return null;
+  const ms = Math.max(0, session.expires_at - now);
   const whole = session.timeout || ms || 1;
   return { ms, part: Math.min(1, ms / whole) };
 }
@@ -13,7 +13,7 @@ export function timeLeft(session: Session, now: number): { ms: number; part: num
 /** Unheard for more than two thirds of its timeout, or without a connection: it is running out. */
 export function runsOut(session: Session, now: number): boolean {
   if (session.connected === false) return true;
-  return session.heard !== undefined && !!session.timeout && now - session.heard > (session.timeout * 2) / 3;
+  return session.last_seen_at !== undefined && !!session.timeout && now - session.last_seen_at > (session.timeout * 2) / 3;
 }
 
 /** The address of its client, also after its end. Zooscope asks the servers for it now and then, so it misses that of a short session. */
@@ -25,8 +25,8 @@ const CAUSES: Record<string, string> = {
   disconnected: "disconnected",
 };
 
-export function goneWords(gone: Departed): string {
-  if (gone.cause === "ended") return gone.by ? `expired by ${visible(gone.by)}` : "expired from Zooscope";
+export function goneWords(gone: EndedSession): string {
+  if (gone.cause === "ended") return gone.user ? `expired by ${visible(gone.user)}` : "expired from Zooscope";
   return CAUSES[gone.cause ?? ""] ?? "ended";
 }
 

@@ -12,8 +12,8 @@ import type { Problem } from "../protocol";
 export interface Watches {
   /** When the servers were asked, by the bridge's clock. */
   at: number;
-  took: number;
-  servers: { server: string; how?: string; watches?: number; problem?: string }[];
+  duration_ms: number;
+  servers: { server: string; source?: string; watches?: number; problem?: string }[];
   paths: Record<string, { count: number; sessions: string[] }>;
   sessions: Record<string, { count: number; paths: string[]; name?: string; node?: string; server?: string; own?: boolean }>;
   znodes: number;
@@ -140,7 +140,7 @@ function answer(view: View, watching: Watching, value: Watches): TemplateResult 
       <div class="segments ss-seg" role="group" aria-label="Group by">
         ${(["znode", "session"] as const).map((one) => html`<button type="button" aria-pressed=${by === one} @click=${() => watching.change({ by: one })}>By ${one}</button>`)}
       </div>
-      ${asked.length ? html`<small class="ww-how">Source: ${[...new Set(asked.map((one) => one.how))].join(" and ")} on ${plural(asked.length, "server")}</small>` : nothing}
+      ${asked.length ? html`<small class="ww-how">Source: ${[...new Set(asked.map((one) => one.source))].join(" and ")} on ${plural(asked.length, "server")}</small>` : nothing}
     </div>
     ${by === "znode" ? byZnode(view, value, filter.toLowerCase()) : bySession(view, value, filter.toLowerCase())}
     ${notes(value)}`;

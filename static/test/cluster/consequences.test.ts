@@ -69,7 +69,7 @@ describe("servers", () => {
 
 describe("servers whose votes differ", () => {
   const weighed = ensemble([server(1, { decisive: true, weight: 3 }), server(2, { role: "leading" }), server(3)], {
-    quorum: { size: 5, needs: 3, up: 5, can_lose: 0, held: true, words: "needs 3 of 5 votes, can lose none", of: "votes" },
+    quorum: { size: 5, required: 3, up: 5, fault_tolerance: 0, has_quorum: true, message: "needs 3 of 5 votes, can lose none", unit: "votes" },
   });
   const of = (id: string) => weighed.servers[id]!;
 
@@ -82,9 +82,9 @@ describe("servers whose votes differ", () => {
   });
 
   it("says so where there is none", () => {
-    const lost = { ...weighed, quorum: { ...weighed.quorum, held: false, words: "needs 3 of 5 votes, has 2" } };
+    const lost = { ...weighed, quorum: { ...weighed.quorum, has_quorum: false, message: "needs 3 of 5 votes, has 2" } };
     expect(quorumWithout(of("2"), lost).words).toBe("There is no quorum now: the ensemble needs 3 of 5 votes, has 2.");
-    const unsure = { ...weighed, quorum: { ...lost.quorum, unsure: true } };
+    const unsure = { ...weighed, quorum: { ...lost.quorum, uncertain: true } };
     expect(quorumWithout(of("2"), unsure).words).toMatch(/^It is not known whether there is a quorum: /);
   });
 });

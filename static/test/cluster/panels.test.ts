@@ -150,7 +150,7 @@ it("labels only the weightiest of a heap that is not unfolded", () => {
 
 it("claims nothing of servers that never answered", () => {
   const view = sample("failover");
-  const ensemble = { ...view.ensemble!, answered: false, leader: "", quorum: { ...view.ensemble!.quorum, held: false } };
+  const ensemble = { ...view.ensemble!, answered: false, leader: "", quorum: { ...view.ensemble!.quorum, has_quorum: false } };
   const timeline = { ...view.timeline!, spans: {} };
   const drawn = draw({ ...view, ensemble, timeline });
   expect(drawn.textContent).toContain("No ZooKeeper server has responded yet.");

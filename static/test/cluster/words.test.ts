@@ -40,7 +40,7 @@ describe("nodeLines", () => {
 });
 
 it("breaks the words of a quorum where a phone ends", () => {
-  const quorum = (words: string): Ensemble => ({ ...ensemble([]), quorum: { size: 4, needs: 3, up: 3, can_lose: 0, held: false, words } });
+  const quorum = (words: string): Ensemble => ({ ...ensemble([]), quorum: { size: 4, required: 3, up: 3, fault_tolerance: 0, has_quorum: false, message: words } });
   for (const words of ["needs 3 of 4, but has no leader", "needs 3 of 4, has none confirmed and 4 servers unreachable"]) {
     const lines = quorumLines(quorum(words), 358);
     expect(lines.map(({ text }) => text).join(" ")).toBe(words);

@@ -9,7 +9,7 @@ import { gathered } from "../../src/ensemble/server_details";
 import { Store } from "../../src/lib/store";
 import { serverPane } from "../../src/app/server_pane";
 import type { Intent } from "../../src/lib/view";
-import type { QuorumGroup, Reign, Server, Servers } from "../../src/protocol";
+import type { QuorumGroup, LeaderTerm, Server, Servers } from "../../src/protocol";
 import type { FullView } from "../../src/znode/dialog";
 
 const host = document.createElement("div");
@@ -97,14 +97,14 @@ describe("states", () => {
 
   test("a restart of all servers says what to do now, and only those who may can end it", async () => {
     const made = ENSEMBLES["ens-3"]!();
-    const servers = { "1": { state: "back" as const, away: NOW - 9_000, back: NOW - 5_000 }, "2": {}, "3": {} };
-    (made.topics!["servers"] as Servers).restart = { by: "ann", began: NOW - 60_000, servers, words: "Restart server 2 now.", next: "2", safe: true };
+    const servers = { "1": { state: "restarted" as const, down_at: NOW - 9_000, up_at: NOW - 5_000 }, "2": {}, "3": {} };
+    (made.topics!["servers"] as Servers).restart = { user: "ann", started_at: NOW - 60_000, servers, message: "Restart server 2 now.", next: "2", safe: true };
     const { text, sent } = await drawn(made, { may: new Set(["ensemble.restart"]) });
     expect(text).toContain("Restart server 2 now.");
     expect(text).toMatch(/1\s*restarted in 4(\.0)? s/);
     expect(text).not.toContain("Rolling restart…");
     host.querySelector<HTMLElement>(".restart-buttons button:last-child")!.click();
-    expect(sent.at(-1)).toEqual({ want: "act", method: "ensemble.restart", id: "", body: { do: "end" } });
+    expect(sent.at(-1)).toEqual({ want: "act", method: "ensemble.restart", id: "", body: { action: "cancel" } });
     await drawn(made, { may: new Set() });
     expect(host.querySelector(".restart-words")).not.toBeNull();
     expect(host.querySelector(".restart button")).toBeNull();
@@ -113,7 +113,7 @@ describe("states", () => {
   test("names and reasons of strangers are text", async () => {
     const made = ENSEMBLES["ens-odd"]!();
     const told = made.topics!["servers"] as Servers;
-    told.details["2"] = { lacks: [{ of: "mntr", why: "<img src=x onerror=alert(1)>\u202e", setting: "<script>" }] };
+    told.details["2"] = { missing: [{ source: "mntr", reason: "<img src=x onerror=alert(1)>\u202e", setting: "<script>" }] };
     const { text } = await drawn(made);
     expect(host.querySelector("img, script")).toBeNull();
     expect(text).toContain("<img src=x onerror=alert(1)>\\u202E");
@@ -137,7 +137,7 @@ test("the topics are subscribed to while the page is open, and no longer", () =>
 });
 
 describe("the meter", () => {
-  const group = (weights: Record<string, number>, needs: number): QuorumGroup => ({ name: "", weight: 0, needs, has: 0, weights });
+  const group = (weights: Record<string, number>, needs: number): QuorumGroup => ({ name: "", weight: 0, required: needs, up_weight: 0, weights });
   const servers = viewOf(ENSEMBLES["ens-5"]!()).ensemble!.servers;
 
   test("those that are up come first, and the bar stands after as many as are needed", () => {
@@ -163,7 +163,7 @@ describe("the meter", () => {
 });
 
 describe("words", () => {
-  const reign = (more: Partial<Reign>): Reign => ({ epoch: 1, leader: "1", since: NOW, ...more });
+  const reign = (more: Partial<LeaderTerm>): LeaderTerm => ({ epoch: 1, leader: "1", since: NOW, ...more });
 
   test.each([
     [{}, ""],
@@ -188,8 +188,8 @@ describe("what is missing", () => {
   const list = Object.values(view.ensemble!.servers);
 
   test("the same lack of several servers is one, whatever their ports are", () => {
-    const lack = (port: number) => ({ of: "AdminServer" as const, why: `AdminServer on port ${port} timed out`, setting: `admin.serverPort=${port}` });
-    const found = gathered(list, { 1: { lacks: [lack(8081)] }, 2: { lacks: [lack(8082)] }, 3: { lacks: [{ of: "mntr", why: "x" }] } });
+    const lack = (port: number) => ({ source: "AdminServer" as const, reason: `AdminServer on port ${port} timed out`, setting: `admin.serverPort=${port}` });
+    const found = gathered(list, { 1: { missing: [lack(8081)] }, 2: { missing: [lack(8082)] }, 3: { missing: [{ source: "mntr", reason: "x" }] } });
     expect(found.map((one) => one.servers)).toEqual([["1", "2"], ["3"]]);
   });
 

@@ -46,7 +46,7 @@ describe("The dialog of members", () => {
   });
 
   it("shows the quorum before and after a removal, and that the process goes on", async () => {
-    const bench = await sheet(({ address }) => (address === "/api/ensemble/reconfig" ? { result: "ok", version: "0x6", members: [], words: "2 servers" } : undefined));
+    const bench = await sheet(({ address }) => (address === "/api/ensemble/reconfig" ? { result: "ok", version: "0x6", members: [], message: "2 servers" } : undefined));
     await click(bench, of(bench, 3, "Remove"));
     expect(bench.text(".rc-outcome")).toContain("3 voters needs 2 of 3, can lose 1");
     expect(bench.text(".rc-outcome")).toContain("2 voters needs 2 of 2, can lose none");
@@ -67,7 +67,7 @@ describe("The dialog of members", () => {
   });
 
   it("adds a server that follows, and one that does not answer only where somebody insists", async () => {
-    const bench = await sheet(({ address }) => (address === "/api/ensemble/reconfig" ? { result: "ok", version: "0x6", members: [], words: "4 servers" } : undefined));
+    const bench = await sheet(({ address }) => (address === "/api/ensemble/reconfig" ? { result: "ok", version: "0x6", members: [], message: "4 servers" } : undefined));
     await bench.press("Add server");
     await bench.type("Host", "10.0.0.9");
     await bench.pass(350);

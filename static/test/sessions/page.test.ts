@@ -98,14 +98,14 @@ describe("the list", () => {
 
   it("counts the ephemerals of a session in one group", async () => {
     const room = new Room(1);
-    room.all = [session(0, { places: [{ group: "/team/locks", kind: "", path: "/team/locks/a", znodes: 3 }, { group: "/locks", kind: "lock", path: "/locks/b", znodes: 2 }], stands: 2 })];
+    room.all = [session(0, { roles: [{ group: "/team/locks", kind: "", path: "/team/locks/a", znodes: 3 }, { group: "/locks", kind: "lock", path: "/locks/b", znodes: 2 }], role_count: 2 })];
     await room.draw();
     expect([...room.root.querySelectorAll(".ss-place")].map((place) => place.textContent?.trim())).toEqual(["3 ephemerals in /team/locks", "waiting for lock /locks (2 znodes)"]);
   });
 
   it("unfolds what a narrow table leaves out", async () => {
     const room = new Room(1);
-    room.all = [session(0, { client: "10.0.0.7:50122", heard: NOW - 2_000 }), session(1, { client: "" })];
+    room.all = [session(0, { client: "10.0.0.7:50122", last_seen_at: NOW - 2_000 }), session(1, { client: "" })];
     await room.draw();
     const folds = room.root.querySelectorAll<HTMLElement>(".ss-fold");
     folds[0]!.click();
@@ -157,15 +157,15 @@ describe("the list", () => {
   it("leaves one that has gone in its place, struck through, with the cause", () => {
     const all = attendance(8);
     const query = new URLSearchParams();
-    const value = { ...sessionsOf(all, query), gone: {} };
+    const value = { ...sessionsOf(all, query), ended: {} };
     const before = linesOf(value, []);
-    const fewer = { ...sessionsOf(all.filter((_, n) => n !== 5), query), gone: { [all[5]!.id]: { id: all[5]!.id, at: NOW, cause: "ended" as const, by: "ann" } } };
+    const fewer = { ...sessionsOf(all.filter((_, n) => n !== 5), query), ended: { [all[5]!.id]: { id: all[5]!.id, at: NOW, cause: "ended" as const, user: "ann" } } };
     const after = linesOf(fewer, before);
     expect(after[5]!.gone && goneWords(after[5]!.gone)).toBe("expired by ann");
     expect(after).toHaveLength(before.length);
     // Still there with the next frame, until the bridge speaks of it no more.
     expect(linesOf(fewer, after)[5]!.gone).not.toBeNull();
-    expect(linesOf({ ...fewer, gone: {} }, after)).toHaveLength(before.length - 1);
+    expect(linesOf({ ...fewer, ended: {} }, after)).toHaveLength(before.length - 1);
   });
 
   it("shows hostile names as text", async () => {
@@ -188,7 +188,7 @@ describe("the end of a session", () => {
     const room = new Room(8, "", ({ address, verb, body }) => {
       if (verb !== "POST") return undefined;
       posted.push([address, body]);
-      return { result: "ok", took: 17.4, owned: 2 };
+      return { result: "ok", duration_ms: 17.4, owned: 2 };
     });
     await open(room);
     expect(room.text(".dialog")).toContain("2 ephemeral znodes will be deleted");
@@ -285,7 +285,7 @@ describe("who watches what", () => {
 
 describe("words", () => {
   it("reckon what is left", () => {
-    const one = session(0, { timeout: 4000, expires: NOW + 1000, expiry: "estimated" });
+    const one = session(0, { timeout: 4000, expires_at: NOW + 1000, expiry: "estimated" });
     expect(timeLeft(one, NOW)).toEqual({ ms: 1000, part: 0.25 });
     expect(timeLeft(one, NOW + 5000)).toEqual({ ms: 0, part: 0 });
     expect(expiryWords(one, NOW)).toContain("estimated");

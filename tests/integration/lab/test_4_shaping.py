@@ -52,7 +52,7 @@ async def test_a_server_is_added_told_of_and_removed(demo: Command, operator: Pe
         assert members(demo) == {"1", "2", "3", "4"}
         await page.until("it is a member", lambda: shown(page).get("4", {}).get("role") == "following", 5)
         claims.hold("A server that joined, until the page has it", time.monotonic() - began, 2.0)
-        assert page.values["ensemble"]["quorum"]["words"] == "needs 3 of 4, can lose 1"
+        assert page.values["ensemble"]["quorum"]["message"] == "needs 3 of 4, can lose 1"
         assert shown(page)["4"]["pid"] == demo.running()["server-4"] and "wipe" in shown(page)["4"]["actions"]
         lab = description.read(demo.path)
         assert [member.id for member in lab.members] == ["1", "2", "3", "4"] and len(lab.hosts.split(",")) == 4
@@ -80,7 +80,7 @@ async def test_an_observer_is_added_and_the_leader_removed(demo: Command, operat
         assert (await post(operator, f"/api/servers/{old}/remove"))[0] == 200
         await page.until("another leads", lambda: page.values["ensemble"].get("leader", "") not in ("", old), 15)
         await page.until("live", lambda: page.values["status"]["state"] == "live", 15)
-        assert page.values["ensemble"]["quorum"]["words"] == "needs 2 of 2, can lose none"
+        assert page.values["ensemble"]["quorum"]["message"] == "needs 2 of 2, can lose none"
         left = next(ident for ident in shown(page) if ident != observer)
         status, answer = await post(operator, f"/api/servers/{left}/wipe")
         assert status == 409 and answer["problem"]["code"] == "would-lose-quorum"
@@ -105,12 +105,12 @@ async def test_all_servers_are_restarted_one_after_the_other_and_no_session_ends
 
         def ended() -> bool:
             lost.add(page.values["ensemble"]["quorum"].get("up", 0) < 2)
-            return "ended" in page.values["servers"].get("restart", {})
+            return "ended_at" in page.values["servers"].get("restart", {})
 
         await page.until("all were restarted", ended, 60)
         restart = page.values["servers"]["restart"]
-        assert {one["state"] for one in restart["servers"].values()} == {"back"}, restart
-        assert restart["servers"][leader]["away"] == max(one["away"] for one in restart["servers"].values())
+        assert {one["state"] for one in restart["servers"].values()} == {"restarted"}, restart
+        assert restart["servers"][leader]["down_at"] == max(one["down_at"] for one in restart["servers"].values())
         assert lost == {False}, "there were always two"
 
         def headline() -> str:

@@ -61,7 +61,7 @@ async def _measured(script: Script, size: int) -> list[str]:
         await world.act("server.kill", id=last, force=True)
         await world.until(
             "the ensemble loses its quorum",
-            lambda: not world.ensemble().quorum.held and world.status().state == "no-quorum",
+            lambda: not world.ensemble().quorum.has_quorum and world.status().state == "no-quorum",
             PATIENCE,
         )
         code = await world.refusal("znode.set", path=ROOT, data="", version=-1)
@@ -103,7 +103,7 @@ def _followers(world: World) -> list[str]:
 async def _all_serve(world: World, size: int) -> None:
     def serve() -> bool:
         quorum = world.ensemble().quorum
-        return quorum.size == quorum.up == size and quorum.held and world.status().state == "live"
+        return quorum.size == quorum.up == size and quorum.has_quorum and world.status().state == "live"
 
     await world.until(f"all {size} servers are up and Zooscope is connected", serve, STARTING)
 
