@@ -68,7 +68,7 @@ const timeBar = new TimeBar(recording, new Past({ store, recording, clock: () =>
 
 /** What a dialog would have done, had there been a cluster. */
 function unknown(method: string, id: string): void {
-  toasts.add("unknown", `${method} ${id}: unknown.`, "No answer came. It may or may not have been done: look at the figure before you try again.");
+  toasts.add("unknown", `${method} ${id}: unknown.`, "No response from the server. It may or may not have been done: look at the figure before you try again.");
 }
 
 function send(intent: Intent): void {

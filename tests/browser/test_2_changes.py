@@ -117,7 +117,7 @@ def test_who_may_change_one_path_alone_does_so_there_and_is_told_so_elsewhere(op
     ann.open(znode_url(f"{TOP}x"))
     with demo.zookeeper() as client:
         client.create(f"{TOP}x")
-        expect(ann.find(".insp")).to_contain_text(f"You can change znodes only at and below {TOP}.")
+        expect(ann.find(".insp")).to_contain_text(f"You can change znodes only under {TOP}.")
         expect(ann.find(".account-button")).to_have_text("viewer")
         client.delete(f"{TOP}x")
         ann.open(znode_url(TOP))

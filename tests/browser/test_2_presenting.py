@@ -84,10 +84,10 @@ def test_its_button_and_the_keys_are_in_the_bar_of_a_small_projector(
     open_page: Opener, operator_state: StorageState
 ) -> None:
     page = open_page(operator_state, viewport=SMALL).open()
-    page.button("For a projector").click()
+    page.button("Projector view").click()
     expect(page.find("#app")).to_have_attribute("data-present", "true")
-    page.button("Keys", exact=True).click()
-    expect(page.find("dialog[open]")).to_contain_text("Light or dark")
+    page.button("Keyboard shortcuts", exact=True).click()
+    expect(page.find("dialog[open]")).to_contain_text("Toggle light or dark")
 
 
 @pytest.mark.thorough

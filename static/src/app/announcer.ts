@@ -36,7 +36,7 @@ export class Spoken {
 
 /** Told anew when the word changes, not with every change of its reason, which may count. */
 function urgentWords({ clock, past, liveness: { word, since, why } }: View, before: string): string {
-  if (past) return "The page shows the past.";
+  if (past) return "Time travel is active.";
   if (word === "LIVE") return "Live";
   if (word === "CATCHING UP" && clock - since < AT_LATEST) return before; // it happens in passing
   return before.startsWith(`${word}.`) ? before : `${word}. ${why}`;

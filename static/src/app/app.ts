@@ -256,7 +256,7 @@ export class App {
     const { play } = place;
     const at = place.at !== undefined && play ? place.at + (this.clock() - play.since) * play.speed : (place.at ?? this.parts.first);
     if (Number.isNaN(at)) {
-      this.note("The address has a moment that cannot be read.", "The page shows the present. After “at=” comes a time in ms since 1970.");
+      this.note("The URL has an invalid timestamp.", "Showing the live view. “at=” takes milliseconds since 1970.");
       this.address();
     } else if (at !== undefined) void this.toMoment(at).then(() => play && this.arrived === place && this.past.play(play.speed));
     else if (this.past.at !== null) this.past.end();
@@ -424,10 +424,10 @@ export class App {
     const { clock } = this.view();
     if (shown !== null && !this.past.wanted && !after && Math.abs(shown - at) > FAR) {
       const words = momentWords(at, clock);
-      if (first !== undefined) this.note(`${words} is not in this recording.`, "The nearest moment is shown.");
-      else if (shown > at) this.note(`Nothing was recorded at ${words}.`, "The first recorded moment after it is shown.");
+      if (first !== undefined) this.note(`${words} is not in this recording.`, "Showing the nearest recorded time.");
+      else if (shown > at) this.note(`Nothing was recorded at ${words}.`, "Showing the next recorded time.");
       else {
-        this.note(at > clock ? `${words} is still to come.` : `${words} is not recorded yet.`, "The page shows the present.");
+        this.note(at > clock ? `${words} is in the future.` : `${words} has not been recorded yet.`, "Showing the live view.");
         this.past.end();
       }
     }
@@ -552,7 +552,7 @@ export class App {
   /** Do something with the class. */
   private async lead(act: string, body?: object): Promise<void> {
     const outcome = await this.parts.actions.request("POST", `/api/classroom/${act}`, body);
-    await tellFailure(this.parts.actions, this.parts.toasts, "Lead the class", outcome);
+    await tellFailure(this.parts.actions, this.parts.toasts, "Classroom action", outcome);
   }
 
   private async answer(question: string, option: string): Promise<void> {
@@ -632,7 +632,7 @@ export class App {
     const { path, isGone } = this.group;
     if (!isGone || this.past.at !== null) return;
     this.showGroup("");
-    this.parts.toasts.add("done", `${path} is gone.`, listsSystems(this.view()) ? "" : "The figure shows the main group again.");
+    this.parts.toasts.add("done", `${path} no longer exists.`, listsSystems(this.view()) ? "" : "Showing the main group instead.");
   }
 
   private showGroup(path: string): void {

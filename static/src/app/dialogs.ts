@@ -26,7 +26,7 @@ export function question(method: string, id: string, view: View, body?: object, 
   if (method.startsWith("server.")) {
     const server = view.ensemble?.servers[id];
     if (method === "server.remove" && !server && view.ensemble?.processes?.[id])
-      return { title: `Remove server ${id}?`, words: ["It is not a member of the ensemble. The process ends and its files are deleted."], button: `Remove server ${id}`, grave: false };
+      return { title: `Remove server ${id}?`, words: ["It is not a member of the ensemble. Its process is stopped and its files are deleted."], button: `Remove server ${id}`, grave: false };
     if (!server || !view.ensemble) return null;
     const grave = told !== "" || (method !== "server.remove" && quorumWithout(server, view.ensemble, method).lost);
     const what = `${action.label} server ${id}`;
@@ -85,7 +85,7 @@ export class KeysDialog implements Dialog {
     const [all, ...changing] = keysFor(view);
     const part = (one?: { title: string; keys: readonly Key[] }) => html`${one?.title ? html`<h3 class="keys-part">${one.title}</h3>` : nothing}${keyList(one?.keys ?? [])}`;
     return message(
-      "Keys",
+      "Keyboard shortcuts",
       html`<div class="keys-parts">
         <section>${part(all)}</section>
         ${changing.length ? html`<section>${changing.map(part)}</section>` : nothing}
@@ -126,18 +126,18 @@ export class ShareDialog implements Dialog {
     const { problem } = this;
     const phones = view.classroom?.admission === "open";
     const url = this.address(view);
-    const watch = html`Anyone who opens this address can watch ${view.status?.cluster ? html`<b>${visible(view.status.cluster)}</b>` : "the cluster"}, but cannot change anything.`;
+    const watch = html`Anyone with this link can view ${view.status?.cluster ? html`<b>${visible(view.status.cluster)}</b>` : "the cluster"}, but cannot change anything.`;
     return html`
       ${this.here(view)}
-      <h2 id="dialog-title">${phones ? "Join with your phone" : "Let others watch"}</h2>
+      <h2 id="dialog-title">${phones ? "Join with your phone" : "Invite viewers"}</h2>
       <p>${phones ? "Scan this code, or open the address below it. Your phone gets a name and becomes a node with its own session." : watch}</p>
       ${url
         ? html`${qr(url)} ${onlyHere(url)}
             <p class="url">${url}</p>`
-        : problem ? problemNote(problem) : html`<p>Loading the address.</p>`}
+        : problem ? problemNote(problem) : html`<p>Loading the invite link…</p>`}
       <div class="answers">
         ${view.may.has("users.manage") ? html`<a class="btn-quiet" href=${at("/users")}>Manage users</a>` : nothing}
-        ${url ? this.copies("Copy address", url) : nothing}
+        ${url ? this.copies("Copy invite link", url) : nothing}
         ${closeButton(() => this.context.close())}
       </div>
     `;
@@ -147,9 +147,9 @@ export class ShareDialog implements Dialog {
   private here({ past, recording, now }: View): TemplateResult {
     const moment = new URL(location.href);
     moment.searchParams.set("at", String(Math.ceil(now)));
-    return html`<div class="share-here" role="group" aria-label="For people who can log in">
+    return html`<div class="share-here" role="group" aria-label="Links for signed-in users">
       ${past ? nothing : this.copies("Copy link to this page", location.href)}
-      ${recording ? this.copies("Copy link to this moment", moment.href) : nothing}
+      ${recording ? this.copies("Copy link to this point in time", moment.href) : nothing}
     </div>`;
   }
 

@@ -28,7 +28,7 @@ export function overview(view: View): TemplateResult {
   const paths = groups.map(({ path }) => visible(path));
   return html`
     <h2 class="title">${visible(status.cluster)} <span>${ensemble ? plural(voters(ensemble), "server") : nothing}</span></h2>
-    <p class="why">${listed ? (found.length ? "Select a system to see who takes part in it, and its failovers." : nothing) : real ? (found.length ? headWords(view, found) : nothing) : summary(view)}</p>
+    <p class="why">${listed ? (found.length ? "Select an application to see its members and failovers." : nothing) : real ? (found.length ? headWords(view, found) : nothing) : summary(view)}</p>
     <dl class="facts">
       ${ensemble && ensemble.answered !== false
         ? html`<dt>Quorum</dt>
@@ -37,32 +37,32 @@ export function overview(view: View): TemplateResult {
       <dt>Tree</dt>
       <dd>${status.znodes ? plural(status.znodes, "znode") : "not loaded"}</dd>
       ${status.server
-        ? html`<dt>Watched</dt>
-            <dd>through ${visible(status.server)}</dd>`
+        ? html`<dt>Connected</dt>
+            <dd>to ${visible(status.server)}</dd>`
         : nothing}
       ${!real && stage?.layout && stage.layout !== "course"
-        ? html`<dt>System</dt>
+        ? html`<dt>Application</dt>
             <dd>${stage.layout}</dd>`
         : nothing}
     </dl>
     ${status.overhead ? cost(status.overhead) : nothing}
-    ${groups.length ? html`<h3 class="part">${status.lab ? "Groups in the tree" : "What runs here"}</h3><ul class="groups">${groups.slice(0, SHOWN).map((group) => row(view, group, paths))}</ul>` : nothing}
+    ${groups.length ? html`<h3 class="part">${status.lab ? "Groups in the tree" : "Applications"}</h3><ul class="groups">${groups.slice(0, SHOWN).map((group) => row(view, group, paths))}</ul>` : nothing}
     ${groups.length > SHOWN ? html`<p class="aside">and ${groups.length - SHOWN} more</p>` : nothing}
-    <p class="aside">${listed ? nothing : `Select ${view.page === "tree" ? "a znode" : "a node, a server or a znode"} to see it here. `}<kbd>?</kbd> shows the keyboard shortcuts.</p>
+    <p class="aside">${listed ? nothing : `Select ${view.page === "tree" ? "a znode" : "a node, a server or a znode"} to inspect it. `}<kbd>?</kbd> shows the keyboard shortcuts.</p>
   `;
 }
 
 /** What Zooscope itself asks of the ensemble, and how the check of its own tree went. */
 function cost(cost: Overhead): TemplateResult {
-  return html`<p class="aside">Load on the ensemble: ${plural(cost.watches ?? 0, "watch", "watches")}, ${plural(Math.round(cost.requests ?? 0), "request")}/s</p>
+  return html`<p class="aside">Overhead: ${plural(cost.watches ?? 0, "watch", "watches")}, ${plural(Math.round(cost.requests ?? 0), "request")}/s</p>
     <p class="aside">Self-check: ${checkWords(cost)}</p>`;
 }
 
 function checkWords({ checked = 0, mismatches = 0, last_mismatch_at: last }: Overhead): string {
   if (!checked) return "no samples yet";
-  const samples = `${plural(checked, "sample")} of the tree compared with ZooKeeper`;
-  if (!mismatches || last === undefined) return `${samples}, none wrong`;
-  const found = mismatches === 1 ? `1 was wrong, at ${timeOfDay(last)}` : `${count(mismatches)} were wrong, the last at ${timeOfDay(last)}`;
+  const samples = `${plural(checked, "sample")} compared with ZooKeeper`;
+  if (!mismatches || last === undefined) return `${samples}, no mismatches`;
+  const found = mismatches === 1 ? `1 mismatch, at ${timeOfDay(last)}` : `${count(mismatches)} mismatches, the last at ${timeOfDay(last)}`;
   return `${samples}; ${found}. Zooscope has corrected the tree. This is a bug in Zooscope. Please report it with the bridge’s log, which names the znode.`;
 }
 
@@ -72,13 +72,13 @@ function summary(view: View): TemplateResult {
   const leader = stage?.leader ? stage.nodes[stage.leader] : undefined;
   const next = stage?.next ? stage.nodes[stage.next] : undefined;
   const name = (id: string, words: string) => html`<button class="name" @click=${() => view.send({ want: "select", what: { kind: "node", id } })}>${visible(words)}</button>`;
-  if (view.ensemble?.answered === false) return html`No ZooKeeper server has answered yet.`;
+  if (view.ensemble?.answered === false) return html`No ZooKeeper server has responded yet.`;
   if (!stage || !view.status?.znodes) return html`The tree has not been loaded yet.`;
   if (!nodes.length) return html`No nodes are running.`;
   const group = view.groups?.groups[stage?.group ?? ""];
   if (group?.kind === "") return html`${visible(group.reason ?? "")}`;
   if (!leader && (group?.kind === "registry" || group?.kind === "membership")) return html`${plural(nodes.length, "member")}. A ${group.kind === "registry" ? "registry" : "group"} has no leader${elsewhere(view)}.`;
-  if (!leader) return html`${plural(nodes.length, "node")}. None of them leads.`;
+  if (!leader) return html`${plural(nodes.length, "node")}. There is no leader.`;
   const others = nodes.length === 1 ? "no other node" : plural(nodes.length - 1, "other node");
   // What cannot be known now is told as of then.
   if (view.liveness.word !== "LIVE" && view.liveness.word !== "READ-ONLY") return html`At the last update, ${name(leader.id, leader.name)} led ${others}${next ? html`, and ${name(next.id, next.name)} was next in line` : nothing}.`;
@@ -88,7 +88,7 @@ function summary(view: View): TemplateResult {
 /** Who leads the election that the story is of. */
 function elsewhere(view: View): string {
   const { followed = "", followed_leader: leader = "" } = view.stage ?? {};
-  return followed && leader ? `; in ${visible(followed)} ${visible(leader)} leads` : "";
+  return followed && leader ? `; ${visible(leader)} is the leader of ${visible(followed)}` : "";
 }
 
 function row(view: View, group: Group, paths: readonly string[]): TemplateResult {
@@ -105,7 +105,7 @@ function row(view: View, group: Group, paths: readonly string[]): TemplateResult
       title=${group.reason ?? ""}
       @click=${open}
     >
-      <span class="path">${narrow(group.path, paths)}</span><small>${group.certain === false ? "perhaps " : ""}${groupWord(group)}, ${group.members.length}</small>
+      <span class="path">${narrow(group.path, paths)}</span><small>${group.certain === false ? "possibly " : ""}${groupWord(group)}, ${group.members.length}</small>
     </button>
   </li>`;
 }

@@ -15,42 +15,42 @@ export interface Key {
 }
 
 const KEYS: readonly Key[] = [
-  { keys: ["/"], words: "Find a znode" },
-  { keys: ["Space"], words: "Pause the page, or let it go on. If a button has the focus, press it" },
+  { keys: ["/"], words: "Search znodes" },
+  { keys: ["Space"], words: "Pause or resume live updates, or press the focused button" },
   { keys: ["[", "]"], words: "Show the previous or next event" },
   { keys: ["a"], words: "Add a node", needs: "node.add" },
-  { keys: ["b"], words: "Undo what a scenario has changed", needs: "scenario.run" },
-  { keys: ["p"], words: "Show only the figure, for a projector" },
-  { keys: ["t"], words: "Light or dark mode" },
-  { keys: ["Esc"], words: "Close what is open, clear the selection, or go back to live" },
-  { keys: ["↑", "↓", "←", "→"], words: "Move in the tree, open and close znodes, or go to the next node in the figure" },
-  { keys: ["?"], words: "These keys" },
+  { keys: ["b"], words: "Reset the scenario", needs: "scenario.run" },
+  { keys: ["p"], words: "Toggle the projector view" },
+  { keys: ["t"], words: "Toggle light or dark mode" },
+  { keys: ["Esc"], words: "Close, clear the selection, or return to the live view" },
+  { keys: ["↑", "↓", "←", "→"], words: "Navigate the tree or the diagram" },
+  { keys: ["?"], words: "Show keyboard shortcuts" },
 ];
 
 /** For those who may change znodes: on the one that is shown. */
 const ON_SHOWN: readonly Key[] = [
   { keys: ["n"], words: "Create a child" },
-  { keys: ["e"], words: "Edit its data", needs: "edit" },
-  { keys: ["m"], words: "Move it" },
-  { keys: ["F2"], words: "Rename it" },
+  { keys: ["e"], words: "Edit data", needs: "edit" },
+  { keys: ["m"], words: "Move" },
+  { keys: ["F2"], words: "Rename" },
   { keys: ["Del"], words: "Delete it, or all selected znodes" },
 ];
 
 const IN_TREE: readonly Key[] = [
-  { keys: ["a…z"], words: "Type the beginning of a name to find it" },
+  { keys: ["a…z"], words: "Jump to a name by typing its prefix" },
   { keys: ["Insert"], words: "Create a child" },
-  { keys: ["F2"], words: "Rename it" },
+  { keys: ["F2"], words: "Rename" },
   { keys: ["Del"], words: "Delete it, or all selected znodes" },
-  { keys: ["Space"], words: "Pick it, to change several together (or Ctrl and click)" },
-  { keys: ["Shift", "↑", "↓"], words: "Pick a range (or Shift and click)" },
-  { keys: ["Shift", "F10"], words: "Open its menu (or right-click, or a long press)" },
+  { keys: ["Space"], words: "Add to the selection (or Ctrl+click)" },
+  { keys: ["Shift", "↑", "↓"], words: "Select a range (or Shift+click)" },
+  { keys: ["Shift", "F10"], words: "Open the context menu (or right-click, or long-press)" },
 ];
 
 const IN_BAR: readonly Key[] = [
   { keys: ["←", "→"], words: "Go to the previous or next event" },
-  { keys: ["Shift", "←", "→"], words: "Go back or on by a small step" },
-  { keys: ["+", "−"], words: "Show less or more time" },
-  { keys: ["Home", "End"], words: "Go to the first recorded moment, or back to live" },
+  { keys: ["Shift", "←", "→"], words: "Step backward or forward" },
+  { keys: ["+", "−"], words: "Zoom in or out" },
+  { keys: ["Home", "End"], words: "Go to the start of the recording, or return to the live view" },
 ];
 
 /** The keys that do something for this person, in parts with a title each. */

@@ -30,7 +30,7 @@ export function nodePane(view: FullView, id: string): TemplateResult {
   const node = stage?.nodes[id];
   if (!stage || !node)
     return html`<h2 class="title">${brief(id)}</h2>
-      <p class="why">${stage ? "It is no longer in the figure." : "No data yet."}</p>
+      <p class="why">${stage ? "It is no longer in the diagram." : "No data yet."}</p>
       ${stage ? html`<button class="btn-line" @click=${() => view.send({ want: "close-inspector" })}>Close</button>` : nothing}`;
   return html`
     <h2 class="title" title=${visible(node.name)}>${brief(node.name)} <span>${placeWords(node)}</span></h2>
@@ -54,19 +54,19 @@ function facts(view: View, node: Node, stage: Diagram): TemplateResult {
     ${alive && node.timeout
       ? fact(
           "Timeout",
-          html`<b>${duration(node.timeout)}</b>${node.requested_timeout ? html` negotiated (asked for ${duration(node.requested_timeout)})` : nothing}${why ? html`<br /><small>${why}</small>` : nothing}`,
+          html`<b>${duration(node.timeout)}</b>${node.requested_timeout ? html` negotiated (requested ${duration(node.requested_timeout)})` : nothing}${why ? html`<br /><small>${why}</small>` : nothing}`,
         )
       : nothing}
     ${alive && node.server ? fact(node.state === "alive" ? "Connected" : "Session on", connected(view, node)) : nothing}
     ${node.link ? fact("Network", html`<b class="broken-link">${node.link}</b>`) : nothing}
     ${node.owns?.length
-      ? fact("Owns", html`${node.owns.slice(0, 8).map((path) => znode(view, path, glyphId("ephemeral", sequence(path) !== null)))}${more(node.owns.length - 8)}`)
+      ? fact("Ephemerals", html`${node.owns.slice(0, 8).map((path) => znode(view, path, glyphId("ephemeral", sequence(path) !== null)))}${more(node.owns.length - 8)}`)
       : nothing}
     ${watched.length ? fact("Watches", watched.map((path) => znode(view, path, "i-bolt"))) : watchesUnknown(node) ? fact("Watches", unknownWatches(view)) : nothing}
-    ${node.problem ? fact("Mistake", html`<b class="broken-link">${visible(node.problem)}</b>`) : nothing}
+    ${node.problem ? fact("Recipe error", html`<b class="broken-link">${visible(node.problem)}</b>`) : nothing}
     ${said
       ? fact(
-          "It says",
+          "Reports",
           html`${said.says}${said.disagrees ? html`<span class="clash">${icon("i-warn")}<span>${said.disagrees}</span></span>` : nothing}`,
         )
       : nothing}
@@ -80,13 +80,13 @@ const fact = (name: string, value: unknown): TemplateResult => html`<dt>${name}<
 const more = (n: number) => (n > 0 ? html`<small>and ${count(n)} more</small>` : nothing);
 
 function unknownWatches(view: View): TemplateResult {
-  const ask = html`; <button class="name" @click=${() => view.send({ want: "go", to: "sessions" })}>ask the servers</button>`;
-  return html`not known${view.may.has("watches.read") ? ask : nothing}`;
+  const ask = html`; <button class="name" @click=${() => view.send({ want: "go", to: "sessions" })}>query the servers</button>`;
+  return html`unknown${view.may.has("watches.read") ? ask : nothing}`;
 }
 
 function connected(view: View, node: Node): TemplateResult {
   const id = node.server ?? "";
-  const heard = node.last_seen_at === undefined ? "" : `, heard ${ago(view.now - node.last_seen_at)}`;
+  const heard = node.last_seen_at === undefined ? "" : `, last seen ${ago(view.now - node.last_seen_at)}`;
   return html`<button class="name plain" @click=${() => view.send({ want: "select", what: { kind: "server", id } })}>server ${visible(id)}</button>${heard}`;
 }
 

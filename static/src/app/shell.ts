@@ -38,16 +38,16 @@ type Slot = (typeof SLOTS)[number];
 
 const SKELETON = html`
   ${sprite}
-  <a class="skip" href="#figure">Skip to the page’s content</a>
+  <a class="skip" href="#figure">Skip to content</a>
   <header class="slot-topbar top"></header>
   <div class="slot-follow"></div>
   <div class="page">
     <div class="slot-tree" id="tree" tabindex="-1"></div>
     <main id="figure" class="figure" tabindex="-1">
-      <section class="slot-story" aria-label="What happened"></section>
+      <section class="slot-story" aria-label="Summary"></section>
       <section class="slot-notice" aria-label="Faults"></section>
       <div class="scene">
-        <section class="slot-stage" aria-label="The application and the ensemble"></section>
+        <section class="slot-stage" aria-label="Application and ensemble diagram"></section>
         <div class="slot-band"></div>
         <div class="slot-nodebar"></div>
       </div>
@@ -56,7 +56,7 @@ const SKELETON = html`
     </main>
     <aside class="slot-inspector insp" aria-label="Inspector"></aside>
   </div>
-  <footer class="slot-time" aria-label="Time"></footer>
+  <footer class="slot-time" aria-label="Time travel"></footer>
   <div class="slot-tabbar tabbar"></div>
   <div class="slot-tray"></div>
   <div class="slot-menu"></div>
@@ -68,7 +68,7 @@ const SKELETON = html`
 /** It covers the dialog's own buttons. */
 function leaving(leave: () => void): TemplateResult {
   return html`<div class="note leaving" data-tone="unknown" role="alert">
-    ${icon("i-warn")}<span><b>Close without saving?</b> What you typed will be lost.</span>
+    ${icon("i-warn")}<span><b>Close without saving?</b> Your changes will be lost.</span>
     <button type="button" class="btn-quiet" @click=${leave}>Close <kbd>Esc</kbd></button>
   </div>`;
 }
@@ -187,8 +187,8 @@ export class Shell {
     try {
       content = panel();
     } catch (error) {
-      console.error(`The ${slot} could not be drawn.`, error);
-      content = html`<p class="broken">This part of the page has failed. Reload the page if it does not come back.</p>`;
+      console.error(`The ${slot} failed to render.`, error);
+      content = html`<p class="broken">This panel failed to render. Reload the page if the error persists.</p>`;
     }
     render(content, element);
   }
@@ -206,7 +206,7 @@ export class Shell {
     try {
       render(html`${whereLine(view)}${keyed(what, what.content(view))}${view.znodes.leaving ? leaving(this.dialogs.leave) : nothing}`, this.dialog);
     } catch (error) {
-      console.error(`The dialog '${what.kind}' could not be drawn.`, error);
+      console.error(`The dialog '${what.kind}' failed to render.`, error);
     }
     if (!this.dialog.open) this.dialog.showModal();
     else if (other) {

@@ -70,7 +70,7 @@ export function pillWords(liveness: Liveness, clock: number): string {
     case "BRIDGE DOWN":
       return `${liveness.word} ${age(clock - liveness.since)}`;
     case "OFFLINE":
-      return liveness.retryAt === null ? "OFFLINE" : `OFFLINE, next try in ${untilRetry(liveness.retryAt, clock)} s`;
+      return liveness.retryAt === null ? "OFFLINE" : `OFFLINE, retry in ${untilRetry(liveness.retryAt, clock)} s`;
     default:
       return liveness.word;
   }
@@ -109,7 +109,7 @@ function pill(view: View): TemplateResult {
   if (past) return pastPill(view, past.live);
   return html`<span class="conn" data-state=${STATES[liveness.word]}>
     <span class="state" title=${liveness.why}>${lampOf(liveness.word)}<span class="lbl">${pillWords(liveness, view.clock)}</span></span>
-    <button class="toggle" title="Pause the page (space). Changes are still received" @click=${() => view.send({ want: "pause" })}>${icon("i-pause")}<span class="t">Pause</span></button>
+    <button class="toggle" title="Pause live updates (Space). Changes are still recorded" @click=${() => view.send({ want: "pause" })}>${icon("i-pause")}<span class="t">Pause</span></button>
   </span>`;
 }
 
@@ -120,7 +120,7 @@ function pastPill(view: View, live: Liveness | null): TemplateResult {
     return html`<span class="conn" data-state="past"><span class="state" title="This page is a recording">${icon("i-clock")}<span class="lbl">Recording, ${day} ${timeOfDay(view.now)}</span></span></span>`;
   }
   return html`<span class="conn" data-state="past">
-    <span class="state" title="The page shows this moment">${icon("i-clock")}<span class="lbl">${momentWords(view.now, view.clock)}</span></span>
+    <span class="state" title="Time travel: the point in time shown">${icon("i-clock")}<span class="lbl">${momentWords(view.now, view.clock)}</span></span>
     <button class="toggle" title="Back to live (Esc)" @click=${() => view.send({ want: "live" })}>${icon("i-x")}<span class="t">${live.word === "LIVE" ? "Back to live" : `Now ${live.word}`} <kbd>Esc</kbd></span></button>
   </span>`;
 }
@@ -202,11 +202,11 @@ export function topbar(view: FullView): TemplateResult {
     <div class="inst">
       ${alertBadge(view)} ${pill(view)}
       ${trayButton(view)}
-      <button class="icon-btn" aria-label="Keys" title="Keys (?)" data-only="wide" @click=${() => view.send({ want: "dialog", which: "keys" })}>
+      <button class="icon-btn" aria-label="Keyboard shortcuts" title="Keyboard shortcuts (?)" data-only="wide" @click=${() => view.send({ want: "dialog", which: "keys" })}>
         ${icon("i-keys")}
       </button>
       ${view.page === "cluster"
-        ? html`<button class="icon-btn" aria-label="For a projector" aria-pressed=${view.present} title="For a projector (p)" data-only="wide" @click=${() => view.send({ want: "present" })}>
+        ? html`<button class="icon-btn" aria-label="Projector view" aria-pressed=${view.present} title="Projector view (p)" data-only="wide" @click=${() => view.send({ want: "present" })}>
             ${icon("i-screen")}
           </button>`
         : nothing}
@@ -214,7 +214,7 @@ export function topbar(view: FullView): TemplateResult {
         ${icon("i-theme")}
       </button>
       ${view.role === "operator" || view.role === "admin"
-        ? html`<button class="btn-quiet share" title="Show the address for viewers" @click=${() => view.send({ want: "dialog", which: "share" })}>
+        ? html`<button class="btn-quiet share" title="Share a link or invite viewers" @click=${() => view.send({ want: "dialog", which: "share" })}>
             ${icon("i-qr")}<span>Share</span>
           </button>`
         : nothing}
@@ -250,7 +250,7 @@ function zxid(view: View): TemplateResult | typeof nothing {
 
 function rate(view: View): TemplateResult | typeof nothing {
   if (!view.status) return nothing;
-  return html`<span class="fact rate" title="Changes per second. The line shows the last minute">
+  return html`<span class="fact rate" title="Znode changes per second, with a sparkline of the last minute">
     <svg class="spark" viewBox="0 0 64 20" aria-hidden="true">${spark(view.status.rates ?? [])}</svg>
     <b>${rounded(view.status.rate ?? 0)}</b> <small>changes/s</small>
   </span>`;
@@ -280,16 +280,16 @@ export function whereLine({ clusters, label }: View): TemplateResult | typeof no
 
 const TITLES: Record<Exclude<Liveness["word"], "LIVE">, string> = {
   OFFLINE: "Offline",
-  "BRIDGE DOWN": "Zooscope’s bridge has been gone",
+  "BRIDGE DOWN": "Bridge down",
   CONNECTING: "Connecting",
   "NO QUORUM": "No quorum",
-  STALE: "Not live",
+  STALE: "Stale data",
   "CATCHING UP": "Catching up",
   "READ-ONLY": "Read-only",
 };
 
 const lasting = ({ word, since }: Liveness, clock: number): string =>
-  word === "CATCHING UP" ? `: what you see is ${age(clock - since)} old` : ` since ${timeOfDay(since)}, for ${age(clock - since)}`;
+  word === "CATCHING UP" ? `: the data is ${age(clock - since)} old` : ` since ${timeOfDay(since)}, for ${age(clock - since)}`;
 
 /** Problems of an ensemble that has lost changes which were shown: a person can accept it as it is. */
 const REWOUND = ["restored", "moved-backwards"];
@@ -310,8 +310,8 @@ export function band(view: View): TemplateResult | typeof nothing {
     ${icon(liveness.word === "CONNECTING" ? "i-info" : "i-warn")}
     <p>
       <b>${TITLES[liveness.word]}${timed ? lasting(liveness, clock) : nothing}.</b>
-      ${liveness.why} ${liveness.word === "OFFLINE" && liveness.retryAt !== null ? `Next try in ${untilRetry(liveness.retryAt, clock)}\u00a0s.` : nothing}
-      ${known && liveness.held ? html`The page shows the state at that time.` : nothing}
+      ${liveness.why} ${liveness.word === "OFFLINE" && liveness.retryAt !== null ? `Retrying in ${untilRetry(liveness.retryAt, clock)}\u00a0s.` : nothing}
+      ${known && liveness.held ? html`Showing the last known state.` : nothing}
     </p>
     ${accepting(view)}
   </div>`;

@@ -130,11 +130,11 @@ export function listOf({ list }: Outcome["value"]): unknown[] {
 
 const UNKNOWN: Problem = {
   code: "unknown",
-  message: "No answer came.",
-  hint: "It may or may not have been done. Check before you try again.",
+  message: "No response from the server.",
+  hint: "The action may or may not have been applied. Check before you retry.",
 };
 
-const NO_ANSWER: Problem = { code: "failed", message: "No answer came.", hint: "Nothing was changed. Try again." };
+const NO_ANSWER: Problem = { code: "failed", message: "No response from the server.", hint: "Nothing was changed. Try again." };
 
 function failed(problem: Problem, { problem: _, ...value }: Record<string, unknown> = {}): Outcome {
   const row = problem.code === "unknown" && typeof value["audit_id"] === "number" ? value["audit_id"] : null;
@@ -150,9 +150,9 @@ function problemIn(value: Record<string, unknown>): Problem | null {
 function statusProblem(status: number, lost: Problem): Problem {
   if (status === 401 || status === 403)
     return { code: "not-permitted", message: "You no longer have permission to do this.", hint: "Reload the page, or open your link again." };
-  if (status === 413) return { code: "too-large", message: "This is too large to send.", hint: "" };
+  if (status === 413) return { code: "too-large", message: "The request is too large.", hint: "" };
   if (status >= 502 && status <= 504) return lost;
-  return { code: "failed", message: `Zooscope answered with status ${status}.`, hint: "" };
+  return { code: "failed", message: `Zooscope returned HTTP ${status}.`, hint: "" };
 }
 
 /** A UUID. `crypto.randomUUID` is missing on pages that came over plain HTTP from another machine. */
@@ -175,7 +175,7 @@ export async function joinAddress(): Promise<{ url: string; problem: Problem | n
     const body = (await response.json()) as { invite_url?: unknown };
     if (typeof body.invite_url === "string" && /^https?:\/\//.test(body.invite_url)) return { url: body.invite_url, problem: null };
   } catch {
-    return { url: "", problem: { code: "failed", message: "Zooscope did not answer.", hint: "Try again." } };
+    return { url: "", problem: { code: "failed", message: "Zooscope did not respond.", hint: "Try again." } };
   }
-  return { url: "", problem: { code: "failed", message: "The address is not available.", hint: "Look for it in the terminal where Zooscope was started." } };
+  return { url: "", problem: { code: "failed", message: "The invite link is not available.", hint: "Look for it in the terminal where Zooscope was started." } };
 }

@@ -28,9 +28,9 @@ export async function verdictOn(actions: Actions, row: number): Promise<Verdict 
 }
 
 const TURNED_OUT = {
-  applied: { tone: "done", title: "done after all." },
-  "not-applied": { tone: "problem", title: "not done." },
-  undetermined: { tone: "unknown", title: "still unknown." },
+  applied: { tone: "done", title: "succeeded." },
+  "not-applied": { tone: "problem", title: "failed." },
+  undetermined: { tone: "unknown", title: "outcome still unknown." },
 } as const;
 
 /** Nothing can be changed now, whatever is tried. The top bar shows this state. */
@@ -46,10 +46,10 @@ export async function tellFailure(actions: Actions, toasts: Toasts, what: string
   const { code = "failed", message: text = "", hint = "" } = problem ?? {};
   const words = `${text} ${hint}`.trim();
   if (code !== "unknown") {
-    toasts.add("problem", `${what}: not done.`, words, { passing: CUT_OFF.has(code) });
+    toasts.add("problem", `${what}: failed.`, words, { passing: CUT_OFF.has(code) });
     return null;
   }
-  const toast = toasts.add("unknown", `${what}: unknown.`, words);
+  const toast = toasts.add("unknown", `${what}: outcome unknown.`, words);
   if (row === null) return null;
   const verdict = await verdictOn(actions, row);
   if (verdict) {

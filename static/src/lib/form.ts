@@ -63,7 +63,7 @@ export function field({ label, value, hint, fault = "", before, placeholder = ""
 
 /** A field for the path again. It protects against changing the wrong znode when that cannot be undone. */
 export function confirmPath(label: string, path: string, typed: string, input: (typed: string) => void, first = false): TemplateResult {
-  const fault = typed !== "" && !path.startsWith(typed) ? "This is not the path." : "";
+  const fault = typed !== "" && !path.startsWith(typed) ? "The path does not match." : "";
   return field({ label, value: typed, first, hint: znodePath(path), fault, input });
 }
 

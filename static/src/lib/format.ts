@@ -192,11 +192,11 @@ export function rounded(value: number): string {
   return value < 9.95 ? String(Math.round(value * 10) / 10) : count(Math.round(value));
 }
 
-/** How often in a span of ms: '3.4 a second', '12 an hour'. */
+/** How often in a span of ms: '3.4/s', '12/h'. */
 export function rate(times: number, ms: number): string {
   const second = (times * 1000) / Math.max(ms, 1000);
-  if (second >= 1) return `${rounded(second)} a second`;
-  return second * 60 >= 1 ? `${rounded(second * 60)} a minute` : `${rounded(second * 3600)} an hour`;
+  if (second >= 1) return `${rounded(second)}/s`;
+  return second * 60 >= 1 ? `${rounded(second * 60)}/min` : `${rounded(second * 3600)}/h`;
 }
 
 /** Bytes: '148 B', '64 KiB', '1.5 MiB', '7.8 GiB'. */

@@ -15,14 +15,14 @@ export type SocketState =
 
 /** What a beat says of the bridge where it sends nothing. */
 const BRIDGE = {
-  down: "Zooscope’s bridge, which watches ZooKeeper, cannot be reached.",
-  unresponsive: "Zooscope’s bridge, which watches ZooKeeper, does not answer.",
+  down: "The bridge process, which monitors ZooKeeper, is unreachable.",
+  unresponsive: "The bridge process, which monitors ZooKeeper, is not responding.",
   up: "",
 } as const;
 
 /** Why a page that heard something last at `heard` has no current data; '' if it has, or has never had a connection. A browser does not notice a lost network by itself. `bridge`: of the last beat. */
 export function whyLost(socket: SocketState, heard: number, now: number, bridge: Heartbeat["bridge"] = "up"): string {
-  if (socket.kind === "open") return now - heard > BEAT_DEADLINE ? "Nothing comes from Zooscope." : BRIDGE[bridge];
+  if (socket.kind === "open") return now - heard > BEAT_DEADLINE ? "Zooscope is not sending data." : BRIDGE[bridge];
   return socket.kind === "connecting" && !socket.before ? "" : socket.why;
 }
 
@@ -58,14 +58,14 @@ export function livenessOf({ socket, beat, status, fresh, outdated, offset, now 
     return {
       word: "STALE",
       since: heard + offset,
-      why: "Zooscope is connected but sends no data.",
+      why: "The connection is open, but no data is arriving.",
       held: true,
     };
   if (beat?.frame.bridge === "down")
     return {
       word: "BRIDGE DOWN",
       since: beat.frame.since ?? heard + offset,
-      why: `${BRIDGE.down} ${beat.frame.command ? `It has not answered yet. If nothing else starts it, use: ${beat.frame.command}` : "The state of the cluster is unknown until it is back."}`,
+      why: `${BRIDGE.down} ${beat.frame.command ? `It has never responded. If no service manager starts it, run: ${beat.frame.command}` : "The state of the cluster is unknown until it recovers."}`,
       held: true,
     };
   if (beat?.frame.bridge === "unresponsive")
@@ -77,7 +77,7 @@ export function livenessOf({ socket, beat, status, fresh, outdated, offset, now 
     };
   const begun = Math.max(socket.since + offset, beat?.frame.since ?? 0);
   if (!status || !fresh)
-    return { word: "CONNECTING", since: begun, why: "Waiting for the first data.", held: true };
+    return { word: "CONNECTING", since: begun, why: "Waiting for data.", held: true };
   if (outdated && ["live", "catching-up", "read-only"].includes(status.state))
     return { word: "CONNECTING", since: begun, why: "Waiting for current data.", held: true };
   return stateOf(status);
@@ -85,7 +85,7 @@ export function livenessOf({ socket, beat, status, fresh, outdated, offset, now 
 
 /** What topic `status` alone says. */
 export function stateOf(status: Status | null): Liveness {
-  if (!status) return { word: "CONNECTING", since: 0, why: "Waiting for the first data.", held: true };
+  if (!status) return { word: "CONNECTING", since: 0, why: "Waiting for data.", held: true };
   const liveness = { word: WORDS[status.state], since: status.since, why: whyOf(status), held: false };
   return status.problem && liveness.word === "LIVE" ? { ...liveness, word: "LIVE", warned: true } : liveness;
 }
@@ -104,8 +104,8 @@ export const WORDS = {
 /** Where the changes come from, and what that leaves out. */
 export function sourceOf({ transactions }: Status): { what: string; more: string } {
   return transactions
-    ? { what: "Every transaction", more: "The ensemble’s leader tells Zooscope each one." }
-    : { what: "What watches tell", more: "Watches do not tell who made a change. Of several quick writes, only the last value is known." };
+    ? { what: "Transaction stream", more: "Zooscope receives every transaction from the leader." }
+    : { what: "Watch mode", more: "Watches do not identify the writer, and rapid writes are coalesced into the last value." };
 }
 
 function whyOf(status: Status): string {
@@ -113,18 +113,18 @@ function whyOf(status: Status): string {
   switch (status.state) {
     case "connecting":
       return status.read
-        ? `Reading the tree: ${count(status.read)} znodes so far.`
+        ? `Loading the tree: ${count(status.read)} znodes so far.`
         : "Connecting to the ensemble.";
     case "catching-up":
       return status.read
-        ? `There were too many changes, so the whole tree is read again: ${count(status.read)} znodes so far.`
-        : "There are more changes than Zooscope can process.";
+        ? `Reloading the tree after a burst of changes: ${count(status.read)} znodes so far.`
+        : "Changes are arriving faster than Zooscope can process them.";
     case "stale":
       return "Zooscope has lost its connection to the ensemble.";
     case "read-only":
-      return "Connected to a server without a quorum. It refuses writes, and what it answers to reads may be old.";
+      return "Connected to a server without a quorum. It rejects writes, and reads may be stale.";
     case "no-quorum":
-      return "Too few servers are up. Nothing can be written and no session can expire.";
+      return "Too few servers are up. Writes fail and sessions do not expire.";
     case "live":
       return Object.values(sourceOf(status)).join(". ");
   }

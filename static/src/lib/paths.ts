@@ -41,12 +41,12 @@ export function isUnder(path: string, ancestor: string): boolean {
 
 /** Why a path that a person typed is wrong, and what to do. '' if it is valid. */
 export function fault(path: string): string {
-  if (path === "") return "Type a path, such as /election.";
-  if (!path.startsWith("/")) return `A path starts with '/': try /${visible(path.trim().replace(/^\/+/, "").slice(0, 60))}.`;
+  if (path === "") return "Enter a path, such as /election.";
+  if (!path.startsWith("/")) return `A path must start with '/': try /${visible(path.trim().replace(/^\/+/, "").slice(0, 60))}.`;
   if (path === ROOT) return "";
-  if (path.endsWith("/")) return "A path does not end with '/'. Remove the last one.";
+  if (path.endsWith("/")) return "A path must not end with '/'.";
   for (const segment of path.slice(1).split("/")) {
-    if (segment === "") return "The path contains '//'. A name is missing between them.";
+    if (segment === "") return "The path contains '//'. Names cannot be empty.";
     if (segment === "." || segment === "..") return `ZooKeeper has no relative paths. '${segment}' cannot be a name.`;
   }
   // eslint-disable-next-line no-control-regex

@@ -62,7 +62,7 @@ export class Permits {
 export function placesWords(places: readonly string[]): string {
   const shown = places.slice(0, 3).map((path) => brief(path));
   const more = places.length - shown.length;
-  return `at and below ${shown.join(", ")}${more ? ` and ${plural(more, "other path")}` : ""}`;
+  return `under ${shown.join(", ")}${more ? ` and ${plural(more, "other path")}` : ""}`;
 }
 
 /** The answer of `/api/me`, or null if there was none. */

@@ -181,7 +181,7 @@ export class LiveSocket {
 }
 
 function reasonOf(code: number, letIn: boolean): string {
-  if (code === NOT_JOINED) return "You are not logged in. Log in, or open your link again.";
+  if (code === NOT_JOINED) return "You are not signed in. Sign in, or open your invite link again.";
   // The page itself came over HTTP, so a proxy may refuse WebSockets.
   if (!letIn) return "Cannot open a WebSocket. Zooscope may have stopped, or a proxy may block WebSockets.";
   return "Zooscope cannot be reached.";

@@ -161,7 +161,7 @@ describe("App", () => {
     posts.length = 0;
     answer = () => Promise.resolve(new Response(JSON.stringify({ problem: { code: "not-possible", message: "No.", hint: "" } }), { status: 409 }));
     app.send({ want: "dismiss", ids: ["node-3", "node-4"] });
-    await vi.waitFor(() => expect(toasts.shown).toMatchObject([{ title: "Dismiss node-3: not done." }]));
+    await vi.waitFor(() => expect(toasts.shown).toMatchObject([{ title: "Dismiss node-3: failed." }]));
     expect(posts).toEqual(["/api/nodes/node-3/dismiss"]);
   });
 
@@ -170,7 +170,7 @@ describe("App", () => {
     expect(posts).toEqual([]);
   });
 
-  it("does not take whoever is no longer in the figure to the next page", () => {
+  it("does not take whoever is no longer in the diagram to the next page", () => {
     app.send({ want: "select", what: { kind: "node", id: "node-2" } });
     app.send({ want: "go", to: "lab" });
     expect(app.view().selection).toEqual({ kind: "node", id: "node-2" });
@@ -252,7 +252,7 @@ describe("App", () => {
     app.send({ want: "dismiss", ids: ["node-3"] });
     await vi.waitFor(() => expect(toasts.shown).toHaveLength(2));
     status(3, "live");
-    expect(toasts.shown).toMatchObject([{ title: "Add node: not done." }]);
+    expect(toasts.shown).toMatchObject([{ title: "Add node: failed." }]);
     answer = () => Promise.resolve(new Response("{}"));
     app.send({ want: "act", method: "node.add", id: "" });
     await vi.waitFor(() => expect(toasts.shown).toEqual([]));
@@ -262,7 +262,7 @@ describe("App", () => {
     answer = () => Promise.reject(new TypeError("network"));
     app.send({ want: "act", method: "node.add", id: "" });
     await vi.waitFor(() => expect(toasts.shown).toHaveLength(1));
-    expect(toasts.shown[0]).toMatchObject({ tone: "unknown", title: "Add node: unknown." });
+    expect(toasts.shown[0]).toMatchObject({ tone: "unknown", title: "Add node: outcome unknown." });
   });
 
   it("stays at the moment of a pause, without a recording too, and shows what is now after it", () => {
@@ -358,10 +358,10 @@ describe("App", () => {
 
   it("says so if a moment cannot be read, or is still to come, and shows the present", async () => {
     app.arrive({ page: "cluster", selection: null, at: NaN });
-    expect(toasts.shown.at(-1)?.title).toBe("The address has a moment that cannot be read.");
+    expect(toasts.shown.at(-1)?.title).toBe("The URL has an invalid timestamp.");
     expect(app.view().past).toBeNull();
     app.arrive({ page: "cluster", selection: null, at: Date.now() + 3_600_000 });
-    await vi.waitFor(() => expect(toasts.shown.at(-1)?.title).toContain("is still to come."));
+    await vi.waitFor(() => expect(toasts.shown.at(-1)?.title).toContain("is in the future."));
     expect(app.view().past).toBeNull();
     expect(location.search).toBe("");
     expect(toasts.shown).toHaveLength(1);
@@ -510,7 +510,7 @@ describe("the group on the stage", () => {
     snapshot("diagram?group=%2Felection_herd", { ...stage([]), group: "/election_herd" });
     groups(2, "/election");
     expect(asked.at(-1)).toBe("subscribe diagram");
-    expect(toasts.shown.at(-1)).toMatchObject({ title: "/election_herd is gone." });
+    expect(toasts.shown.at(-1)).toMatchObject({ title: "/election_herd no longer exists." });
     snapshot("diagram", stage([node(0), node(1)]), 2);
     expect(app.view().stage?.group).toBe("/election");
     expect(location.search).toBe("");

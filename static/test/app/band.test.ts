@@ -22,5 +22,5 @@ it("lets whoever may accept an ensemble that has lost what was shown", () => {
 
 it("says how old the picture is while Zooscope catches up", () => {
   draw(sample("catching-up"));
-  expect(root.textContent).toContain("Catching up: what you see is 2 s old.");
+  expect(root.textContent).toContain("Catching up: the data is 2 s old.");
 });

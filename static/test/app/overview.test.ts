@@ -39,7 +39,7 @@ it("tells of all systems of a real ensemble, not of one of them", () => {
 it("can be closed where it tells of a node that is not there any more", () => {
   const asked: Intent[] = [];
   const view = { ...sample("healthy"), send: (intent: Intent) => asked.push(intent) };
-  expect(text(nodePane(view, "node-99"))).toContain("no longer in the figure");
+  expect(text(nodePane(view, "node-99"))).toContain("no longer in the diagram");
   root.querySelector("button")!.click();
   expect(asked).toEqual([{ want: "close-inspector" }]);
 });
@@ -47,6 +47,6 @@ it("can be closed where it tells of a node that is not there any more", () => {
 it("says what came of the self-check, and what a mismatch means", () => {
   const view = sample("healthy");
   const told = (cost: object): string => text(overview({ ...view, status: { ...view.status!, overhead: cost } }));
-  expect(told({ checked: 640 })).toContain("640 samples of the tree compared with ZooKeeper, none wrong");
-  expect(told({ checked: 640, mismatches: 1, last_mismatch_at: view.now })).toMatch(/1 was wrong, at \d\d:\d\d.* corrected.* Please report it/);
+  expect(told({ checked: 640 })).toContain("640 samples compared with ZooKeeper, no mismatches");
+  expect(told({ checked: 640, mismatches: 1, last_mismatch_at: view.now })).toMatch(/1 mismatch, at \d\d:\d\d.* corrected.* Please report it/);
 });

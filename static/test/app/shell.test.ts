@@ -16,10 +16,10 @@ it("has notices inside a dialog while one is open, where they can be clicked", a
   expect(where()).toBe("");
   znodes.open(new KeysDialog(znodes));
   draw();
-  expect(where()).toContain("Keys");
+  expect(where()).toContain("Keyboard shortcuts");
   znodes.open(new ShareDialog(znodes, Promise.resolve({ url: "", problem: null })));
   draw();
-  expect(where()).toContain("Let others watch");
+  expect(where()).toContain("Invite viewers");
   znodes.close();
   draw();
   expect(where()).toBe("");

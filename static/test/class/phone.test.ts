@@ -81,8 +81,8 @@ describe("the page of a phone", () => {
       expect(text(cut.querySelector("main"))).toMatch(/^No server is reachable ?There is no leader\./);
       expect(cut.querySelectorAll(".leading, button")).toHaveLength(0);
     }
-    const page = drawn(having({}, { leader: "maple" }), { offline: "Nothing comes from Zooscope." });
-    expect(text(page)).toMatch(/you are maple ?No connection ?Your position is unknown\. Nothing comes from Zooscope\.$/);
+    const page = drawn(having({}, { leader: "maple" }), { offline: "Zooscope is not sending data." });
+    expect(text(page)).toMatch(/you are maple ?No connection ?Your position is unknown\. Zooscope is not sending data\.$/);
     expect(page.querySelectorAll(".leading, button")).toHaveLength(0);
   });
 });

@@ -96,5 +96,5 @@ it("says in the side panel who leads the election beside a registry", () => {
   const registry = stage([node(0), node(1)], { group: "/service_registry", followed: "/election", followed_leader: "node-5", leader: "" });
   const root = document.createElement("div");
   render(overview({ ...failing({ at: 0, before: "", after: "" }), stage: registry }), root);
-  expect(root.querySelector(".why")!.textContent!.replace(/\s+/g, " ")).toBe("2 members. A registry has no leader; in /election node-5 leads.");
+  expect(root.querySelector(".why")!.textContent!.replace(/\s+/g, " ")).toBe("2 members. A registry has no leader; node-5 is the leader of /election.");
 });

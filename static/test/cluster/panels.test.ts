@@ -103,7 +103,7 @@ it("lists every change in the log", async () => {
   const first = await vi.waitUntil(() => drawn.querySelector(".log tbody tr"));
   expect(first.textContent).toContain("/election/c_0000000009");
   expect(first.querySelector(".log-time")!.textContent).toMatch(/\.\d{3}$/);
-  expect(drawn.querySelector(".log-source")!.textContent).toMatch(/^What watches tell\. /);
+  expect(drawn.querySelector(".log-source")!.textContent).toMatch(/^Watch mode\. /);
 });
 
 it("draws a failover's burst in its order, each cause before its effect", () => {

@@ -117,11 +117,11 @@ describe("an unknown result", () => {
     const toasts = new Toasts(() => {});
     const outcome = await actions.request("POST", "/api/znodes", {});
     const told = tellFailure(actions, toasts, "Create /a", outcome);
-    expect(toasts.shown).toMatchObject([{ tone: "unknown", title: "Create /a: unknown." }]);
+    expect(toasts.shown).toMatchObject([{ tone: "unknown", title: "Create /a: outcome unknown." }]);
     await vi.advanceTimersByTimeAsync(4_000);
     expect(await told).toMatchObject({ verdict: "applied" });
     expect(sent.map(({ method, address }) => `${method} ${address}`)).toEqual(["POST /api/znodes", "GET /api/actions/7", "GET /api/actions/7"]);
-    expect(toasts.shown).toMatchObject([{ tone: "done", title: "Create /a: done after all.", text: "It is there, made in the same transaction." }]);
+    expect(toasts.shown).toMatchObject([{ tone: "done", title: "Create /a: succeeded.", text: "It is there, made in the same transaction." }]);
   });
 
   it("stays unknown when nobody finds out within five minutes", async () => {

@@ -113,9 +113,9 @@ describe("paths", () => {
   test.each([["/", ""], ["/a", ""], ["/a b/ü", ""], ["/...", ""]])("%j is good", (path) => expect(fault(path)).toBe(""));
 
   test.each([
-    ["", "Type a path"],
-    ["a", "starts with"],
-    ["/a/", "does not end"],
+    ["", "Enter a path"],
+    ["a", "must start with"],
+    ["/a/", "must not end"],
     ["/a//b", "'//'"],
     ["/a/../b", "relative"],
     ["/.", "relative"],

@@ -20,8 +20,8 @@ const signs = (more: Partial<Signs> = {}): Signs => ({
 it("calls a phone's connection lost 3 s after the last beat, though its browser calls it open", () => {
   const open = { kind: "open", since: 0 } as const;
   expect(whyLost(open, NOW - 2_900, NOW)).toBe("");
-  expect(whyLost(open, NOW - 3_100, NOW)).toBe("Nothing comes from Zooscope.");
-  expect(whyLost(open, NOW, NOW, "down")).toBe("Zooscope’s bridge, which watches ZooKeeper, cannot be reached.");
+  expect(whyLost(open, NOW - 3_100, NOW)).toBe("Zooscope is not sending data.");
+  expect(whyLost(open, NOW, NOW, "down")).toBe("The bridge process, which monitors ZooKeeper, is unreachable.");
   expect(whyLost({ kind: "connecting", since: 0, before: false, why: "" }, 0, NOW)).toBe("");
   expect(whyLost({ kind: "waiting", since: 0, retryAt: NOW, why: "The connection timed out." }, 0, NOW)).toBe("The connection timed out.");
 });
@@ -50,8 +50,8 @@ describe("livenessOf", () => {
   });
 
   it("says of a live cluster whether it has every transaction, or what watches tell", () => {
-    expect(livenessOf(signs({ status: status("live", { transactions: true }) })).why).toMatch(/^Every transaction\. /);
-    expect(livenessOf(signs()).why).toMatch(/^What watches tell\. .*do not tell who made a change/);
+    expect(livenessOf(signs({ status: status("live", { transactions: true }) })).why).toMatch(/^Transaction stream\. /);
+    expect(livenessOf(signs()).why).toMatch(/^Watch mode\. .*do not identify the writer/);
   });
 
   it("warns of a live cluster that was restored, or has no such chroot", () => {
@@ -84,7 +84,7 @@ describe("livenessOf", () => {
 
   it("says how a bridge is started that has never answered", () => {
     const why = (command: string) => livenessOf(signs({ beat: { frame: { type: "heartbeat", at: NOW, bridge: "down", since: NOW, command }, received: NOW } })).why;
-    expect(why("zooscope bridge --cluster prod")).toMatch(/It has not answered yet\..*: zooscope bridge --cluster prod$/);
+    expect(why("zooscope bridge --cluster prod")).toMatch(/It has never responded\..*: zooscope bridge --cluster prod$/);
     expect(why("")).not.toContain("yet");
   });
 
@@ -96,7 +96,7 @@ describe("livenessOf", () => {
   it("is offline with the next try, in the bridge's time", () => {
     const said = livenessOf(signs({ socket: { kind: "waiting", since: NOW - 2_000, retryAt: NOW + 2_500, why: "Gone." }, offset: 100 }));
     expect(said).toEqual({ word: "OFFLINE", since: NOW - 1_900, retryAt: NOW + 2_600, why: "Gone.", held: true });
-    expect(pillWords(said, NOW + 100)).toBe("OFFLINE, next try in 3 s");
+    expect(pillWords(said, NOW + 100)).toBe("OFFLINE, retry in 3 s");
   });
 
   it("is connecting only the first time; after that a try is part of being offline", () => {

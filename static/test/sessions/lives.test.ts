@@ -38,7 +38,7 @@ describe("who writes", () => {
   it("lists sessions with their rate, and how those that are gone have ended", async () => {
     const { text } = await drawn(LIVES);
     expect(text).toContain("worker-3");
-    expect(text).toContain("7,2002 a second");
+    expect(text).toContain("7,2002/s");
     expect(text).toMatch(/expired, \d/);
     expect(text).toContain("Session 0x8");
     expect(text).not.toContain("session is unknown");

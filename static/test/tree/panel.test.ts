@@ -359,7 +359,7 @@ test("a path is looked for as it was typed, with a space at its end and however 
     expect(view.selection).toEqual({ kind: "znode", path });
   }
   expect(await go("/config ")).toBe("/config (with a trailing space) does not exist. Its nearest ancestor is /.");
-  expect(await go(" /config")).toBe("A path starts with '/': try /config.");
+  expect(await go(" /config")).toBe("A path must start with '/': try /config.");
   expect(await go(`/${"é".repeat(3_000)}`)).toBe("The path is too long. It has 18,003 characters when percent-encoded, and 16,000 are allowed.");
   expect(root.querySelector(".goto input")!.hasAttribute("maxlength")).toBe(false);
 });

@@ -62,7 +62,7 @@ describe("what fills an ensemble", () => {
     await room.press("Most writes");
     const [beat, jobs] = room.rows();
     expect(beat).toContain("/beat");
-    expect(beat).toContain("20 a second");
+    expect(beat).toContain("20/s");
     expect(beat).toContain("unknown99% of writes");
     expect(jobs).toContain("worker-3");
     await room.press("Fastest growing");

@@ -92,7 +92,7 @@ describe("Create", () => {
     await bench.type("Name", "x");
     await bench.press("Create");
     expect(bench.text('[data-tone="unknown"]')).toContain("The connection was lost.");
-    expect(bench.toasts.shown).toMatchObject([{ tone: "unknown", title: "Create /app/x: unknown." }]);
+    expect(bench.toasts.shown).toMatchObject([{ tone: "unknown", title: "Create /app/x: outcome unknown." }]);
   });
 });
 
@@ -187,7 +187,7 @@ describe("Delete recursively", () => {
     await bench.type("To confirm, type the path", "/ap");
     expect(bench.faults).toEqual([]);
     await bench.type("To confirm, type the path", "/apple");
-    expect(bench.faults).toEqual(["This is not the path."]);
+    expect(bench.faults).toEqual(["The path does not match."]);
     await bench.type("To confirm, type the path", "/app");
     await bench.type("Maximum znodes to delete", "400");
     expect(bench.text()).toContain("The subtree exceeds this limit: it has 431 znodes.");
@@ -251,7 +251,7 @@ describe("Copy, move, rename", () => {
     bench.forest.add("/app");
     bench.forest.add("/there");
     await bench.open("move", target("/app", { children: 9 }));
-    for (const [to, fault] of [["/app", "same as the source"], ["/app/x", "inside the source"], ["/zookeeper/x", "do not have permission"], ["app", "starts with '/'"]] as const) {
+    for (const [to, fault] of [["/app", "same as the source"], ["/app/x", "inside the source"], ["/zookeeper/x", "do not have permission"], ["app", "must start with '/'"]] as const) {
       await bench.type("To", to);
       await vi.waitFor(() => expect(bench.faults[0] ?? "").toContain(fault));
     }

@@ -44,7 +44,7 @@ describe("Permits", () => {
 
   it("name the paths where something can be changed, each once", () => {
     expect(new Permits([{ permission: "znode.set", prefix: "/app" }, { permission: "znode.create", prefix: "/app/jobs" }, { permission: "subtree.export", prefix: "/" }], []).places).toEqual(["/app"]);
-    expect(placesWords(["/a", "/b", "/c", "/d", "/e"])).toBe("at and below /a, /b, /c and 2 other paths");
+    expect(placesWords(["/a", "/b", "/c", "/d", "/e"])).toBe("under /a, /b, /c and 2 other paths");
   });
 
   it("give a viewer nothing at all", () => {
@@ -73,7 +73,7 @@ test.each([
   ["/a", {}, "cannot start with '/'"],
   ["a/b", {}, "cannot contain '/'"],
   ["a/b", { parents: true }, ""],
-  ["a//b", { parents: true }, "name is missing"],
+  ["a//b", { parents: true }, "Names cannot be empty"],
   ["..", {}, "'..' cannot be a name"],
   ["a\u0000", {}, "does not allow"],
   ["<img src=x onerror=alert(1)>", {}, ""],
