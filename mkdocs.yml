@@ -56,6 +56,7 @@ nav:
       - operations/sso.md
       - operations/visibility.md
       - operations/alerts.md
+      - operations/metrics.md
       - operations/high-availability.md
       - operations/capacity.md
       - operations/overhead.md
