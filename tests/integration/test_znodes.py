@@ -190,7 +190,7 @@ async def test_refusals_say_what_where_and_what_to_do(bridge: Bridge, client: Cl
         ("znode.create", "/x", {"acl": [new]}, "bad-acl", "/x"),
         ("znode.acl", "/a", {"acl": [new], "aversion": 0}, "bad-acl", "/a"),
         ("znode.acl", "/a", {"acl": [{**new, "perms": "rx"}], "aversion": 0}, "bad-acl", "'rx'"),
-        ("znode.acl", "/a", {"acl": [], "aversion": 0}, "bad-acl", "everybody"),
+        ("znode.acl", "/a", {"acl": [], "aversion": 0}, "bad-acl", "lock out all clients"),
         ("znode.delete", "/", {"version": -1}, "bad-path", "root"),
         ("znode.create", "/a//b", {}, "bad-path", "empty segment"),
         ("znode.create", "/c", {"kind": "container", "sequential": True}, "unsupported", "sequential containers"),
