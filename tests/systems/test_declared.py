@@ -780,7 +780,7 @@ def test_the_data_of_one_system_leave_room_for_those_of_others(monkeypatch: pyte
 
 
 @pytest.mark.parametrize(
-    "problems",
+    "wrong",
     [{"message": 5}, {"problems": [5]}, {"problems": "text"}, {"name": 5}, {"leader": "a"}, {"notes": None}],
     ids=str,
 )
