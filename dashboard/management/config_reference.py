@@ -100,7 +100,15 @@ With a configuration file, they are only read if a key that ends in `_env` names
 
 ## Optional dependencies
 
-Install an extra with `pip install 'zooscope[EXTRA]'`.
+Zooscope has no published package yet, so install extras from the [wheel](../get-started.md#install-zooscope).
+List all that you need:
+
+```sh
+pipx install --force "$(echo dist/zooscope-*.whl)[notifications,sso]"
+```
+
+In a virtual environment, use `pip install` without `--force`.
+The container image includes `notifications`, `postgres` and `sso`.
 
 | Extra | Required for |
 |---|---|
