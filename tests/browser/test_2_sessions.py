@@ -86,7 +86,7 @@ def test_who_watches_what_is_asked_when_somebody_asks(operator: Page, demo: Demo
     asked: list[str] = []
     operator.tab.on("request", lambda request: asked.append(request.url) if "/api/watches" in request.url else None)
     page = on_sessions(operator, demo)
-    page.button("Watches").click()
+    page.tab.get_by_role("group", name="View", exact=True).get_by_role("button", name="Watches").click()
     assert asked == []
     page.button("List watches").click()
     expect(page.find(".ww-list")).to_contain_text("/election/c_")
