@@ -8,6 +8,8 @@ import time
 import zlib
 from collections.abc import Callable
 from typing import Any
+from unittest import mock
+from urllib.parse import quote, unquote
 
 import pytest
 
@@ -17,9 +19,9 @@ from zkbridge.mirror.tree import Tree
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.znodes import Change
-from zkbridge.systems import budget, decoding, reading
+from zkbridge.systems import budget, decoding, reading, registries
 from zkbridge.systems.declaring import Place, State, System
-from zkbridge.systems.finder import MAX_DEFERRAL_MS, Finder, Lines
+from zkbridge.systems.finder import MAX_DEFERRAL_MS, MAX_DEPTH_LEVELS, Finder, Lines
 from zkbridge.systems.known import KNOWN
 
 TICK_MS = 200.0
@@ -162,6 +164,30 @@ def test_crafted_names_are_processed_quickly(path: str) -> None:
     started = time.thread_time()
     find(tree)
     assert time.thread_time() - started < 0.15
+
+
+def test_applications_are_detected_down_to_the_maximum_depth() -> None:
+    roots = ["/a" * depth for depth in range(1, MAX_DEPTH_LEVELS + 10)]
+    finder = find(build(*((f"{root}/lock-0000000001", A, b"") for root in roots)))
+    assert {group.path for group in finder.all()} == set(roots[:MAX_DEPTH_LEVELS])
+
+
+def test_finding_the_application_around_a_deep_znode_takes_bounded_work() -> None:
+    root = "/a" * MAX_DEPTH_LEVELS
+    finder = find(build((f"{root}/brokers/ids/1", A, b"{}"), (f"{root}/controller", A, b"{}")))
+    assert finder.around(f"{root}/brokers" + "/b" * 1_500) == root
+    with mock.patch.object(finder, "_spans", return_value=None) as lookup:
+        finder.around("/b" * 1_500)
+    assert lookup.call_count < 2 * MAX_DEPTH_LEVELS
+
+
+@pytest.mark.parametrize("suffix", ["", "/org.example.Shop?side=provider", "?side=provider"])
+def test_only_the_address_of_a_dubbo_url_is_decoded(suffix: str) -> None:
+    name = quote(f"dubbo://[::1]:20880{suffix}", safe="")
+    with mock.patch.object(registries, "unquote", side_effect=unquote) as decode:
+        group = get_group(find(build((f"/d/shop/providers/{name}", A, b""))), "/d")
+    assert [member.label for member in group.members] == ["[::1]:20880"]
+    decode.assert_called_with(quote("[::1]:20880"))
 
 
 class SlowApplications:

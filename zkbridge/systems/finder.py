@@ -40,6 +40,10 @@ MOST_COUNTED = 2_000
 # How long an application may wait for CPU time before its status is marked as incomplete.
 MAX_DEFERRAL_MS = 1_000
 
+# Applications are not detected below this level. Finding the application around a znode visits each ancestor, so
+# without a limit a chain of nested locks would take quadratic time.
+MAX_DEPTH_LEVELS = 64
+
 _SENTENCE, _WRONG = 400, 20
 """Letters of a sentence, and how many sentences tell what is wrong: names in them are from outside."""
 
@@ -274,7 +278,7 @@ class Finder:
                 changed_roots = self._evaluate(due, expired, previous, now)
                 # An application that appears claims the znodes under it, and one that disappears releases them.
                 candidates = {*self._held, *self._groups} if changed_roots else set()
-                due = {path for path in candidates if _below(path, changed_roots)}
+                due = {path for path in candidates if not _is_too_deep(path) and _below(path, changed_roots)}
                 self._dirty |= due
                 for path in due:
                     self._read_at.pop(path, None)
@@ -408,7 +412,7 @@ class Finder:
     def _around(self, path: str) -> str:
         """Path of the system that has ``path`` below it; '' for none."""
         above = "/"
-        for name in path.split("/")[1:]:
+        for name in path.split("/", MAX_DEPTH_LEVELS + 1)[1:]:
             for group in (above, *self._index.root_children) if above == "/" else (above,):
                 system = self._spans(group)
                 if system is None or group == path or system.place(group) != above:
@@ -420,7 +424,8 @@ class Finder:
 
     def _read(self, path: str, before: Group | None) -> Group | None:
         look, group, found = self._reading.look(self._decode_budget_bytes), None, None
-        if not (f"{path}/".startswith(_SYSTEM) or self._tree.get(path) is None or self._around(path)):
+        is_excluded = f"{path}/".startswith(_SYSTEM) or _is_too_deep(path)
+        if not (is_excluded or self._tree.get(path) is None or self._around(path)):
             systems = self._candidates(path)
             for found in systems:
                 group = self._group(path, found, look)
@@ -655,6 +660,10 @@ class Lines(Finder):
 
     def of(self, parent: str) -> Group | None:
         return self.get(parent)
+
+
+def _is_too_deep(path: str) -> bool:
+    return path.count("/") > MAX_DEPTH_LEVELS
 
 
 def _below(path: str, places: set[str]) -> bool:

@@ -34,9 +34,13 @@ HIVE = System("HiveServer2", _URI, "registry", _hive)
 
 # ZookeeperRegistry: one znode for each interface, below it providers and consumers, named by URLs
 
+# Matches the percent-encoded URL, because decoding all of it would dominate the cost of a large registry.
+_URL_AUTHORITY = re.compile(r"(?::|%3A)%2F%2F(.*?)(?:%2F|%3F|\?|\Z)", re.IGNORECASE | re.DOTALL)
+
 
 def _address(url: Place) -> str:
-    return re.split("[/?]", unquote(url.name[:_MAX_ADDRESS_CHARS]).partition("://")[2])[0]
+    match = _URL_AUTHORITY.search(url.name[:_MAX_ADDRESS_CHARS])
+    return unquote(match[1]) if match else ""
 
 
 def _dubbo(at: Place, found: list[Place]) -> State:
