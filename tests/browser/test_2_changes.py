@@ -58,7 +58,7 @@ def test_the_reason_of_a_refusal_is_in_sight_above_the_buttons(operator: Page) -
     operator.open(znode_url(TOP))
     operator.button("Create child").click()
     sheet(operator).get_by_label("Name", exact=True).fill("large")
-    sheet(operator).get_by_role("button", name="a file").click()
+    sheet(operator).get_by_role("button", name="file", exact=True).click()
     large = FilePayload(name="large.txt", mimeType="text/plain", buffer=bytes(1_200_000))
     sheet(operator).get_by_label("Data file").set_input_files(large)
     expect(sheet(operator)).to_contain_text("1,200,000 bytes. ZooKeeper accepts about 1 MiB")
