@@ -159,7 +159,13 @@ async def test_a_failover_is_told_in_the_words_of_the_system(
             told = page.values["summary"]
             return "".join(part["text"] for part in told["entries"][told["order"][-1]]["parts"])
 
+        def is_settled() -> bool:
+            entries = page.values.get("summary", {}).get("entries", {}).values()
+            return "orders-db" in str(entries) and not any(entry.get("open") for entry in entries)
+
         await page.until("pg1 leads", lambda: led()[-1:] == ["pg1"])
+        # An open entry about the members joining would absorb the failover.
+        await page.until("the summary has settled", is_settled)
         await asyncio.to_thread(ann.stop)
         await page.until("nobody leads", lambda: led()[-2:] == ["pg1", ""])
         await asyncio.to_thread(bob.create, f"{db}/leader", b"pg2", ephemeral=True)
