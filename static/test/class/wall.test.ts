@@ -128,7 +128,7 @@ describe("the wall", () => {
     const view = { ...sampleView({}), page: "class" as const, classroom: classroom(NOW, 7, null), may: new Set<string>() };
     view.mine.phone = "";
     expect(text(wallPage(view))).toContain("Join on this device");
-    expect(text(wallPage({ ...view, past: { playing: false, live: null } }))).not.toContain("with this device");
+    expect(text(wallPage({ ...view, past: { playing: false, live: null } }))).not.toContain("Join on this device");
   });
 
   it("says beside the code where no phone can reach its address", () => {
