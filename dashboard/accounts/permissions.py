@@ -227,7 +227,7 @@ async def recheck(user: User) -> None:
     each change and each page. While nobody's rights change, it only compares a number."""
     access = _access(user)
     known = access.ground
-    assert known is not None, "only who was let in by a session or token asks for anything that lasts"
+    assert known is not None, "long-running requests require a session or an API token"
     number, at = await revision.latest(), time.monotonic()
     if number == known.number and at - known.at < EXPIRY:
         return

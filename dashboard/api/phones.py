@@ -58,7 +58,7 @@ class CloseQuestionRequest(Schema):
     explanation: str = ""
 
 
-@router.post("", response=PhoneResponse, summary="Join the classroom, or resume a silent phone")
+@router.post("", response=PhoneResponse, summary="Join the classroom, or resume heartbeats")
 async def join(request: HttpRequest, body: Nothing | None = Body(None)) -> PhoneResponse:  # noqa: B008
     return await _do(request, "phone.join")
 

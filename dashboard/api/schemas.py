@@ -62,7 +62,7 @@ class Entry(Schema):
 
 
 class Znode(Schema):
-    """``data`` is base64. ``locked``: Zooscope may not read it. ``acl`` is missing if Zooscope may not read it."""
+    """A znode. ``data`` is base64. ``locked``: Zooscope has no read access. ``acl`` is omitted if unreadable."""
 
     path: str
     exists: bool

@@ -39,7 +39,7 @@ class NewServer(Schema):
 
 @router.post("", response={201: schemas.ActionResult}, summary="Add a server to the lab and to its ensemble")
 async def add(request: HttpRequest, body: NewServer | None = Body(None)) -> HttpResponse:  # noqa: B008
-    """Answers when the server is a member, which takes some seconds, or with a problem when everything was undone."""
+    """Responds once the server has joined, which takes a few seconds. On failure, the change is rolled back."""
     return await act(request, "server.add", status=201, role=body.role if body is not None else "participant")
 
 
@@ -48,13 +48,14 @@ async def add(request: HttpRequest, body: NewServer | None = Body(None)) -> Http
 )
 async def on_server(request: HttpRequest, id: str, action: str, body: ServerCall | None = Body(None)) -> HttpResponse:  # noqa: B008
     if action not in SERVER_ACTIONS:
-        raise Refused(errors.problem("no-such-method", "There is no such action on servers.", _LIST))
+        raise Refused(errors.problem("no-such-method", "Unknown server action.", _LIST))
     if not _ID.fullmatch(id):
-        raise Refused(errors.problem("bad-request", "This is not the id of a server.", "An id is a number such as 2."))
+        raise Refused(errors.problem("bad-request", "Invalid server ID.", "A server ID is a number, such as 2."))
     more = body.model_dump(exclude_defaults=True) if body is not None else {}
     if more and action not in BREAKS and (action != "wipe" or "seconds" in more):
-        raise Refused(errors.problem("bad-request", f"{action} has neither 'force' nor 'seconds'."))
+        parameter = "seconds" if "seconds" in more else "force"
+        raise Refused(errors.problem("bad-request", f"{action} has no parameter {parameter!r}."))
     return await act(request, f"server.{action}", id, **more)
 
 
-_LIST = f"Actions on servers: {', '.join(SERVER_ACTIONS)}."
+_LIST = f"Available actions: {', '.join(SERVER_ACTIONS)}."

@@ -13,7 +13,7 @@ PERMISSION = "workload.run"
 
 
 class WorkloadRequest(Schema):
-    """``tasks`` as fast as possible, or ``rate`` per second for ``seconds``. Each takes ``work`` ms."""
+    """Create ``tasks`` tasks at once, or ``rate`` per second for ``seconds``. Each task takes ``work`` ms."""
 
     model_config = ConfigDict(extra="forbid", strict=True)
 

@@ -374,9 +374,9 @@ function foreign(): Parts {
   const names = ["10.0.3.17:8080", "10.0.3.18:8080", "10.0.3.21:8080"];
   const nodes = chain(names.map((name, i) => node(i, { id: `s${i}`, name, number: 104 + i, lab: false, actions: [], pid: 0, server: "", group: "/app/lock", znode: `/app/lock/3f2a9c1d5e6b47f08a1c2d3e4f5a6b7c__lock__${pad(104 + i)}` })));
   return {
-    stage: stage(nodes, { group: "/app/lock", layout: "kazoo lock" }), timeline: quiet(nodes), status: status({ lab: false, cluster: "zk1:2181" }),
+    stage: stage(nodes, { group: "/app/lock", layout: "kazoo Lock or Election" }), timeline: quiet(nodes), status: status({ lab: false, cluster: "zk1:2181" }),
     groups: { groups: {
-      "/app/lock": { path: "/app/lock", kind: "lock", layout: "kazoo lock", members: [], certain: false, line: true },
+      "/app/lock": { path: "/app/lock", kind: "lock", layout: "kazoo Lock or Election", members: [], certain: false, line: true },
       "/services/orders": { path: "/services/orders", kind: "registry", layout: "Curator ServiceDiscovery", members: [] },
       "/workers": { path: "/workers", kind: "membership", layout: "Party", members: [] },
     } },

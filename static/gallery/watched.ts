@@ -55,11 +55,11 @@ function plots(span: keyof typeof STEPS, servers: number, sample: PlotSample): C
 }
 
 const RULES: NonNullable<Alerts["rules"]> = {
-  "no-quorum": { kind: "no-quorum", severity: "critical", description: "there is no quorum, for 3 s" },
-  "server-down": { kind: "server-down", severity: "warning", description: "a server is down, for 5 s" },
-  lag: { kind: "lag", severity: "warning", description: "a server is more than 1,000 transactions behind the leader, for 30 s" },
-  "few workers": { kind: "members", severity: "info", description: "/service_registry has fewer than 3 members, for 10 s" },
-  stale: { kind: "stale", severity: "warning", description: "Zooscope has no connection to the ensemble, for 15 s" },
+  "no-quorum": { kind: "no-quorum", severity: "critical", description: "there is no quorum for at least 3 s" },
+  "server-down": { kind: "server-down", severity: "warning", description: "a server is down for at least 5 s" },
+  lag: { kind: "lag", severity: "warning", description: "a server is more than 1,000 transactions behind the leader for at least 30 s" },
+  "few workers": { kind: "members", severity: "info", description: "/service_registry has fewer than 3 members for at least 10 s" },
+  stale: { kind: "stale", severity: "warning", description: "Zooscope has no connection to the ensemble for at least 15 s" },
 };
 
 const past = (at: number, ms: number, words: string, severity: "warning" | "critical" = "warning") => ({ rule: "server-down", severity, since: NOW - at - 5000, fired_at: NOW - at, ended_at: NOW - at + ms, message: words });

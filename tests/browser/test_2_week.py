@@ -208,7 +208,7 @@ def test_a_rule_of_alerts_is_added_and_checked(admin: Page) -> None:
     hands.click(admin.button("Evaluate now"))
     expect(admin.find(".dialog")).to_contain_text("The condition is not met.")
     hands.click(admin.button("Save rule"))
-    expect(admin.find(".dialog .rules")).to_contain_text("One more failure would break the quorum, for 10 s")
+    expect(admin.find(".dialog .rules")).to_contain_text("One more failure would break the quorum for at least 10 s")
     assert hands.steps == 5
     admin.button("Reset to configured rules").click()
     expect(admin.find(".dialog .rules")).not_to_contain_text("spare")

@@ -180,7 +180,7 @@ def test_a_declaration_that_fails_tells_nobody_gone(monkeypatch: pytest.MonkeyPa
         "unknown",
         "",
         [],
-        "Its declaration raised an error. See the bridge's log.",
+        "Analyzing this application failed. See the bridge's log.",
     )
     assert DB not in world.value("groups").leader_history
     world.put(f"{DB}/members/pg1", b"{}", owner=1)  # it had read this before it failed

@@ -185,7 +185,7 @@ async def test_connections_by_word_where_there_is_no_adminserver(ensemble: Runni
             (seen,) = [seen for seen in probes["2"].sessions or () if seen.session == one.session]
             assert seen.timeout == 6_000 and seen.client.startswith("127.0.0.1:")
             assert seen.heard is not None and abs(clock() - seen.heard) < 10_000
-            assert all("exact expiry times require" in probe.missing for probe in probes.values())
+            assert all("Exact expiry times are unavailable" in probe.missing for probe in probes.values())
     finally:
         await server_probes.close()
 

@@ -62,15 +62,15 @@ async def test_kazoos_recipes_are_told_as_it_lays_them_out(
         "/party": "kazoo Party ann bob",
         "/shallow": "kazoo ShallowParty ann bob",
         "/semaphore": "kazoo Semaphore ann bob",
-        "/readers": "kazoo lock ann bob",
+        "/readers": "kazoo Lock or Election ann bob",
         "/plain": " ann bob",
-        "/lock": "kazoo lock *ann bob",
+        "/lock": "kazoo Lock or Election *ann bob",
     }
     async with Page(stack, "groups") as page:
         await page.until("all is told", lambda: expected.items() <= told(page).items())
         await asyncio.to_thread(ann.stop)
         assert await waits
-        await page.until("bob holds it", lambda: told(page)["/lock"] == "kazoo lock *bob")
+        await page.until("bob holds it", lambda: told(page)["/lock"] == "kazoo Lock or Election *bob")
 
 
 @pytest.mark.thorough

@@ -274,7 +274,7 @@ async def test_a_topic_that_is_too_long_is_refused_by_its_name(opened: Socket, b
     await opened.frame()
     await opened.say(f'{{"op":"subscribe","topic":"{topic}"}}')
     trouble = await opened.frame()
-    assert trouble["topic"] == topic and "20,000 are allowed" in trouble["problem"]["message"]
+    assert trouble["topic"] == topic and "The limit is 20,000" in trouble["problem"]["message"]
     assert bridge.asked == []
 
 

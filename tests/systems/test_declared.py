@@ -724,7 +724,7 @@ def test_a_collection_that_cannot_be_read_says_nothing_of_the_overseer() -> None
     finder = find(tree)
     group = finder.get("/solr")
     assert group is not None and (group.state, group.leads) == ("unknown", "a")
-    assert group.message == "a is the overseer. Its declaration raised an error. See the bridge's log."
+    assert group.message == "a is the overseer. Analyzing this application failed. See the bridge's log."
     tree.apply({"/solr/collections/c/state.json": None})
     finder.note([Change(1, 0.0, "deleted", "/solr/collections/c/state.json")])
     finder.refresh(0.0)
@@ -799,7 +799,7 @@ def test_a_declared_mark_is_any_regular_expression(mark: str) -> None:
     finder = Finder(tree, systems=(System("mine", mark, "membership"), *known.KNOWN))
     finder.rescan()
     finder.refresh(0.0)
-    layouts = {"/j": "mine", "/k": "kazoo lock", "/l": "Curator LeaderLatch"}
+    layouts = {"/j": "mine", "/k": "kazoo Lock or Election", "/l": "Curator LeaderLatch"}
     assert {one.path: one.layout for one in finder.all()} == layouts
 
 

@@ -75,8 +75,8 @@ LAYOUTS = [
         "lock",
         None,
     ),
-    ("kazoo lock", "/kz", [f"{HEX}__lock__0000000001", f"{HEX}__lock__0000000002"], b"me", "lock", 0),
-    ("kazoo lock", "/kz", [f"{HEX}__rlock__0000000001"], b"me", "lock", None),
+    ("kazoo Lock or Election", "/kz", [f"{HEX}__lock__0000000001", f"{HEX}__lock__0000000002"], b"me", "lock", 0),
+    ("kazoo Lock or Election", "/kz", [f"{HEX}__rlock__0000000001"], b"me", "lock", None),
     ("kazoo Party", "/party", [f"{HEX}__party__"], b"me", "membership", None),
     ("kazoo ShallowParty", "/party", [f"{HEX}-me"], b"", "membership", None),
     ("Curator ServiceDiscovery", "/svc/web", ["a1", "a2"], SERVICE, "registry", None),
@@ -90,7 +90,7 @@ def test_each_recipe_is_recognised(case: tuple[str, str, list[str], bytes, str, 
     assert (group.kind, group.layout) == (kind, layout)
     assert [member.path for member in group.members] == [f"{path}/{name}" for name in names]
     assert group.leader == ("" if first is None else f"{path}/{names[first]}")
-    assert group.certain == (layout not in ("kazoo lock", "Curator LeaderSelector or InterProcessMutex"))
+    assert group.certain == (layout not in ("kazoo Lock or Election", "Curator LeaderSelector or InterProcessMutex"))
 
 
 @pytest.mark.parametrize(

@@ -211,7 +211,7 @@ def test_the_timeline_begins_where_all_that_it_shows_is_known(monkeypatch: pytes
 LOST = {
     "Patroni": "pg1 is the primary of orders-db. Patroni will elect a successor, which cannot be predicted.",
     "Kafka": "Broker 1 is the controller of kafka. Kafka will elect a successor, which cannot be predicted.",
-    "Storm": "n1:6627 is the leading Nimbus of storm. n2:6627 stands by.",
+    "Storm": "n1:6627 is the leading Nimbus of storm. n2:6627 is on standby.",
     "Mesos": "m1 is the leading master of mesos. m2 is next in line.",
     "YARN": "rm1 is the active ResourceManager of c. YARN will elect a successor if a standby is running.",
 }

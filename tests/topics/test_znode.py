@@ -39,7 +39,7 @@ def test_a_candidate_says_whose_it_is_and_where_it_stands() -> None:
         "node-2's entry in the registry at /service_registry, with the address http://127.0.0.1:9000."
     )
     assert look(world, "/election").summary == (
-        "An election (course) with 4 candidates. Recognized by its znode names. The lowest number leads."
+        "An election (course) with 4 candidates. Recognized by its znode names. The lowest sequence number leads."
     )
 
 

@@ -52,8 +52,8 @@ class LifeCommands:
         found = await self._recorder.read_sessions(ReadSessions(session=session))
         known = self._shown.known_sessions({session}).get(session)
         if not found.sessions and known is None:
-            words = "The history knows nothing of this session."
-            raise Refused("no-such-session", words, "It may have ended before Zooscope recorded changes.")
+            words = "The history has no record of this session."
+            raise Refused("no-such-session", words, "It may have ended before Zooscope started recording.")
         past = found.sessions[0] if found.sessions else PastSession(session, "", 0, 0, 0, 0, 0)
         added = await self._recorder.add_up(AddUp(session=session))
         places = [

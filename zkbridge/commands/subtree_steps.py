@@ -113,7 +113,7 @@ def kept(op: Op, own: Sequence[Ace]) -> Op:
 def requests_of(asked: Apply, absolute: Callable[[str], str]) -> list[Sent]:
     """The requests for these operations. Raise `Refused` if one is not possible."""
     if not 0 < len(asked.ops) <= MOST_OPS:
-        raise Refused("bad-request", f"A step has 1 to {MOST_OPS:,} operations, not {len(asked.ops):,}.")
+        raise Refused("bad-request", f"A batch must have 1 to {MOST_OPS:,} operations, not {len(asked.ops):,}.")
     barred = "acl" if asked.atomic else "check"
     requests: list[Sent] = []
     weight = 0
@@ -121,11 +121,11 @@ def requests_of(asked: Apply, absolute: Callable[[str], str]) -> list[Sent]:
         check(op.path, new=op.do == "create")
         check_acl(op.acl)
         if op.do == barred or op.do == "create" and op.kind == "ephemeral" or op.do == "acl" and not op.acl:
-            raise Refused("bad-request", f"This operation cannot be part of this step: {op.do} {op.path[:80]}.")
+            raise Refused("bad-request", f"Invalid operation for this batch: {op.do} {op.path[:80]}.")
         weight += len(op.path) + len(op.data or b"") + 100
         requests.append(_request(op, absolute(op.path)))
     if weight > MOST_BYTES and len(asked.ops) > 1:
-        raise Refused("too-large", f"A step can have {MOST_BYTES:,} bytes, and this one has {weight:,}.")
+        raise Refused("too-large", f"The batch has {weight:,} bytes. The limit is {MOST_BYTES:,}.")
     return requests
 
 

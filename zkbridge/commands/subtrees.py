@@ -325,7 +325,7 @@ def _check_page(asked: Page) -> None:
         if asked.after != asked.path and not asked.after.startswith(join(asked.path, "")):
             raise Refused("bad-request", "The 'after' cursor is outside this subtree.")
     if not (0 < asked.bytes <= MOST_BYTES and 0 < asked.znodes <= MOST_ZNODES):
-        raise Refused("bad-request", f"A page has 1 to {MOST_ZNODES:,} znodes and {MOST_BYTES:,} bytes.")
+        raise Refused("bad-request", f"A page must have 1 to {MOST_ZNODES:,} znodes and {MOST_BYTES:,} bytes.")
 
 
 def _parts(found: Sequence[Found]) -> Iterator[Sequence[Found]]:

@@ -185,7 +185,7 @@ class WorkloadCommands:
     def _need_lab(self) -> None:
         if self._hidden:
             raise Refused(
-                "protected", "The znodes of the workload are hidden on this cluster.", "Ask its administrator."
+                "protected", "The znodes of the workload are hidden on this cluster.", "Ask an administrator."
             )
         if not self._lab:
             raise Refused(

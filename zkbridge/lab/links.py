@@ -82,7 +82,7 @@ def peer_address(origin: int, target: int) -> str:
 def node_address(node: int, server: int) -> str:
     """The address at which node ``node`` (from 1) reaches server ``server``."""
     if not 1 <= node <= MOST_NODE_NUMBERS:
-        raise ValueError(f"node {node}: there is no address left; only {MOST_NODE_NUMBERS} nodes can have one")
+        raise ValueError(f"node {node}: no loopback address is available; the limit is {MOST_NODE_NUMBERS} nodes")
     return f"127.{200 + (node - 1) // 250}.{(node - 1) % 250 + 1}.{server}"
 
 

@@ -505,7 +505,7 @@ def main() -> None:
     parser.add_argument("--variant", choices=VARIANTS, default=CHAIN.name, help="which znode a candidate watches")
     parser.add_argument("--storage", default="", help="host:port of the storage to which a leader writes")
     parser.add_argument(
-        "--identity", type=Path, help="file with the lab's credentials; without it, everybody may change everything"
+        "--identity", type=Path, help="file with the lab's credentials; without it, znodes get open ACLs"
     )
     parser.add_argument("--journal", help="file to which the node appends the results of its tasks")
     options = parser.parse_args()

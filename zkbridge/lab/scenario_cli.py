@@ -102,7 +102,7 @@ class Player:
     async def _ask(self, method: str, params: dict[str, Any]) -> int:
         assert self._connection is not None
         self._call += 1
-        call = Call(self._call, method, params, f"{getpass.getuser()}, at a terminal")
+        call = Call(self._call, method, params, f"{getpass.getuser()} (command line)")
         await self._connection.send(msgspec.json.encode(call), text=True)
         return self._call
 

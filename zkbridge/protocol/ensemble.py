@@ -226,7 +226,7 @@ class RestartedServer(Message, frozen=True):
 
 
 class RollingRestart(Message, frozen=True):
-    """All servers are restarted, one after the other."""
+    """The progress of a rolling restart."""
 
     user: str
     """Who began it."""
@@ -277,7 +277,7 @@ Vote = Literal["participant", "observer"]
 
 
 class ServerSpec(Request, frozen=True):
-    """A server in the configuration, as in its line ``server.1=…``. ``client_host`` '' stands for all its addresses."""
+    """A ``server.N=…`` line of the configuration. An empty ``client_host`` means all interfaces."""
 
     id: str
     host: str
@@ -303,7 +303,7 @@ class Reconfigure(Request, frozen=True):
 
 
 class MemberStatus(Message, frozen=True):
-    """How a server of the new configuration is now."""
+    """The current status of a server in the new configuration."""
 
     message: str
     """'is a follower, in sync'"""
@@ -314,7 +314,7 @@ class MemberStatus(Message, frozen=True):
 
 
 class Preview(Message, frozen=True):
-    """``refused``: why it cannot be; then nothing would be done."""
+    """The preview of a reconfiguration. ``refused`` is set if it would be rejected."""
 
     version: Hex
     before: list[ServerSpec]
@@ -330,7 +330,7 @@ class Preview(Message, frozen=True):
 
 
 class Reconfigured(Message, frozen=True):
-    """It was done: the configuration that there is since. ``version`` is its zxid too."""
+    """The configuration after a reconfiguration. ``version`` is also the zxid of the change."""
 
     version: Hex
     members: list[ServerSpec]

@@ -247,7 +247,7 @@ class Diagram(Message, frozen=True):
     nodes: dict[str, Node]
     group: Path = ""
     layout: str = ""
-    """How the group is laid out: 'course', 'kazoo lock', 'Curator LeaderLatch' …"""
+    """How the group is laid out: 'course', 'kazoo Lock or Election', 'Curator LeaderLatch' …"""
     leader: str = ""
     role: str = ""
     """What its system calls the leader; '' where it has no word for it."""

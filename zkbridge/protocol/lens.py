@@ -11,7 +11,7 @@ Verdict = Literal["right", "wrong", "unknown"]
 
 
 class ClientStep(Message, frozen=True):
-    """A request of a client, or an event that woke it."""
+    """A request that a client sent, or an event that it received."""
 
     at: Ms
     operation: str

@@ -47,7 +47,7 @@ MarkKind = Literal["session", "fault", "server", "leader", "gap", "alert", "quor
 
 
 class RecordedMark(Message, frozen=True):
-    """An event that somebody looks for."""
+    """A notable event in the recording."""
 
     at: Ms
     kind: MarkKind
@@ -58,9 +58,9 @@ class RecordedMark(Message, frozen=True):
 
 
 class Overview(Message, frozen=True):
-    """``first``: the first moment of the whole recording, and ``last``: now. ``parts``: changes of znodes in each part
-    of the span. ``size``: about how many bytes its stretches have, packed. ``enabled``: whether Zooscope records at
-    all."""
+    """Activity in a time range. ``first`` is the start of the whole recording, and ``last`` is the current time.
+    ``parts`` is a histogram of znode changes. ``size`` is the approximate compressed size of the range in bytes.
+    ``enabled`` is whether recording is enabled."""
 
     first: Ms
     last: Ms

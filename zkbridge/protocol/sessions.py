@@ -18,7 +18,7 @@ Tells = Literal["all", "connected", ""]
 
 
 class GroupRole(Message, frozen=True):
-    """A group in which a session has znodes. If it leads, its other znodes there are a second place."""
+    """A session's role in a group. A leader's other znodes in the group are listed as a second role."""
 
     group: Path
     kind: Kind
@@ -30,7 +30,7 @@ class GroupRole(Message, frozen=True):
 
 
 class Session(Message, frozen=True):
-    """One session. What no source tells is absent."""
+    """A client session. Unknown values are omitted."""
 
     id: Hex
     name: str = ""
@@ -130,7 +130,7 @@ class Sessions(Message, frozen=True):
 
 
 class GroupImpact(Message, frozen=True):
-    """What the end of a session does to one group."""
+    """The impact of expiring a session on one group."""
 
     group: Path
     kind: Kind
@@ -147,7 +147,7 @@ class GroupImpact(Message, frozen=True):
 
 
 class ExpiryPreview(Message, frozen=True):
-    """What ends with a session, if it is ended now."""
+    """The impact of expiring a session now."""
 
     id: Hex
     exists: bool
@@ -224,7 +224,7 @@ class ReadWatches(Request, frozen=True):
 
 
 class Asked(Message, frozen=True):
-    """What one server told."""
+    """The result of listing one server's watches."""
 
     server: str
     """Its id."""
@@ -237,14 +237,14 @@ class Asked(Message, frozen=True):
 
 
 class Watchers(Message, frozen=True):
-    """Of one znode: ``count`` sessions, of which the first are listed."""
+    """The sessions that watch a znode. ``count`` is the total; the list may be truncated."""
 
     count: int
     sessions: list[Hex]
 
 
 class Watching(Message, frozen=True):
-    """Of one session: ``count`` znodes, of which the first are listed."""
+    """The znodes that a session watches. ``count`` is the total; the list may be truncated."""
 
     count: int
     paths: list[Path]

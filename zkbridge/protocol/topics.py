@@ -69,17 +69,17 @@ class Topic(msgspec.Struct, frozen=True):
 def parse(key: str) -> Topic:
     """Read a topic's name; raise `BadTopic` for one that is unknown or malformed."""
     if len(key) > MAX_NAME:
-        raise _bad("bad-topic", f"The topic's name has {len(key):,} characters; {MAX_NAME:,} are allowed.")
+        raise _bad("bad-topic", f"The topic name has {len(key):,} characters. The limit is {MAX_NAME:,}.")
     name, mark, query = key.partition("?")
     if name not in PARAMETERS:
-        raise _bad("unknown-topic", f"There is no topic {name[:80]!r}.", "Topics: " + ", ".join(PARAMETERS) + ".")
+        raise _bad("unknown-topic", f"Unknown topic {name[:80]!r}.", "Topics: " + ", ".join(PARAMETERS) + ".")
     try:
         pairs = parse_qsl(query, keep_blank_values=True, strict_parsing=bool(mark), errors="strict")
     except ValueError as error:
         raise _bad("bad-topic", f"The parameters of topic {name!r} are not valid: {error}.") from None
     parameters = dict(pairs)
     if len(parameters) != len(pairs):
-        raise _bad("bad-topic", f"Topic {name!r} has the same parameter twice.")
+        raise _bad("bad-topic", f"Topic {name!r} has a duplicate parameter.")
     for unknown in parameters.keys() - PARAMETERS[name]:
         allowed = ", ".join(sorted(PARAMETERS[name])) or "none"
         raise _bad("bad-topic", f"Topic {name!r} has no parameter {unknown[:80]!r}.", f"Allowed: {allowed}.")
@@ -122,8 +122,8 @@ def check_new(path: str) -> None:
         # No character takes more than 9 bytes, and most paths are short.
         if 9 * len(path) <= MAX_PATH or len(quote(path, safe="")) <= MAX_PATH:
             return
-    words = f"The path {path[:40]!r}… has {len(path):,} characters when it is percent-encoded, "
-    raise _bad("bad-path", f"{words}and the path of a new znode may have {MAX_PATH:,} bytes.", "Choose a shorter path.")
+    words = f"The path {path[:40]!r}… has {len(path):,} characters. "
+    raise _bad("bad-path", f"{words}The limit is {MAX_PATH:,} after percent-encoding.", "Choose a shorter path.")
 
 
 def spell(name: str, **parameters: str | int) -> str:

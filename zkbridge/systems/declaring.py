@@ -345,7 +345,7 @@ class Marks(Generic[Named]):
                 pattern = re.compile(mark.replace(".+", "[^/]+"), re.DOTALL)
                 self._named.setdefault((plain, names[-1 - plain]), []).append((len(names), pattern, named))
             else:
-                assert len(names) == 1, f"{mark!r} has several names, of which one must be no pattern"
+                assert len(names) == 1, f"{mark!r} has several names, so one must be a literal"
                 patterns.setdefault(mark, []).append(named)
         self._depth = max((depth for depth, _ in self._named), default=0) + 1
         # Each by itself: a package's pattern may have groups and flags of its own.

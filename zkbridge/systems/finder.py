@@ -67,7 +67,7 @@ _UNREAD = "Some of its data has not been read yet."
 _REJECTED = "The status is incomplete: some znode data is malformed or too large to analyze."
 _DENIED = "The status is incomplete: an ACL keeps Zooscope from reading some of its znodes."
 _DEFERRED = "The status may be out of date: Zooscope is still analyzing recent changes."
-_BROKE = "Its declaration raised an error. See the bridge's log."
+_BROKE = "Analyzing this application failed. See the bridge's log."
 
 _index = lru_cache(4)(Index)
 
@@ -535,7 +535,7 @@ class Finder:
             absent.discard(leader.label)
         why = "Recognized by its znode names."
         if system.line:
-            why += f" The lowest number {'holds the lock' if system.kind == 'lock' else 'leads'}."
+            why += f" The lowest sequence number {'holds the lock' if system.kind == 'lock' else 'leads'}."
         total = len(members) if system.deep else total
         if total > MOST_MEMBERS:
             why += f" The first {MOST_MEMBERS:,} of {total:,} members are listed."

@@ -60,7 +60,9 @@ def _lock(at: Place, found: list[Place]) -> State | None:
 
 
 KAZOO = (
-    System("kazoo lock", rf"{HEX}__r?lock__{N}", "lock", _lock, line=True, shared="__rlock__", certain=False),
+    System(
+        "kazoo Lock or Election", rf"{HEX}__r?lock__{N}", "lock", _lock, line=True, shared="__rlock__", certain=False
+    ),
     System("kazoo Party", rf"{HEX}__party__", "membership"),
     System("kazoo ShallowParty", rf"{HEX}-.+", "membership", _shallow),
     System("kazoo Semaphore", HEX, "lock", _semaphore),

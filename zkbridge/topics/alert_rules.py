@@ -285,7 +285,7 @@ KINDS: dict[str, Kind] = {
 def describe(rule: Rule) -> str:
     """What a rule watches for, in words."""
     words = KINDS[rule.kind].condition(rule)
-    return f"{words}, for {rule.hold:g} s" if rule.hold else words
+    return f"{words} for at least {rule.hold:g} s" if rule.hold else words
 
 
 def ended(rule: Rule | None, subject: str, value: float | None, lasted: Ms, gone: bool = False) -> str:

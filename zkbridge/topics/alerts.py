@@ -142,7 +142,7 @@ class Alerts:
         for name, subject in [key for key in self._firing if not is_visible(key[1])]:
             del self._alarms[name][subject]
             alert = self._firing.pop((name, subject)).alert
-            self._note("resolved", alert, now, None, "Zooscope may no longer read this application or check its alert.")
+            self._note("resolved", alert, now, None, "Zooscope lost read access, so this alert is no longer evaluated.")
         self._past = {number: past for number, past in self._past.items() if is_visible(past.subject)}
         self._tell()
 

@@ -79,7 +79,7 @@ def _role(group: Group, led: bool, staying: int, who: str, leader: str, heir: st
         return f"{begins(who)} is 1 of {count(staying + 1, 'member')} of {system}.{stays}"
     says = f"{begins(who)} is the {group.role} of {system}."
     if heir:
-        return f"{says} {begins(heir)} {'is next in line' if group.line else 'stands by'}."
+        return f"{says} {begins(heir)} {'is next in line' if group.line else 'is on standby'}."
     if group.no_failover:
         return f"{says} {group.no_failover}"
     if staying:

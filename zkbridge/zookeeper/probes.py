@@ -38,11 +38,14 @@ LATE = 1_500.0
 _MUTE = "srvr is not allowed: add it to 4lw.commands.whitelist"
 _UNASKED = "the AdminServer port is not configured (admin_port in Zooscope's cluster settings)"
 _UNTOLD = (
-    "{}: sessions without ephemeral znodes are missing, and expiry times are unknown. Set admin.enableServer=true "
+    "Sessions without ephemeral znodes are missing, and expiry times are unknown: {}. Set admin.enableServer=true "
     "and make admin.serverPort reachable from Zooscope. To list only the missing sessions, add cons to "
     "4lw.commands.whitelist."
 )
-_COUNTDOWNS = "{}: exact expiry times require admin.enableServer=true and an admin.serverPort that Zooscope can reach."
+_COUNTDOWNS = (
+    "Exact expiry times are unavailable: {}. Set admin.enableServer=true and make admin.serverPort reachable from "
+    "Zooscope."
+)
 
 _FULL = "it has reached its connection limit (maxClientCnxns in zoo.cfg)"
 _RESETS = "it resets connections, as a server at its maxClientCnxns limit or a load balancer without backends does"

@@ -19,10 +19,10 @@ from tests.integration.stack import Page, Stack
 NAMES = ("ann", "bob")
 RECIPES = {
     "party": "kazoo Party",
-    "readers": "kazoo lock",
+    "readers": "kazoo Lock or Election",
     "semaphore": "kazoo Semaphore",
-    "lock": "kazoo lock",
-    "election": "kazoo lock",
+    "lock": "kazoo Lock or Election",
+    "election": "kazoo Lock or Election",
 }
 """What Zooscope calls each: an election and a lock write the same names."""
 
