@@ -67,7 +67,7 @@ async def test_a_server_that_answers_nonsense_is_said_to(handler: Handler, reaso
     async with serving(handler) as port:
         result, took = await probe(port, None)
         assert result.mode == "" and reason in result.reason
-        assert result.late == reason.startswith("no answer")
+        assert result.late == reason.startswith("no response")
         assert took < 3
 
 
