@@ -4,7 +4,7 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import { count } from "../lib/format";
 import { icon, styles } from "../lib/icons";
 import type { View } from "../lib/view";
-import type { Classroom, Question } from "../protocol";
+import type { Classroom, Question, Quorum } from "../protocol";
 
 export const CLASS_TOPIC = "classroom";
 
@@ -28,6 +28,13 @@ function openQuestion(view: View): Question | null {
 /** Whether people can answer now. Until they have, nothing else matters. */
 export const isAsked = (view: View): boolean => openQuestion(view) !== null;
 
+/** Describes the quorum without revealing how many servers it needs. */
+function quorumWithoutThreshold({ has_quorum, uncertain, up, required }: Quorum): string {
+  if (has_quorum) return "holds";
+  if (uncertain) return `has ${up || "none"} confirmed`;
+  return up < required ? `has ${up || "none"} up` : "has no leader";
+}
+
 /** The same view without what may be the answer of an open question: what happened last, who is next in line, and how many servers a quorum needs. */
 export function withoutAnswers<Shown extends View>(view: Shown): Shown {
   const { stage, ensemble } = view;
@@ -39,7 +46,7 @@ export function withoutAnswers<Shown extends View>(view: Shown): Shown {
     stage: stage && { ...stage, next: "", nodes: each(stage.nodes, ({ place: _, ...node }) => node) },
     ensemble: ensemble && {
       ...ensemble,
-      quorum: { ...ensemble.quorum, membership_known: false, message: ensemble.quorum.has_quorum ? "holds" : ensemble.quorum.message.replace(/^needs [^,]*, (but )?/, "") },
+      quorum: { ...ensemble.quorum, membership_known: false, message: quorumWithoutThreshold(ensemble.quorum) },
       servers: each(ensemble.servers, (server) => ({ ...server, decisive: false })),
     },
   };

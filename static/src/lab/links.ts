@@ -137,7 +137,7 @@ const LASTS: readonly [seconds: number, words: string][] = [[10, "10 s"], [30, "
 
 export const FIELDS = [
   { name: "latency", words: "Latency", unit: "ms", most: 60_000 },
-  { name: "jitter", words: "Jitter, ±", unit: "ms", most: 60_000 },
+  { name: "jitter", words: "Jitter", unit: "ms", most: 60_000 },
   { name: "rate", words: "Bandwidth", unit: "kB/s", most: 1_000_000 },
   { name: "loss", words: "Packet loss", unit: "%", most: 90 },
 ] as const;
@@ -164,7 +164,7 @@ export class LinkForm {
   /** 'Latency is a number from 0 to 60,000 ms.' */
   get fault(): string {
     const field = FIELDS.find(({ name }) => this.wrong[name] !== undefined);
-    return field ? `${field.words.replace(", ±", "")}: a number from 0 to ${count(field.most)} ${field.unit}.` : "";
+    return field ? `${field.words}: a number from 0 to ${count(field.most)} ${field.unit}.` : "";
   }
 
   choose(from: string, to: string): void {

@@ -41,7 +41,7 @@ export interface Present extends Topics {
 export type Ask = (op: "subscribe" | "unsubscribe", topic: string) => void;
 
 /** Figures that always run. The page is drawn every second, which is soon enough for them. */
-const RUNNING = new Set(["heard", "last_seen_at", "latency", "cpu", "memory", "free"]);
+const RUNNING = new Set(["last_seen_at", "latency", "cpu", "memory", "free"]);
 
 /** Whether nothing else changes. */
 function runs(patch: JsonObject): boolean {

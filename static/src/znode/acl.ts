@@ -74,12 +74,12 @@ export function whoWords({ scheme, id, user = "" }: Ace & { user?: string }): st
 }
 
 /** What they may do: 'may do anything', 'may read its data, list its children and write its data', … */
-export function permWords(perms: string): string {
+export function permWords(perms: string, verb = "can"): string {
   const held = PERMS.filter(({ letter }) => perms.includes(letter));
   if (held.length === 0) return "has no permissions";
   if (held.length === PERMS.length) return "has all permissions";
   const words = held.flatMap((perm) => perm.words);
-  return `can ${words.length === 1 ? words[0] : `${words.slice(0, -1).join(", ")} and ${words.at(-1)}`}`;
+  return `${verb} ${words.length === 1 ? words[0] : `${words.slice(0, -1).join(", ")} and ${words.at(-1)}`}`;
 }
 
 /** What is wrong with an entry; '' for a good one. */

@@ -144,7 +144,7 @@ export class IdentityDialog implements Dialog {
 export function verdict({ permissions: may, unverified_permissions: perhaps, acl_known: judged }: Pick<Seen, "permissions" | "unverified_permissions" | "acl_known">, user: string): string {
   const sure = may || judged ? `${user} ${permWords(may)}.` : `${user} cannot read this znode.`;
   if (!judged) return `${sure} Other permissions are unknown because Zooscope cannot read the ACL.`;
-  return perhaps ? `${sure} If the password is correct, ${user} ${permWords(perhaps).replace(/^can /, "can also ")}.` : sure;
+  return perhaps ? `${sure} If the password is correct, ${user} ${permWords(perhaps, "can also")}.` : sure;
 }
 
 function data(base64: string, length: number): TemplateResult {
