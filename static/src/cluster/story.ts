@@ -87,14 +87,14 @@ function when(view: View, now: NonNullable<ReturnType<typeof chapterWithNeighbou
   const at = open ? began : end;
   const age = view.now - at;
   const newest = now.on === null;
-  const told = open && newest ? html`<b>Now</b> <span>since ${momentLink(view, at)}</span>` : html`<b>${newest ? "Last" : "Earlier"}</b> <span>${momentLink(view, at)}<span class="ago">, ${ago(age)}</span></span>`;
+  const told = open && newest ? html`<b>Now</b> <span>since ${momentLink(view, at)}</span>` : html`<b>${newest ? "Last event" : "Earlier"}</b> <span>${momentLink(view, at)}<span class="ago">, ${ago(age)}</span></span>`;
   // In the past, 'now' would be taken for the present.
   const past = html`<b>${momentLink(view, at)}</b> <span>${age < 1_000 ? nothing : `${duration(age)} earlier`}</span>`;
   return html`${view.past ? past : told}
-    <button aria-label="Previous event" title="Back ([)" ?disabled=${!now.back} @click=${() => view.send({ want: "chapter", id: now.back })}>
+    <button aria-label="Previous event" title="Previous event ([)" ?disabled=${!now.back} @click=${() => view.send({ want: "chapter", id: now.back })}>
       ${icon("i-left")}
     </button>
-    <button aria-label="Next event" title="Forward (])" ?disabled=${!now.on} @click=${() => view.send({ want: "chapter", id: stepOn(view) })}>
+    <button aria-label="Next event" title="Next event (])" ?disabled=${!now.on} @click=${() => view.send({ want: "chapter", id: stepOn(view) })}>
       ${icon("i-right")}
     </button>
     ${newest ? nothing : html`<span>${now.index + 1} of ${now.count}</span><button class="to-now" @click=${() => view.send({ want: "chapter", id: null })}>Latest</button>`}`;

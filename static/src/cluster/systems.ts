@@ -360,7 +360,7 @@ export function quorumLine(ensemble: Ensemble): string {
   const { quorum } = ensemble;
   if (ensemble.answered === false || quorum.size <= 1) return "";
   if (isLost(quorum)) return `No quorum: ${visible(quorum.message)}.`;
-  if (quorum.uncertain || quorum.lower_bound || (quorum.unit && quorum.unit !== "servers")) return `It ${visible(quorum.message)}.`;
+  if (quorum.uncertain || quorum.lower_bound || (quorum.unit && quorum.unit !== "servers")) return `Quorum ${visible(quorum.message)}.`;
   return `${quorum.up} of ${quorum.size} up: can lose ${quorum.fault_tolerance || "none"}.`;
 }
 
@@ -378,7 +378,7 @@ function ensembleLine(view: View, ensemble: Ensemble): TemplateResult {
   return html`<div class="ensemble-foot"><a class="ensemble-line ${view.liveness.held ? "of-then" : isLost(ensemble.quorum) ? "lost" : ""}" href=${at("/servers")} @click=${open}>
     <h2>Ensemble</h2>
     <span class="squares" aria-hidden="true">${servers.slice(0, 9).map((server) => html`<s class="is-${server.role}" title="server ${visible(server.id)}: ${roleWord(server, ROLE_WORDS)}">${visible(server.id).slice(0, 3)}</s>`)}</span>
-    <p>${view.liveness.held ? `As of ${timeOfDay(view.now)}: ` : nothing}${alone ? html`<b>${ensembleNotes(ensemble)[0]!.replace(/^has /, "Has ")}</b>` : html`<b>${quorumLine(ensemble)}</b> ${leader ? `Server ${visible(leader.id)} leads${latency < 0.1 ? "" : `, ${duration(latency)} per request${leader.recent === undefined ? " (lifetime average)" : ""}`}.` : nothing}`}
+    <p>${view.liveness.held ? `As of ${timeOfDay(view.now)}: ` : nothing}${alone ? html`<b>${capital(ensembleNotes(ensemble)[0]!)}</b>` : html`<b>${quorumLine(ensemble)}</b> ${leader ? `Server ${visible(leader.id)} leads${latency < 0.1 ? "" : `, ${duration(latency)} per request${leader.recent === undefined ? " (lifetime average)" : ""}`}.` : nothing}`}
       ${alerts.length ? html`<b class="bad">${plural(alerts.length, "alert")}: ${visible(alerts[0]!.message)}</b>` : nothing}</p>
   </a></div>`;
 }

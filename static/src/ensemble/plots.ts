@@ -249,7 +249,7 @@ function spike(track: Track, at: number): number | null {
   return mean !== null && most !== null && mean !== undefined && most !== undefined && most > mean * 1.2 ? most : null;
 }
 
-/** '— 1 0.4  - - 2 0.6', each server after a piece of its line, values dark; for the whole ensemble the value alone. */
+/** '— server 1: 0.4  - - server 2: 0.6', each server after a piece of its line, values dark; for the whole ensemble the value alone. */
 function reading(panel: Panel, strokes: ReadonlyMap<string, Stroke>, value: (track: Track) => number | null, most: (track: Track) => number | null): Node[] {
   return panel.tracks.map((track) => {
     const part = document.createElement("span");
@@ -259,7 +259,7 @@ function reading(panel: Panel, strokes: ReadonlyMap<string, Stroke>, value: (tra
     if (stroke) part.append(sample(stroke), " ");
     if (track.server) {
       const name = document.createElement("i");
-      name.textContent = /^\d+$/.test(track.server) ? track.server : `${visible(track.server).slice(0, 24)}`;
+      name.textContent = /^\d+$/.test(track.server) ? `server ${track.server}:` : `${visible(track.server).slice(0, 24)}:`;
       part.append(name, " ");
     }
     const figure = document.createElement("b");

@@ -146,8 +146,9 @@ export function znodeName(name: string, sequential = true): TemplateResult {
 
 /** The path of a znode. A line can break after each '/'. */
 export function znodePath(path: string): TemplateResult {
-  const names = path.split("/").slice(1);
-  return html`<bdi class="path" title=${visible(path)}>${names.map((name, at) => html`${at ? html`/<wbr />` : "/"}${at < names.length - 1 ? escaped(name) : znodeName(name)}`)}</bdi>`;
+  const root = path.startsWith("/") ? "/" : "";
+  const names = path.slice(root.length).split("/");
+  return html`<bdi class="path" title=${visible(path)}>${names.map((name, at) => html`${at ? html`/<wbr />` : root}${at < names.length - 1 ? escaped(name) : znodeName(name)}`)}</bdi>`;
 }
 
 const KINDS = { persistent: "persistent", ephemeral: "ephemeral", container: "container", ttl: "TTL", unknown: "" } as const;

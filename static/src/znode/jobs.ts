@@ -191,13 +191,14 @@ interface CounterReset {
   breaks_order: boolean;
 }
 
-export function counterWarning(report: Report | null): TemplateResult | typeof nothing {
+/** `headline`: false after a job's message, which already contains the warning. */
+export function counterWarning(report: Report | null, { headline = true } = {}): TemplateResult | typeof nothing {
   if (!report?.counterResets.length) return nothing;
   const unlisted = report.counterResetCount - report.counterResets.length;
   const lines = report.counterResets.map(
     ({ path, next, highest, breaks_order }) => html`<br /><span class="mono">${visible(path)}</span>: continues at ${count(next)} instead of ${count(highest + 1)}${breaks_order ? ", which breaks ordering" : ""}.`,
   );
-  return note("unknown", html`<b>Sequence counters are reset.</b> Queues and locks rely on them. Before clients use these parents, advance each counter by creating and deleting children.${lines}${unlisted ? html`<br />And ${count(unlisted)} more.` : nothing}`);
+  return note("unknown", html`${headline ? html`<b>Sequence counters are reset.</b> Queues and locks rely on them. ` : nothing}Before clients use these parents, advance each counter by creating and deleting children.${lines}${unlisted ? html`<br />And ${count(unlisted)} more.` : nothing}`);
 }
 
 /** A sign and words for each kind of what was found, in the order in which they are told. */
@@ -231,7 +232,7 @@ export function wasDone({ state, parameters }: Job): boolean {
 }
 
 const IN_WHAT: Record<string, string> = {
-  data: "data", acl: "ACL", kind: "kind", locked: "unreadable", secret: "password digest unknown", withheld: "no permission to copy the digest",
+  data: "data", acl: "ACL", kind: "type", locked: "unreadable", secret: "password digest unknown", withheld: "no permission to copy the digest",
   digests: "password digest not compared",
   written: "written, value not recorded",
   ...MISSING_VALUE_LABELS,
@@ -333,7 +334,7 @@ export class Reading {
 
   private line(job: Job, { one, path, depth, name }: TreeLine): TemplateResult {
     const indent = styles({ "padding-left": `${Math.min(depth, DEEPEST) * 20}px` });
-    if (!one) return html`<li style=${indent}><span class="report-sign"></span>${znodePath(depth ? `/${name}` : `${job.path === ROOT ? "" : job.path}/${path}`)}</li>`;
+    if (!one) return html`<li style=${indent}><span class="report-sign"></span>${znodePath(depth ? name : `${job.path === ROOT ? "" : job.path}/${path}`)}</li>`;
     const { status: what, differs } = one;
     const sign = KINDS[what]?.sign ?? "?";
     const words = differenceWords(what, wasDone(job));
@@ -341,11 +342,12 @@ export class Reading {
     const told = differs.map((one) => IN_WHAT[one] ?? one).join(", ");
     const opens = Pair.shows(job, this.context.jobs);
     const open = this.pair?.path === path ? this.pair.both : null;
+    const label = znodePath(depth && name ? name : (where ?? `/${path}`));
     return html`<li data-what=${what} style=${indent}>
         <span class="report-sign" aria-hidden="true">${sign}</span><span class="sr">${words}:</span>
         ${where === null || !this.reaches(job)
-          ? znodePath(`/${path}`)
-          : html`<button type="button" class="link" aria-expanded=${opens ? open !== null : nothing} @click=${() => (opens ? this.toggle(job, path, differs) : this.show(where))}>${znodePath(depth && name ? `/${name}` : where)}</button>`}
+          ? label
+          : html`<button type="button" class="link" aria-expanded=${opens ? open !== null : nothing} @click=${() => (opens ? this.toggle(job, path, differs) : this.show(where))}>${label}</button>`}
         ${told ? html`<small>${told}</small>` : nothing}
       </li>
       ${open ? html`<li class="report-pair">${open.view()}</li>` : nothing}`;
@@ -437,7 +439,7 @@ export class JobDialog implements Dialog {
       ${heading(job)}
       ${progress(job)}
       <p class="job-words" aria-live="polite" data-state=${job.state}><b>${stateWords(job)}</b> ${job.message}</p>
-      ${problemNote(job.problem)} ${counterWarning(reportIn(job.report))}
+      ${problemNote(job.problem)} ${counterWarning(reportIn(job.report), { headline: false })}
       ${this.reading.view(job)}
       <div class="answers">
         ${runs

@@ -51,7 +51,7 @@ export function chooser(chosen: string, content: Content, decoded: Decoded | nul
     <select class="zn-select" .value=${chosen} @change=${(event: Event) => choose((event.currentTarget as HTMLSelectElement).value)}>
       <option value=${AUTO} ?selected=${chosen === AUTO}>auto-detect</option>
       ${known ? nothing : option({ name: chosen, label: chosen })} ${likely.map(option)}
-      ${forms.length ? html`<optgroup label="Other forms">${forms.map(option)}</optgroup>` : nothing}
+      ${forms.length ? html`<optgroup label="Other formats">${forms.map(option)}</optgroup>` : nothing}
       ${encodings.length ? html`<optgroup label="Other encodings">${encodings.map(option)}</optgroup>` : nothing}
       ${broken.map(({ label, problem }) => html`<option disabled>${visible(label)}: ${visible(problem)}</option>`)}
     </select>

@@ -101,7 +101,7 @@ describe("the story", () => {
       const chapters = { a: { id: "a", at: 1_000, parts: [], ...chapter } };
       return drawn(view({ story: { entries: chapters, order: ["a"] }, now: 27_000 })).querySelector(".when")!.textContent!.replace(/\s+/g, " ").trim();
     };
-    expect(when({ end: 23_000 })).toMatch(/^Last \d\d:\d\d:23, 4 s ago/);
+    expect(when({ end: 23_000 })).toMatch(/^Last event \d\d:\d\d:23, 4 s ago/);
     expect(when({ open: true })).toMatch(/^Now since \d\d:\d\d:01$/);
   });
 

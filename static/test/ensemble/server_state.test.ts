@@ -21,5 +21,5 @@ it("does not present the first observation as the start of a role", () => {
 
 it("does not count unreachable voters as down in the summary", () => {
   const quorum = { size: 3, required: 2, up: 1, fault_tolerance: 0, has_quorum: true, unknown: 2, lower_bound: true, message: "needs 2 of 3, confirmed by Zooscope's session" };
-  expect(quorumLine({ servers: {}, quorum })).toBe("It needs 2 of 3, confirmed by Zooscope's session.");
+  expect(quorumLine({ servers: {}, quorum })).toBe("Quorum needs 2 of 3, confirmed by Zooscope's session.");
 });

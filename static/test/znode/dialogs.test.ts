@@ -479,6 +479,8 @@ describe("Import", () => {
     await bench.press("Dry run");
     expect(bench.text()).toContain("/app/q: continues at 3 instead of 50, which breaks ordering.");
     expect(bench.text()).toContain("And 2 more.");
+    // The job's message already contains the warning.
+    expect(bench.text()).not.toContain("Sequence counters are reset.");
   });
 
   it("goes where the file says, and back to where it was with one click", async () => {
