@@ -375,14 +375,28 @@ async def test_a_change_whose_answer_is_lost_is_unknown_then_found_applied(
 
 @pytest.mark.parametrize(("method", "path", "params"), [case for case in CASES if "parents" not in case[2]])
 async def test_a_change_that_never_arrived_is_unknown_then_found_not_applied(
-    far: tuple[Bridge, Proxy], client: Client, method: str, path: str, params: dict[str, Any]
+    far: tuple[Bridge, Proxy],
+    client: Client,
+    monkeypatch: pytest.MonkeyPatch,
+    method: str,
+    path: str,
+    params: dict[str, Any],
 ) -> None:
     bridge, proxy = far
     before = count(client)()
     mark = await bridge.mark(path, sequential=params.get("sequential", False))
-    proxy.requests.clear()
+    send = bridge.session.send
+    write_sent = asyncio.Event()
+
+    def block_write(request: Any, done: Any) -> None:
+        if request.type in CHANGING:  # The safety checks that precede the write must reach the server.
+            proxy.requests.clear()
+            write_sent.set()
+        send(request, done)
+
+    monkeypatch.setattr(bridge.session, "send", block_write)
     asked = asyncio.create_task(bridge.refused(method, path, **params))
-    await asyncio.sleep(0)
+    await write_sent.wait()
     assert bridge.session.connected and not asked.done()
     proxy.reset()
     assert (await asked).code == "unknown"
