@@ -38,7 +38,7 @@ logger = logging.getLogger(__name__)
 _under_way: set[asyncio.Task[HttpResponse]] = set()
 
 
-class Nothing(Schema):
+class EmptyRequest(Schema):
     """An empty object, for actions without parameters."""
 
     model_config = ConfigDict(extra="forbid")

@@ -60,7 +60,7 @@ class DecodedZnode(Decoded):
     mzxid: str
 
 
-class Described(Schema):
+class DecoderInfo(Schema):
     name: str
     label: str
     plugin: bool
@@ -70,10 +70,10 @@ class Described(Schema):
 
 
 class DecoderList(Schema):
-    decoders: list[Described]
+    decoders: list[DecoderInfo]
 
 
-class Sent(Schema):
+class DecodeRequest(Schema):
     model_config = ConfigDict(extra="forbid", populate_by_name=True)
 
     data: Data
@@ -82,7 +82,7 @@ class Sent(Schema):
     as_: Annotated[str, Field(alias="as", pattern=_NAME)] = AUTO
 
 
-class Words(Schema):
+class EncodeRequest(Schema):
     model_config = ConfigDict(extra="forbid", populate_by_name=True)
 
     text: str
@@ -118,12 +118,12 @@ async def decoded(
 
 
 @router.post("/decode", response=Decoded, summary="Decode bytes")
-async def decode(request: HttpRequest, body: Sent) -> dict[str, Any]:
+async def decode(request: HttpRequest, body: DecodeRequest) -> dict[str, Any]:
     return await _decoded(request, body.data.read(request.body), sound(body.path), body.as_)
 
 
 @router.post("/encode", response=Encoded, summary="Encode text in a character encoding")
-async def encode(request: HttpRequest, body: Words) -> dict[str, str]:
+async def encode(request: HttpRequest, body: EncodeRequest) -> dict[str, str]:
     encoding = next((one for one in ENCODINGS if one.name == body.as_), None)
     if encoding is None:
         raise Refused(errors.problem("bad-request", "Unknown encoding.", "See /api/decoders."))

@@ -12,7 +12,7 @@ from dashboard import errors
 from dashboard.accounts import permissions
 from dashboard.accounts.audit_log import AuditEntry
 from dashboard.api import actions
-from dashboard.api.actions import Command, Nothing, act, ask, carry_out
+from dashboard.api.actions import Command, EmptyRequest, act, ask, carry_out
 from dashboard.api.schemas import ActionResult, answers
 from dashboard.errors import Refused
 from zkbridge.protocol.base import Problem
@@ -117,6 +117,6 @@ async def restart(request: HttpRequest, body: RollingRestartRequest | None = Bod
 @router.post(
     "/accept", response=ActionResult, summary="Accept the current state of an ensemble that has lost transactions"
 )
-async def accept(request: HttpRequest, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def accept(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
     """Does not modify the ensemble. Fails if Zooscope has not detected lost transactions."""
     return await act(request, ACCEPT)

@@ -8,7 +8,7 @@ from pydantic import ConfigDict
 
 from dashboard import errors
 from dashboard.api import schemas
-from dashboard.api.actions import Nothing, act
+from dashboard.api.actions import EmptyRequest, act
 from dashboard.errors import Refused
 from zkbridge.protocol.calls import LINK_ACTIONS
 
@@ -53,5 +53,5 @@ async def on_link(request: HttpRequest, action: str, body: LinkActionRequest) ->
 
 
 @lab.post("/heal", response=schemas.ActionResult, summary="Heal all faults in the lab")
-async def heal(request: HttpRequest, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def heal(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
     return await act(request, "lab.heal")

@@ -10,7 +10,7 @@ from pydantic import ConfigDict
 from dashboard import errors
 from dashboard.accounts import permissions
 from dashboard.api import schemas
-from dashboard.api.actions import Nothing, act, hub
+from dashboard.api.actions import EmptyRequest, act, hub
 from dashboard.errors import Refused
 from dashboard.live.bridge_connection import CallFailed
 
@@ -59,17 +59,17 @@ class CloseQuestionRequest(Schema):
 
 
 @router.post("", response=PhoneResponse, summary="Join the classroom, or resume heartbeats")
-async def join(request: HttpRequest, body: Nothing | None = Body(None)) -> PhoneResponse:  # noqa: B008
+async def join(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> PhoneResponse:  # noqa: B008
     return await _do(request, "phone.join")
 
 
 @router.post("/leave", response=PhoneResponse, summary="Close your phone's session")
-async def leave(request: HttpRequest, body: Nothing | None = Body(None)) -> PhoneResponse:  # noqa: B008
+async def leave(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> PhoneResponse:  # noqa: B008
     return await _do(request, "phone.leave")
 
 
 @router.post("/crash", response=PhoneResponse, summary="Stop your phone's heartbeats")
-async def crash(request: HttpRequest, body: Nothing | None = Body(None)) -> PhoneResponse:  # noqa: B008
+async def crash(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> PhoneResponse:  # noqa: B008
     return await _do(request, "phone.crash")
 
 
@@ -93,17 +93,17 @@ async def _do(request: HttpRequest, method: str, **parameters: str) -> PhoneResp
 
 
 @lecturer.post("/open", response=schemas.ActionResult, summary="Open the class to new phones")
-async def open_(request: HttpRequest, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def open_(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
     return await act(request, "classroom.open", permission=PERMISSION)
 
 
 @lecturer.post("/close", response=schemas.ActionResult, summary="Close the class to new phones")
-async def close(request: HttpRequest, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def close(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
     return await act(request, "classroom.close", permission=PERMISSION)
 
 
 @lecturer.post("/end", response=schemas.ActionResult, summary="End the class and close all phone sessions")
-async def end(request: HttpRequest, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def end(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
     return await act(request, "classroom.end", permission=PERMISSION)
 
 
@@ -124,5 +124,5 @@ async def close_question(request: HttpRequest, body: CloseQuestionRequest | None
 
 
 @lecturer.post("/question/skip", response=schemas.ActionResult, summary="Remove the question")
-async def skip(request: HttpRequest, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def skip(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
     return await act(request, "classroom.question.skip", permission=PERMISSION)

@@ -8,7 +8,7 @@ from pydantic import ConfigDict
 
 from dashboard import clusters, errors
 from dashboard.accounts import permissions
-from dashboard.api.actions import Command, Nothing, carry_out
+from dashboard.api.actions import Command, EmptyRequest, carry_out
 from dashboard.errors import Refused
 from dashboard.jobs import job_rows
 
@@ -46,13 +46,13 @@ async def run(request: HttpRequest, name: str, body: ScenarioRunRequest | None =
 
 
 @router.post("/{name}/cancel", response={202: ScenarioRunResponse}, summary="Cancel the running scenario")
-async def cancel(request: HttpRequest, name: str, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def cancel(request: HttpRequest, name: str, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
     await _check(request, name)
     return await carry_out(request, Command("scenario.cancel", name, {"name": name}), 202)
 
 
 @router.post("/{name}/reset", response={202: ScenarioRunResponse}, summary="Reset the lab after a scenario")
-async def reset(request: HttpRequest, name: str, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def reset(request: HttpRequest, name: str, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
     await _check(request, name)
     return await carry_out(request, Command("scenario.reset", name, {"name": name}), 202)
 

@@ -17,7 +17,7 @@ from dashboard.api.actions import Command, ask, carry_out
 from dashboard.api.schemas import answers
 from dashboard.errors import Refused
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.sessions import Ended, ExpiryPreview
+from zkbridge.protocol.sessions import ExpiredSession, ExpiryPreview
 
 router = Router(tags=["sessions"])
 
@@ -59,7 +59,7 @@ async def read(request: HttpRequest, id: str) -> HttpResponse:
     return JsonResponse(await ask(request, "session.preview", {"id": sound_id(id)}))
 
 
-@router.post("/{id}/expire", summary="Expire a session", openapi_extra=answers(Ended, acted=True))
+@router.post("/{id}/expire", summary="Expire a session", openapi_extra=answers(ExpiredSession, acted=True))
 async def expire(request: HttpRequest, id: str, body: ExpireSessionRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
     await permissions.check(request.auth, "session.expire", "/")
     parameters: dict[str, Any] = {"id": sound_id(id)}

@@ -5,7 +5,7 @@ from ninja import Body, Router, Schema
 from pydantic import ConfigDict
 
 from dashboard.api import schemas
-from dashboard.api.actions import Nothing, act
+from dashboard.api.actions import EmptyRequest, act
 
 router = Router(tags=["lab"])
 
@@ -39,10 +39,10 @@ async def start(request: HttpRequest, body: WorkloadRequest) -> HttpResponse:
 
 
 @router.post("/stop", response=WorkloadEnded, summary="Stop creating tasks")
-async def stop(request: HttpRequest, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def stop(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
     return await act(request, "workload.stop", permission=PERMISSION)
 
 
 @router.post("/clear", response=WorkloadEnded, summary="Delete the workload and its znodes")
-async def clear(request: HttpRequest, body: Nothing | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def clear(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
     return await act(request, "workload.clear", permission=PERMISSION)

@@ -125,7 +125,7 @@ async def test_strangers_see_nothing(stranger: Browser, hub: FakeHub) -> None:
 async def test_what_is_described_is_what_is_taken(viewer: Person) -> None:
     described = (await viewer.browser.get("/api/openapi.json")).json()
     assert [one["name"] for one in described["paths"]["/api/decoded"]["get"]["parameters"]] == ["path", "as"]
-    assert set(described["components"]["schemas"]["Sent"]["properties"]) == {"data", "path", "as"}
+    assert set(described["components"]["schemas"]["DecodeRequest"]["properties"]) == {"data", "path", "as"}
 
 
 async def test_a_text_is_written_in_the_encoding_it_was_read_in(viewer: Person, decoders: Decoders) -> None:

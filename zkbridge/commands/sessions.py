@@ -20,7 +20,7 @@ from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES, close_sessi
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Message, Refused
 from zkbridge.protocol.editing import Verdict
-from zkbridge.protocol.sessions import Ended, Expire, ExpiryPreview, Lost, Preview, Session
+from zkbridge.protocol.sessions import Expire, ExpiredSession, ExpiryPreview, Lost, Preview, Session
 from zkbridge.topics.sessions import OWN_SESSION, SessionTopics, since, too_large_to_close
 from zkbridge.zookeeper.auth import Identity
 from zkbridge.zookeeper.close_session import Closed, Gone, NotEnded, Unsure, end
@@ -66,7 +66,7 @@ class Expiring:
     async def preview(self, params: Params) -> ExpiryPreview:
         return self._shown.parting(hexadecimal(session_of(read_params(params, Preview).id)))
 
-    async def expire(self, params: Params) -> Ended:
+    async def expire(self, params: Params) -> ExpiredSession:
         wanted = read_params(params, Expire)
         session = session_of(wanted.id)
         if self._hidden.hidden:
@@ -88,7 +88,7 @@ class Expiring:
             closed = await self._end(session, known.server, known.timeout, wanted.by)
         finally:
             self._under_way.discard(session)
-        return Ended(hexadecimal(session), closed.server, closed.took, owned, known.name)
+        return ExpiredSession(hexadecimal(session), closed.server, closed.took, owned, known.name)
 
     async def verdict(self, params: Params) -> Verdict:
         """Whether a session is gone whose end was not confirmed."""

@@ -11,7 +11,7 @@ from zkbridge.commands.znodes import Params, check, read_params
 from zkbridge.model.observations import hexadecimal
 from zkbridge.model.visibility import Visibility
 from zkbridge.protocol.base import Hex, Message, Path
-from zkbridge.protocol.sessions import Asked, ReadWatches, Session, Watchers, Watches, Watching
+from zkbridge.protocol.sessions import ReadWatches, Session, SessionWatches, Watchers, Watches, WatchSource
 from zkbridge.topics.sessions import SessionTopics, WatchCounts
 from zkbridge.zookeeper.watches import Round, WatchReader
 
@@ -96,7 +96,7 @@ class WatchCommands:
             [CHILDREN, RECURSIVE.format("/")],
         )
 
-    def _sessions(self, by_session: dict[int, list[Path]], known: dict[int, Session]) -> dict[Hex, Watching]:
+    def _sessions(self, by_session: dict[int, list[Path]], known: dict[int, Session]) -> dict[Hex, SessionWatches]:
         found, left = {}, BUDGET
         for session in sorted(by_session, key=lambda one: (not (one in known and known[one].name), one))[:MOST]:
             paths, who = by_session[session], known.get(session)
@@ -104,7 +104,7 @@ class WatchCommands:
             left -= sum(map(len, listed)) + 80
             if left < 0:
                 break
-            found[hexadecimal(session)] = Watching(
+            found[hexadecimal(session)] = SessionWatches(
                 len(paths),
                 listed,
                 who.name if who else "",
@@ -114,9 +114,9 @@ class WatchCommands:
             )
         return found
 
-    def _asked(self, told: Round) -> list[Asked]:
+    def _asked(self, told: Round) -> list[WatchSource]:
         return [
-            Asked(
+            WatchSource(
                 one.member.id,
                 one.how,
                 sum(len(sessions) for path, sessions in (one.watchers or {}).items() if self._counts(path)),

@@ -177,9 +177,12 @@ class Preview(Request, frozen=True):
 
 
 class Expire(Request, frozen=True):
-    """``session.expire``. Value: `Ended`. Refused with ``invalid-state`` if it owns more than ``owned``, and with
-    ``wrong-version`` where it owns anything newer, or leads other groups, than ``mark`` says: both are what the person
-    saw. With ``protected`` where it owns anything at or below ``spared``."""
+    """Parameters of ``session.expire``, which returns an `ExpiredSession`.
+
+    ``owned`` and ``mark`` describe the preview that the user confirmed. The call fails with ``invalid-state`` if the
+    session now owns more znodes, with ``wrong-version`` if it owns newer znodes or leads other groups, and with
+    ``protected`` if it owns a znode at or under ``spared``.
+    """
 
     id: Hex
     owned: int | None = None
@@ -189,7 +192,7 @@ class Expire(Request, frozen=True):
     """Who asked: the bridge puts it in."""
 
 
-class Ended(Message, frozen=True):
+class ExpiredSession(Message, frozen=True):
     """The server acknowledged that the session was closed."""
 
     id: Hex
@@ -223,7 +226,7 @@ class ReadWatches(Request, frozen=True):
     session: Hex = ""
 
 
-class Asked(Message, frozen=True):
+class WatchSource(Message, frozen=True):
     """The result of listing one server's watches."""
 
     server: str
@@ -243,7 +246,7 @@ class Watchers(Message, frozen=True):
     sessions: list[Hex]
 
 
-class Watching(Message, frozen=True):
+class SessionWatches(Message, frozen=True):
     """The znodes that a session watches. ``count`` is the total; the list may be truncated."""
 
     count: int
@@ -260,10 +263,10 @@ class Watches(Message, frozen=True):
     """When the servers were asked; a question that comes soon after another is answered from the same."""
     duration_ms: float
     """ms."""
-    servers: list[Asked]
+    servers: list[WatchSource]
     paths: dict[Path, Watchers]
     """The first znodes, by path; ``znodes`` counts all."""
-    sessions: dict[Hex, Watching]
+    sessions: dict[Hex, SessionWatches]
     """The first sessions, by name; ``watchers`` counts all."""
     znodes: int
     watchers: int
