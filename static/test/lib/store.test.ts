@@ -38,14 +38,14 @@ describe("Store", () => {
     expect(seen).toEqual([{ a: 1 }, { a: 1, b: 2 }]);
   });
 
-  it("calls nobody for figures that always run, but has them, and is not misled by a node of their name", () => {
+  it("stores volatile metrics without notifying listeners, unless the key is a node ID", () => {
     store.subscribe("diagram", listener);
-    store.take(snapshot({ nodes: { a: { heard: 1 } } }));
-    store.take(delta({ nodes: { a: { heard: 2 } } }, 2));
+    store.take(snapshot({ nodes: { a: { last_seen_at: 1 } } }));
+    store.take(delta({ nodes: { a: { last_seen_at: 2 } } }, 2));
     expect(seen).toHaveLength(1);
-    expect(store.value("diagram")).toEqual({ nodes: { a: { heard: 2 } } });
-    store.take(delta({ nodes: { heard: { slot: 1 } } }, 3));
-    store.take(delta({ nodes: { heard: null } }, 4));
+    expect(store.value("diagram")).toEqual({ nodes: { a: { last_seen_at: 2 } } });
+    store.take(delta({ nodes: { last_seen_at: { slot: 1 } } }, 3));
+    store.take(delta({ nodes: { last_seen_at: null } }, 4));
     expect(seen).toHaveLength(3);
   });
 
