@@ -44,7 +44,7 @@ class Hidden:
         if not self.hidden:
             return details
         lacks = (*details.lacks, MissingMetrics("hidden", "server counts include hidden znodes"))
-        return msgspec.structs.replace(details, watches=None, ephemerals=None, data_size=None, missing=lacks)
+        return msgspec.structs.replace(details, watches=None, ephemerals=None, data_size=None, lacks=lacks)
 
     def lab(self, lab: LabFacts | None) -> LabFacts | None:
         """The facts about a lab, without its groups if these are hidden."""
