@@ -14,8 +14,8 @@ SOURCES = [
 ]
 COMPOSED = ("is-", "on-")
 """Beginnings of classes that are put together from a state: `is-${state}`."""
-OTHERS = ("u-", "cm-")
-"""Of uPlot and CodeMirror."""
+OTHERS = ("u-", "cm-", "renderedMarkdown")
+"""Classes of uPlot, CodeMirror and Swagger UI."""
 
 
 def classes(sheet: str) -> set[str]:
