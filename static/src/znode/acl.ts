@@ -230,7 +230,7 @@ export class AclDraft {
 const SCHEME_WORDS: Record<string, string> = {
   world: "world (anyone)",
   auth: "auth (Zooscope’s identity)",
-  digest: "digest (username and password)",
+  digest: "digest (password)",
   ip: "ip (address)",
   x509: "x509 (certificate)",
   sasl: "sasl (principal)",
