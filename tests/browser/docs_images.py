@@ -38,6 +38,7 @@ WARM_UP_MS = 45_000  # Lets the charts and the timeline collect data.
 
 MIN_FRAME_SECONDS = 0.15
 LAST_FRAME_MS = 3000
+PALETTE_SAMPLE_FRAMES = 4  # Deriving the palette from all frames takes minutes.
 
 # The animation shows only the summary, diagram and timeline, so that it is legible at half the width of the README.
 CENTER_COLUMN_BOX = """() => {
@@ -195,11 +196,12 @@ def save_animation(name: str, frames: list[tuple[float, bytes]], box: tuple[int,
     durations_ms = [round((end - start) * 1000) for (start, _), (end, _) in pairwise(frames)] + [LAST_FRAME_MS]
     # With one palette for all frames, the GIF stores only the pixels that change.
     width, height = images[0].size
-    strip = Image.new("RGB", (width, height * len(images)))
-    for index, image in enumerate(images):
+    samples = images[:: max(1, len(images) // PALETTE_SAMPLE_FRAMES)]
+    strip = Image.new("RGB", (width, height * len(samples)))
+    for index, image in enumerate(samples):
         strip.paste(image, (0, index * height))
-    strip = reduce_colors(strip)
-    first, *rest = (strip.crop((0, top, width, top + height)) for top in range(0, strip.height, height))
+    palette = reduce_colors(strip)
+    first, *rest = (image.quantize(palette=palette, dither=Image.Dither.NONE) for image in images)
     first.save(IMAGES / name, save_all=True, append_images=rest, duration=durations_ms, loop=0, optimize=True)
     print(name, flush=True)
 
