@@ -104,7 +104,7 @@ def test_go_to_a_path(operator: Page, demo: Demo) -> None:
     operator.tab.keyboard.press("/")
     box = operator.tab.get_by_role("combobox", name="Search znodes")
     expect(box).to_be_focused()
-    for typed, words in (("/wide//x", "//"), ("/wide/none", "no znode /wide/none")):
+    for typed, words in (("/wide//x", "//"), ("/wide/none", "/wide/none does not exist")):
         box.fill(typed)
         box.press("Enter")
         expect(operator.find(".goto-said")).to_contain_text(words)

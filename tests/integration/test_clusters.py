@@ -148,7 +148,7 @@ async def test_each_cluster_has_its_bridge_and_its_addresses_and_no_secret_is_to
     await asyncio.to_thread(serve.wait_for_words, "gone     connecting: 127.0.0.1:1: nothing is listening", 60)
     assert "Read-only clusters: spare, gone" in serve.said
     running = serve.running()
-    assert running.keys() == {"bridge-prod", "bridge-spare", "bridge-unavailable", "web"}
+    assert running.keys() == {"bridge-prod", "bridge-spare", "bridge-gone", "web"}
 
     visitor = await asyncio.to_thread(Visitor, serve)
     for path in ("/", "/c/prod/", "/c/gone/znodes", "/c/spare/api/me", "/api/openapi.json"):
@@ -160,14 +160,14 @@ async def test_each_cluster_has_its_bridge_and_its_addresses_and_no_secret_is_to
     assert beat["states"].keys() == {"prod", "spare", "gone"} and beat["states"]["gone"] == "connecting"
 
     # The loss of one bridge costs the others nothing.
-    pid = running["bridge-unavailable"]
+    pid = running["bridge-gone"]
     os.kill(pid, signal.SIGSTOP)
     beat = await visitor.watch("prod", lambda frame: frame.get("states", {}).get("gone") == "stale")
     assert beat["states"]["prod"] == "live" and beat.get("bridge", "up") == "up"
     os.kill(pid, signal.SIGKILL)
-    wait_for("Zooscope starts it again", lambda: serve.running().get("bridge-unavailable", pid) != pid, 20)
+    wait_for("Zooscope starts it again", lambda: serve.running().get("bridge-gone", pid) != pid, 20)
     after = serve.running()
-    assert {name for name in running if running[name] != after[name]} == {"bridge-unavailable"}
+    assert {name for name in running if running[name] != after[name]} == {"bridge-gone"}
     await visitor.watch("prod", lambda frame: frame.get("states", {}).get("gone") == "connecting")
 
     for where, text in told_by(serve, visitor).items():

@@ -38,7 +38,7 @@ def told(page: Page) -> dict[str, str]:
 def names(group: dict[str, object]) -> list[str]:
     members = group["members"]
     assert isinstance(members, list)
-    return [f"{'*' * (one['session'] == group.get('leading'))}{one.get('label')}" for one in members]
+    return [f"{'*' * (one['session'] == group.get('leader_session'))}{one.get('label')}" for one in members]
 
 
 @pytest.mark.thorough

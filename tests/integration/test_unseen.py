@@ -145,7 +145,7 @@ class Script:
 def alike(text: str, path: str) -> str:
     """Without what differs between any two answers, and with one name for both paths."""
     text = re.sub(r"\d{4}-\d\d-\d\dT[\d:.]+(\+00:00|Z)|0x[0-9a-f]+", "…", text)
-    text = re.sub(r'"(id|begun|ended|sha256|row|ticket)": ("[^"]*"|[\d.]+)', "…", text)
+    text = re.sub(r'"(id|started_at|ended_at|sha256|row|ticket)": ("[^"]*"|[\d.]+)', "…", text)
     text = text.replace(path, "/X").replace(quote(path, safe=""), "/X")
     return re.sub(rf"\b{path.rpartition('/')[2]}\b", "X", text)
 
