@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import ExitStack, asynccontextmanager
 from typing import Any
 
 import msgspec
@@ -167,7 +167,12 @@ async def test_server_restarts_after_the_largest_allowed_writes(
 ) -> None:
     monkeypatch.setenv("JDK_JAVA_OPTIONS", "-Dzookeeper.jute.maxbuffer.extrasize=1024 -Xss256k")
     ensemble = make_ensemble(1)
-    with ensemble.client(20) as owner:
+    # On a single server, a client that reconnects at once displaces the connection that is closing its session.
+    owner = KazooClient(ensemble.hosts, timeout=20, connection_retry={"delay": 10, "max_tries": -1})
+    with ExitStack() as cleanup:
+        owner.start()
+        cleanup.callback(owner.close)
+        cleanup.callback(owner.stop)
         paths = create_ephemerals(owner, "", 1_040_000)
         owner.create("/" + "x" * (MAX_CLOSE_SESSION_BYTES - close_session_bytes([*paths, "/"])), ephemeral=True)
         async with commands_on(ensemble) as commands:
