@@ -209,7 +209,7 @@ def test_deleting_while_others_create(caller: Caller, client: KazooClient) -> No
 
     thread = threading.Thread(target=create)
     thread.start()
-    job = caller.finished(deletion(caller, "/app", 2_000, cap=5_000))
+    job = caller.finished(deletion(caller, "/app", 2_000, max_znodes=5_000))
     stop.set()
     thread.join()
     client.sync("/")
@@ -399,23 +399,25 @@ def test_what_may_not_be_listed_is_told_as_such(caller: Caller, client: KazooCli
     client.set_acls("/app/mid", LOCKED)
     client.create("/app/mid/new", b"x", acl=LOCKED)
     counted = caller.get("/api/subtree", path="/app")
-    assert (counted["locked"], counted["unlisted"]) == (1, 1), counted
+    assert (counted["locked"], counted["unlisted"]) == (1, 3), counted
     refused = caller.finished(deletion(caller, "/app", 4))
     assert (
         refused["problem"]["code"] == "acl-denied"
-        and "/app: Zooscope is not allowed to list 1 znode under it" in refused["problem"]["message"]
+        and "/app: Zooscope is not allowed to list 3 znodes under it" in refused["problem"]["message"]
     ), refused
     assert len(client.get_children("/app/mid")) == 3, "nothing was removed"
     file = tmp_path / "export"
     caller.save("/app", file)
     header, *lines, end = map(json.loads, file.read_bytes().splitlines())
-    assert header["partial"] and end["omitted_count"] == 2 and lines[1]["unlisted"] == 1, lines
+    assert header["partial"] and end["omitted_count"] == 4 and lines[1]["unlisted"] == 3, lines
     client.delete("/app/mid/new")
     denied = caller.finished(deletion(caller, "/app", 4))
     assert denied["problem"]["code"] == "acl-denied" and "as fast as" not in denied["problem"]["message"], denied
     client.set_acls("/app/mid", [*LOCKED, ACL(Permissions.DELETE, Id("world", "anyone"))])
-    done = caller.finished(deletion(caller, "/app", 4))
-    assert done["state"] == "done" and client.exists("/app") is None, done
+    # DELETE alone is not enough: the mirror drops the names that Zooscope can no longer list.
+    denied = caller.finished(deletion(caller, "/app", 4))
+    assert denied["problem"]["code"] == "acl-denied", denied
+    assert sorted(client.get_children("/app/mid")) == ["hers", "open"]
 
 
 def test_warning_predicts_the_next_sequence_number(client: KazooClient, caller: Caller) -> None:
