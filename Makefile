@@ -121,7 +121,7 @@ fuzz: .venv/.zooscope-test .venv/.java
 	FUZZ_SECONDS=$(or $(SECONDS),600) FUZZ_SEED=$(SEED) .venv/bin/python -m pytest -m "" tests/integration/test_fuzz.py
 
 soak: .venv/.zooscope-test .venv/.java
-	.venv/bin/python -m tests.battery
+	.venv/bin/python -m tests.soak
 
 check: .venv/.zooscope-test $(NODE)
 	nice .venv/bin/ruff check .

@@ -67,7 +67,7 @@ def main() -> None:
     except ImproperlyConfigured as error:
         sys.exit(str(error))
     except (InterfaceError, OperationalError, ProgrammingError) as error:
-        from dashboard import database  # it needs the settings
+        from dashboard.core import database
 
         sys.exit(database.explain(error))
 

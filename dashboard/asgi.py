@@ -24,12 +24,13 @@ os.environ.setdefault("DJANGO_SETTINGS_MODULE", "dashboard.settings")
 django = get_asgi_application()
 
 # ruff: noqa: E402 - what follows needs the settings
-from dashboard import addresses, clusters, connections, urls
+from dashboard import urls
 from dashboard.accounts.open_sockets import Sockets
+from dashboard.core import addresses, clusters, connections
+from dashboard.core.static_files import StaticFiles
 from dashboard.decoding.decoders import Decoders
 from dashboard.live.consumer import OwnPages, PageConsumer
 from dashboard.live.hub import Board, Hub
-from dashboard.static_files import StaticFiles
 from zkbridge.protocol.clusters import Cluster
 
 logger = logging.getLogger(__name__)

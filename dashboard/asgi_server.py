@@ -22,7 +22,7 @@ from twisted.internet.defer import Deferred, DeferredList
 from twisted.internet.tcp import Connection
 
 from dashboard import asgi
-from dashboard.http_limits import MOST, Channel, Request, Unfinished
+from dashboard.core.http_limits import MOST, Channel, Request, Unfinished
 
 STALLED = 60.0
 """Seconds after which a connection is ended if its client reads nothing of an answer."""

@@ -19,7 +19,7 @@ import msgspec
 from django.core.exceptions import ImproperlyConfigured
 from msgspec import Meta
 
-from dashboard import addresses
+from dashboard.core import addresses
 from zkbridge.protocol.clusters import SECRET_VARIABLES, Cluster, cluster_variables, get_variable_name
 from zkbridge.protocol.config_fields import InvalidField, convert_fields
 

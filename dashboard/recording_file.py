@@ -1,7 +1,8 @@
 """A stretch of the past as one file: a page that plays it by itself, without a server.
 
 The build makes the page (static/recording.html). At `PLACE` it gets the data, in lines: first a `Head`, then what
-`zkbridge.protocol.past_tree.RecordedTree` has as ``body``, then the stretches, each as GET /api/recording answers it,
+`zkbridge.protocol.tree_playback.RecordedTree` has as ``body``, then the stretches, each as GET /api/recording
+answers it,
 and at last `END`. All but that are JSON, packed with gzip, in base64. Before a stretch are its begin and its end.
 """
 
@@ -15,10 +16,10 @@ from typing import Any
 
 import msgspec
 
-from dashboard.assets import NotBuilt
-from zkbridge.protocol.past_tree import ExportScope
+from dashboard.core.assets import NotBuilt
 from zkbridge.protocol.recording import Overview
 from zkbridge.protocol.recording_export import TopicExporter, export_frames
+from zkbridge.protocol.tree_playback import ExportScope
 
 VERSION = metadata.version("zooscope")
 """Topics have other values in other versions, so the page and the data must be of the same one."""

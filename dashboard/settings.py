@@ -20,7 +20,8 @@ from urllib.parse import urlsplit
 from csp.constants import NONE, SELF
 from django.core.exceptions import ImproperlyConfigured
 
-from dashboard import clusters, environment
+from dashboard import environment
+from dashboard.core import clusters
 
 # The directory of manage.py: a checkout, or the "zooscope" package of an installed wheel.
 BASE_DIR = Path(__file__).resolve().parent.parent
@@ -122,24 +123,24 @@ if OIDC:
     SOCIALACCOUNT_LOGIN_ON_GET = True
     SOCIALACCOUNT_PROVIDERS = {"openid_connect": {"OAUTH_PKCE_ENABLED": True, "APPS": [OIDC]}}
 MIDDLEWARE = [
-    "dashboard.middleware.Security",
-    "dashboard.middleware.ContentSecurityPolicy",
-    "dashboard.middleware.headers",
-    "dashboard.middleware.health",
-    "dashboard.middleware.Common",
-    "dashboard.middleware.verbs",
-    "dashboard.middleware.bodies",
-    "dashboard.middleware.Session",
-    "dashboard.middleware.Csrf",
-    "dashboard.middleware.Authentication",
-    *(["dashboard.middleware.remote_user"] if REMOTE_USER else []),
+    "dashboard.core.middleware.Security",
+    "dashboard.core.middleware.ContentSecurityPolicy",
+    "dashboard.core.middleware.headers",
+    "dashboard.core.middleware.health",
+    "dashboard.core.middleware.Common",
+    "dashboard.core.middleware.verbs",
+    "dashboard.core.middleware.bodies",
+    "dashboard.core.middleware.Session",
+    "dashboard.core.middleware.Csrf",
+    "dashboard.core.middleware.Authentication",
+    *(["dashboard.core.middleware.remote_user"] if REMOTE_USER else []),
     *(["allauth.account.middleware.AccountMiddleware"] if OIDC else []),
 ]
 TEMPLATES = [
     {
         "BACKEND": "django.template.backends.django.DjangoTemplates",
         "DIRS": [BASE_DIR / "templates"],
-        "OPTIONS": {"context_processors": ["dashboard.clusters.places"]},
+        "OPTIONS": {"context_processors": ["dashboard.core.clusters.places"]},
     }
 ]
 CHANNEL_LAYERS = {"default": {"BACKEND": "channels.layers.InMemoryChannelLayer"}}
@@ -194,7 +195,7 @@ CSRF_COOKIE_PATH = COOKIE_PATH
 CSRF_COOKIE_HTTPONLY = True
 CSRF_COOKIE_SAMESITE = "Lax"
 CSRF_COOKIE_SECURE = SECURE_COOKIES
-CSRF_FAILURE_VIEW = "dashboard.errors.csrf_failure"
+CSRF_FAILURE_VIEW = "dashboard.core.errors.csrf_failure"
 
 # What a page may do
 CONTENT_SECURITY_POLICY = {
@@ -250,7 +251,7 @@ LOGGING = {
     },
     "loggers": {
         "django": {"handlers": [], "propagate": True},
-        # Names a setting of Django's. `dashboard.errors` names ours.
+        # Names a setting of Django's. `dashboard.core.errors` names ours.
         "django.security.DisallowedHost": {"level": "CRITICAL"},
     },
 }

@@ -6,7 +6,7 @@ from django.urls import path
 
 from dashboard.accounts import invitations, login
 from dashboard.api import api, description
-from dashboard.pages import api_docs, audit, health, metrics, password, people, tokens, views
+from dashboard.pages import api_docs, audit, health, metrics, password, tokens, users, views
 
 urlpatterns = [
     path("", views.page, name="cluster"),
@@ -25,7 +25,7 @@ urlpatterns = [
     path("invite", invitations.paste, name="paste"),
     path("login", login.page, name="login"),
     path("audit", audit.page, name="audit"),
-    path("users", people.page, name="users"),
+    path("users", users.page, name="users"),
     path("tokens", tokens.page, name="tokens"),
     path("tokens/<int:id>/revoke", tokens.revoke, name="revoke"),
     path("password", password.page, name="password"),
@@ -40,10 +40,10 @@ if settings.OIDC:
 
     urlpatterns += openid.urlpatterns
 
-handler400 = "dashboard.errors.bad_request"
-handler403 = "dashboard.errors.permission_denied"
-handler404 = "dashboard.errors.page_not_found"
-handler500 = "dashboard.errors.server_error"
+handler400 = "dashboard.core.errors.bad_request"
+handler403 = "dashboard.core.errors.permission_denied"
+handler404 = "dashboard.core.errors.page_not_found"
+handler500 = "dashboard.core.errors.server_error"
 
 
 def check(prefix: str) -> None:

@@ -23,7 +23,7 @@ it starts (`tests.integration.commands`). So no process takes the port of a serv
 TOGETHER = ("tests/browser/", "tests/integration/lab/")
 """The tests of each of these folders share a demo, so one process runs them."""
 
-SLOW = (*TOGETHER, "tests/battery/", "tests/integration/")
+SLOW = (*TOGETHER, "tests/soak/", "tests/integration/")
 """These start first, in this order: they take longest."""
 
 

@@ -16,20 +16,20 @@ from typing import IO, Literal
 
 import msgspec
 
-from zkbridge.commands.alerts import AlertCommands
-from zkbridge.commands.client import CommandClient
-from zkbridge.commands.dispatcher import Commands, Dependencies, Dispatcher
-from zkbridge.commands.lab import LabCommands
-from zkbridge.commands.lab_servers import LabServerCommands
-from zkbridge.commands.phones import phone_calls
-from zkbridge.commands.rolling_restart import RestartCommands
+from zkbridge.alerts.commands import AlertCommands
+from zkbridge.alerts.notifier import Monitoring, MonitoringService
+from zkbridge.alerts.sender_election import Election
+from zkbridge.cluster_state import ClusterState
+from zkbridge.ensemble.restart_commands import RestartCommands
+from zkbridge.history.change_recorder import Kept, Recorder
+from zkbridge.history.frame_recorder import Recording
 from zkbridge.history.messages import FOUND, Read
-from zkbridge.history.recorder import Kept, Recorder
-from zkbridge.history.recording import Recording
+from zkbridge.lab.bridge_commands import LabCommands
+from zkbridge.lab.classroom.commands import phone_calls
 from zkbridge.lab.client import BridgeLab
 from zkbridge.lab.description import LabDescription
 from zkbridge.lab.scenarios.engine import staged
-from zkbridge.lens import feed
+from zkbridge.lab.server_commands import LabServerCommands
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.mirror.mirror import Mirror
 from zkbridge.mirror.tree import Tree
@@ -43,24 +43,24 @@ from zkbridge.model.process_log import Record
 from zkbridge.model.seen_clients import SeenClient
 from zkbridge.model.transactions import Missed, Transaction
 from zkbridge.model.visibility import Visibility
-from zkbridge.monitoring.election import Election
-from zkbridge.monitoring.service import Monitoring, MonitoringService
 from zkbridge.protocol.base import Ms, Problem, Refused, Sources
+from zkbridge.protocol.classroom import Classroom
 from zkbridge.protocol.clusters import PREVIEW, Bridges, Cluster
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.frames import Hello
-from zkbridge.protocol.phones import Classroom
 from zkbridge.protocol.scenarios import Scenarios
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import Topic, parse
 from zkbridge.protocol.znodes import Change
-from zkbridge.publisher.server import StreamServer
-from zkbridge.publisher.subscriptions import Values
-from zkbridge.topics.access_check import AccessCheck
-from zkbridge.topics.cluster import ClusterState
-from zkbridge.topics.search import Look, Searches
-from zkbridge.topics.znode import Previews, Redacted
+from zkbridge.runtime.dispatcher import Commands, Dependencies, Dispatcher
+from zkbridge.runtime.server import StreamServer
+from zkbridge.runtime.subscriptions import Values
+from zkbridge.tracing import feed
+from zkbridge.znodes.acl_recheck import AccessCheck
+from zkbridge.znodes.search import Look, Searches
+from zkbridge.znodes.znode_topic import Previews, Redacted
 from zkbridge.zookeeper.auth import Identity
+from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.discovery import Discovery, LeaderCheck
 from zkbridge.zookeeper.filter import Filter
 from zkbridge.zookeeper.learner import Leader, Learner, Refusal

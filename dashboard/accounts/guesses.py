@@ -9,9 +9,9 @@ from math import ceil
 
 from django.http import HttpRequest
 
-from dashboard import acl, clusters, errors
 from dashboard.accounts import permissions, rate_limit
-from dashboard.errors import Refused
+from dashboard.core import acl, clusters, errors
+from dashboard.core.errors import Refused
 from zkbridge.protocol.editing import Ace
 
 

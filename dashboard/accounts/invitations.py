@@ -26,11 +26,11 @@ from django.utils import timezone
 from django.utils.crypto import salted_hmac
 from django.views.decorators.http import require_POST, require_safe
 
-from dashboard import csrf, errors
 from dashboard.accounts import audit_log, open_sockets, viewers
 from dashboard.accounts.audit_log import By
 from dashboard.accounts.permissions import OPERATORS
-from dashboard.addresses import customer
+from dashboard.core import csrf, errors
+from dashboard.core.addresses import customer
 from dashboard.models import AccessLink, ApiToken
 
 Role = AccessLink.Role

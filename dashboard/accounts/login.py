@@ -17,11 +17,11 @@ from django.urls import reverse
 from django.utils.http import url_has_allowed_host_and_scheme
 from django.views.decorators.http import require_http_methods, require_POST
 
-from dashboard import csrf, devices, errors
 from dashboard.accounts import open_sockets, rate_limit, sign_on
 from dashboard.accounts.invitations import BACKEND
-from dashboard.addresses import customer
-from dashboard.sharing import Full, Person, Turns
+from dashboard.core import csrf, devices, errors
+from dashboard.core.addresses import customer
+from dashboard.core.sharing import Full, Person, Turns
 
 turns = Turns(4, 400)
 """Limits how many passwords are checked at a time, and how many wait. Each needs a part of a second of one core."""
@@ -32,7 +32,8 @@ LONGEST_NAME, LONGEST = 150, 4_096
 async def whose(name: str, password: str, address: str = "") -> AbstractUser | None:
     """Whose name and password they are. A name that there is not takes as long as one that there is.
 
-    The user who has both and is active, None for anything else; raise `dashboard.sharing.Full` where too many wait.
+    The user who has both and is active, None for anything else; raise `dashboard.core.sharing.Full` where too
+    many wait.
 
     The comparison takes a thread of its own: Django's one thread for the database must not wait for it.
     """

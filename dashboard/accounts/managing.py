@@ -17,11 +17,11 @@ from django.db import transaction
 from django.db.models import Q
 from django.utils import timezone
 
-from dashboard.accounts import api_tokens, invitations, people, permissions
+from dashboard.accounts import api_tokens, invitations, permissions, users
 from dashboard.accounts.audit_log import By
-from dashboard.accounts.people import ROLES, CannotChange
 from dashboard.accounts.permissions import User
-from dashboard.errors import Refused, problem
+from dashboard.accounts.users import ROLES, CannotChange
+from dashboard.core.errors import Refused, problem
 from dashboard.models import ApiToken, SsoGroupMembership
 
 MANAGE = "users.manage"
@@ -69,33 +69,33 @@ class Manager:
     def add(self, name: str, password: str, role: str) -> None:
         self._may_give(self._of_role(role))
         self._may_be(name)
-        people.add(name, password, role, self._by)
+        users.add(name, password, role, self._by)
 
     def role(self, name: str, role: str) -> None:
-        before = people.role_of(people.named(name).groups.all())
+        before = users.role_of(users.named(name).groups.all())
         self._may_give([*self._of_role(role), *(self._of_role(before) if before else ())])
-        people.set_role(name, role, self._by)
+        users.set_role(name, role, self._by)
 
     def grant(self, name: str, permission: str, prefix: str = "/", cluster: str = "", group: bool = False) -> None:
         self._may_look_at(cluster)
         self._may_give([(permission, prefix, cluster)])
-        people.grant(_whom(name, group), permission, prefix, cluster, self._by)
+        users.grant(_whom(name, group), permission, prefix, cluster, self._by)
 
     def revoke(self, name: str, permission: str, prefix: str = "/", cluster: str = "", group: bool = False) -> None:
         self._may_look_at(cluster)
         self._may_give([(permission, prefix, cluster)])
-        people.withdraw(_whom(name, group), permission, prefix, cluster, self._by)
+        users.withdraw(_whom(name, group), permission, prefix, cluster, self._by)
 
     def password(self, name: str, password: str) -> None:
         self._may_be(name)
-        people.set_password(name, password, self._by)
+        users.set_password(name, password, self._by)
 
     def activate(self, name: str) -> None:
         self._may_be(name)
-        people.set_active(name, True, self._by)
+        users.set_active(name, True, self._by)
 
     def deactivate(self, name: str) -> None:
-        people.set_active(name, False, self._by)
+        users.set_active(name, False, self._by)
 
     def revoke_link(self, link: int) -> None:
         invitations.revoke_one(link, self._by)
@@ -105,14 +105,14 @@ class Manager:
             api_tokens.revoke(found.user, token, self._by)
 
     def everything(self) -> dict[str, Any]:
-        """Who may come in, and what each of them may do: `dashboard.api.people.UserDirectory`."""
+        """Who may come in, and what each of them may do: `dashboard.api.users.UserDirectory`."""
         company = {one.user_id: one.group.name for one in SsoGroupMembership.objects.select_related("group")}
         tokens = ApiToken.objects.select_related("user").filter(revoked_at=None, expires_at__gt=timezone.now())
         return {
             "users": [
                 {
                     "name": user.get_username(),
-                    "role": people.role_of(user.groups.all()),
+                    "role": users.role_of(user.groups.all()),
                     "role_from_sso": user.pk in company,
                     "active": user.is_active,
                     "auth_method": "password" if user.has_usable_password() else "sso" if by_company(user) else "",
@@ -120,8 +120,8 @@ class Manager:
                     "last_seen_at": user.last_login,
                     "grants": self._grants(user),
                 }
-                for user in people.everybody()
-                if not people.OF_LINKS.fullmatch(user.get_username())
+                for user in users.everybody()
+                if not users.OF_LINKS.fullmatch(user.get_username())
             ],
             "groups": [
                 {"name": group.name, "grants": self._grants(group)}
@@ -168,7 +168,7 @@ class Manager:
     def _of_role(self, role: str) -> Iterable[tuple[str, str, str]]:
         if role not in ROLES:
             raise CannotChange(f"Unknown role {role[:40]!r}. Available roles: {', '.join(ROLES)}.")
-        return permissions.holdings_of_group(people.group(ROLES[role])).grants
+        return permissions.holdings_of_group(users.group(ROLES[role])).grants
 
     def _may_look_at(self, cluster: str) -> None:
         names = [one.name for one in settings.CLUSTERS if self.shows(one.name)]
@@ -205,8 +205,8 @@ def someone_manages() -> bool:
 def by_company(user: AbstractUser) -> bool:
     """Whether the person can log in only with single sign-on."""
     on = settings.REMOTE_USER or settings.OIDC
-    return bool(on) and not user.has_usable_password() and not people.OF_LINKS.fullmatch(user.get_username())
+    return bool(on) and not user.has_usable_password() and not users.OF_LINKS.fullmatch(user.get_username())
 
 
 def _whom(name: str, group: bool) -> AbstractUser | Group:
-    return people.group(name) if group else people.named(name)
+    return users.group(name) if group else users.named(name)

@@ -28,12 +28,12 @@ from django.views.decorators.http import require_GET
 from jwt import InvalidIssuerError
 from requests import RequestException
 
-from dashboard import csrf, errors
 from dashboard.accounts import login, open_sockets, sign_on
-from dashboard.addresses import customer
-from dashboard.errors import Refused, problem
+from dashboard.core import csrf, errors
+from dashboard.core.addresses import customer
+from dashboard.core.errors import Refused, problem
+from dashboard.core.sharing import Full, Person, Turns
 from dashboard.models import SsoAccount
-from dashboard.sharing import Full, Person, Turns
 
 turns = Turns(16, 400)
 """Limits how many logins ask the provider at a time, and how many wait. A whole company can have one address."""

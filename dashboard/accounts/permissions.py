@@ -32,7 +32,7 @@ from django.db import connection
 
 from dashboard.accounts import revision
 from dashboard.accounts.viewers import VIEWERS, SessionStore
-from dashboard.errors import Refused, problem
+from dashboard.core.errors import Refused, problem
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.calls import ALLOWED, CHANGES, LONG, PERMISSIONS, VIEW

@@ -2,7 +2,7 @@
 
 Each `Limit` is a bucket that leaks: some wrong guesses are possible at once, and then one at a time. Nobody is ever
 locked out, and nobody can lock out somebody else. A browser in which an account has logged in recently has its own
-bucket (`dashboard.devices`), and any other address has a few attempts for the account.
+bucket (`dashboard.core.devices`), and any other address has a few attempts for the account.
 
 A guess is counted before it is checked, so that many at once are all counted. If it was right, it is given back.
 
@@ -18,7 +18,7 @@ from asgiref.sync import sync_to_async
 from django.db import transaction
 from django.utils import timezone
 
-from dashboard.addresses import customer
+from dashboard.core.addresses import customer
 from dashboard.models import RateLimitBucket
 
 

@@ -21,8 +21,8 @@ from django.db import transaction
 from django.http import HttpRequest
 
 from dashboard.accounts import audit_log
-from dashboard.accounts.people import OF_LINKS, ROLES, fold_username, resembles_other_username
-from dashboard.errors import Refused, problem
+from dashboard.accounts.users import OF_LINKS, ROLES, fold_username, resembles_other_username
+from dashboard.core.errors import Refused, problem
 from dashboard.models import AuditEntry, SsoAccount, SsoGroupMembership
 
 BY = "single sign-on"

@@ -7,9 +7,9 @@ from asgiref.sync import sync_to_async
 from django.contrib.auth.models import AbstractBaseUser, AnonymousUser
 from django.http import HttpRequest
 
-from dashboard import clusters, errors
 from dashboard.accounts import api_tokens, permissions, rate_limit
-from dashboard.errors import Refused
+from dashboard.core import clusters, errors
+from dashboard.core.errors import Refused
 
 logger = logging.getLogger(__name__)
 

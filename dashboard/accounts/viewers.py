@@ -24,8 +24,8 @@ from django.middleware.csrf import rotate_token
 from django.utils import timezone
 from django.utils.crypto import salted_hmac
 
+from dashboard.core.sharing import Person
 from dashboard.models import AccessLink
-from dashboard.sharing import Person
 
 VIEWERS = "viewers"
 """The group that gives them their permissions."""
@@ -51,7 +51,7 @@ NAME = re.compile(r"(viewer-[0-9a-f]{6})[0-9a-f]{6}")
 
 
 class Viewer(AnonymousUser):
-    """Has a name for the audit log and for `dashboard.sharing`, and the permissions of the group."""
+    """Has a name for the audit log and for `dashboard.core.sharing`, and the permissions of the group."""
 
     pk = 0
     """There is no such row, so searches for it find nothing."""
@@ -114,7 +114,7 @@ class SessionStore(db.SessionStore):
 
 
 def person(name: str, address: str = "", acts: bool = False) -> Person:
-    """Who it is when places are given out. ``address`` is from `dashboard.addresses.customer`."""
+    """Who it is when places are given out. ``address`` is from `dashboard.core.addresses.customer`."""
     by_link = NAME.fullmatch(name)
     return Person(by_link[1] if by_link else name, address, acts, login=name)
 

@@ -6,32 +6,31 @@ from django.http import HttpRequest, HttpResponse
 from django.views.decorators.http import require_safe
 from ninja.errors import HttpError, ValidationError
 
-from dashboard import errors
 from dashboard.api import (
     actions,
     alerts,
+    applications,
     audit,
+    classroom,
     decoders,
     ensemble,
     history,
     identity,
     jobs,
-    lens,
     links,
     me,
     moments,
     nodes,
-    people,
-    phones,
     recording,
     scenarios,
     search,
     servers,
     sessions,
     subtrees,
-    systems,
     tokens,
+    tracing,
     usage,
+    users,
     watches,
     workload,
     znodes,
@@ -39,7 +38,8 @@ from dashboard.api import (
 from dashboard.api.auth import joined
 from dashboard.api.parameters import reject_unknown_parameters
 from dashboard.api.schemas import BoundedParser, Described
-from dashboard.errors import Refused
+from dashboard.core import errors
+from dashboard.core.errors import Refused
 
 TAG_DESCRIPTIONS = {
     "znodes": "Read, search and modify znodes and their ACLs.",
@@ -77,7 +77,7 @@ api.add_router("/me", me.router)
 api.add_router("/nodes", nodes.router)
 api.add_router("/servers", servers.router)
 api.add_router("/sessions", sessions.router)
-api.add_router("/applications", systems.router)
+api.add_router("/applications", applications.router)
 api.add_router("/history", history.router)
 api.add_router("/recording", recording.router)
 api.add_router("/recording/topic", moments.router)
@@ -85,18 +85,18 @@ api.add_router("/usage", usage.router)
 api.add_router("/search", search.router)
 api.add_router("/watches", watches.router)
 api.add_router("/identity", identity.router)
-api.add_router("/tracing", lens.router)
+api.add_router("/tracing", tracing.router)
 api.add_router("/ensemble", ensemble.router)
 api.add_router("/links", links.router)
 api.add_router("/lab", links.lab)
 api.add_router("/scenarios", scenarios.router)
 api.add_router("/workload", workload.router)
-api.add_router("/phones", phones.router)
-api.add_router("/classroom", phones.lecturer)
+api.add_router("/phones", classroom.router)
+api.add_router("/classroom", classroom.lecturer)
 api.add_router("/alerts", alerts.router)
 api.add_router("/actions", actions.router)
 api.add_router("/tokens", tokens.router)
-api.add_router("/users", people.router)
+api.add_router("/users", users.router)
 api.add_router("/jobs", jobs.router)
 for several in (znodes, subtrees, decoders, audit):  # each has more than one address
     api.add_router("", several.router)

@@ -19,10 +19,10 @@ from django.http import HttpRequest, HttpResponse, JsonResponse
 from ninja import Router, Schema
 from pydantic import ConfigDict
 
-from dashboard import clusters, errors
 from dashboard.accounts import audit_log, permissions
 from dashboard.accounts.audit_log import Result
-from dashboard.errors import Refused
+from dashboard.core import clusters, errors
+from dashboard.core.errors import Refused
 from dashboard.live.bridge_connection import CallFailed
 from dashboard.models import AuditEntry
 from zkbridge.protocol.base import Problem

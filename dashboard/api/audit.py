@@ -6,12 +6,12 @@ from typing import Annotated, Any
 from django.http import HttpRequest, HttpResponse, JsonResponse, StreamingHttpResponse
 from ninja import Field, Query, Router, Schema
 
-from dashboard import errors
 from dashboard.accounts import audit_search, permissions
 from dashboard.accounts.audit_search import BadFilter, Filters, Reach
 from dashboard.accounts.permissions import User
 from dashboard.api.schemas import file_of
-from dashboard.errors import Refused
+from dashboard.core import errors
+from dashboard.core.errors import Refused
 
 router = Router(tags=["audit"])
 

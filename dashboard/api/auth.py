@@ -6,11 +6,11 @@ from django.conf import settings
 from django.contrib.auth.models import AbstractBaseUser
 from django.http import HttpRequest
 
-from dashboard import clusters, csrf, errors
 from dashboard.accounts import permissions, revision, token_auth, viewers
-from dashboard.addresses import customer
-from dashboard.errors import Refused
-from dashboard.sharing import Full, Person, Turns
+from dashboard.core import clusters, csrf, errors
+from dashboard.core.addresses import customer
+from dashboard.core.errors import Refused
+from dashboard.core.sharing import Full, Person, Turns
 
 SAFE = ("GET", "HEAD", "OPTIONS")
 

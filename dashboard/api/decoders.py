@@ -8,16 +8,16 @@ from django.http import HttpRequest
 from ninja import Query, Router, Schema
 from pydantic import ConfigDict, Field
 
-from dashboard import errors
 from dashboard.api.auth import asking
 from dashboard.api.schemas import Data, ZnodePath
 from dashboard.api.znodes import readable, sound
+from dashboard.core import errors
+from dashboard.core.errors import Refused
+from dashboard.core.sharing import Full
 from dashboard.decoding.decoders import Decoders
 from dashboard.decoding.encodings import ENCODINGS
 from dashboard.decoding.layers import AUTO
 from dashboard.decoding.worker_pool import Ended
-from dashboard.errors import Refused
-from dashboard.sharing import Full
 from zkbridge.protocol.base import Problem
 
 router = Router(tags=["decoders"])

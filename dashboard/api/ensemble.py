@@ -8,13 +8,13 @@ from django.http import HttpRequest, HttpResponse, JsonResponse
 from ninja import Body, Router, Schema
 from pydantic import ConfigDict, Field
 
-from dashboard import errors
 from dashboard.accounts import permissions
 from dashboard.accounts.audit_log import AuditEntry
 from dashboard.api import actions
 from dashboard.api.actions import Command, EmptyRequest, act, ask, carry_out
 from dashboard.api.schemas import ActionResult, answers
-from dashboard.errors import Refused
+from dashboard.core import errors
+from dashboard.core.errors import Refused
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.calls import ACCEPT
 from zkbridge.protocol.ensemble import Preview, Reconfigured, RollingRestart

@@ -11,7 +11,6 @@ import msgspec
 from django.http import HttpRequest, HttpResponse, JsonResponse, StreamingHttpResponse
 from ninja import Field, Query, Router, Schema
 
-from dashboard import clusters, errors
 from dashboard.accounts import audit_log, permissions
 from dashboard.api import actions, schemas
 from dashboard.api.actions import ask
@@ -19,12 +18,13 @@ from dashboard.api.auth import asking
 from dashboard.api.schemas import NDJSON, ChangeId, ZnodePath, answers, file_of
 from dashboard.api.sessions import sound_id
 from dashboard.api.znodes import sound
-from dashboard.errors import Refused
+from dashboard.core import clusters, errors
+from dashboard.core.errors import Refused
+from dashboard.core.sharing import Person, Pool
 from dashboard.jobs.compare import changed, side
 from dashboard.jobs.context import Asking, znodes
 from dashboard.jobs.subtree import Item
 from dashboard.live.bridge_connection import CallFailed
-from dashboard.sharing import Person, Pool
 from zkbridge.protocol.history import MOST, Differences, History, PastChange
 from zkbridge.protocol.usage import SessionActivityDetail, SessionActivityList
 from zkbridge.protocol.znodes import Unseen

@@ -14,12 +14,12 @@ from django.utils.crypto import constant_time_compare, salted_hmac
 from ninja import Field, Router, Schema
 from pydantic import ConfigDict
 
-from dashboard import clusters
 from dashboard.accounts import guesses, permissions
 from dashboard.api import schemas
 from dashboard.api.actions import Command, carry_out
 from dashboard.api.schemas import ZnodePath
 from dashboard.api.znodes import NO_ANSWER, sound
+from dashboard.core import clusters
 from dashboard.live.bridge_connection import CallFailed
 from zkbridge.protocol.calls import IDENTITY
 from zkbridge.protocol.editing import Seen

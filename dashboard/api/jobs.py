@@ -14,14 +14,16 @@ from django.http import HttpRequest, HttpResponse, JsonResponse
 from ninja import Query, Router, Schema
 from pydantic import ConfigDict, Field
 
-from dashboard import acl, clusters, errors, models
+from dashboard import models
 from dashboard.accounts import audit_log, guesses, permissions
 from dashboard.api import actions, schemas
 from dashboard.api.auth import asking
 from dashboard.api.schemas import NDJSON, ChangeId, ZnodePath, takes_file
 from dashboard.api.uploads import UploadSpace
 from dashboard.api.znodes import AclEntryRequest, existing, highest, sound, written
-from dashboard.errors import Refused
+from dashboard.core import acl, clusters, errors
+from dashboard.core.errors import Refused
+from dashboard.core.sharing import Full
 from dashboard.jobs import job_rows, runner
 from dashboard.jobs.acls import AclChange
 from dashboard.jobs.compare import Comparison, Moments
@@ -32,7 +34,6 @@ from dashboard.jobs.runner import JobWork
 from dashboard.jobs.sources import Export, Past, Subtree
 from dashboard.jobs.transfer import Rules, Transfer
 from dashboard.live.bridge_connection import CallFailed
-from dashboard.sharing import Full
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.clusters import Cluster

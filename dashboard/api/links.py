@@ -6,10 +6,10 @@ from django.http import HttpRequest, HttpResponse
 from ninja import Body, Field, Router, Schema
 from pydantic import ConfigDict
 
-from dashboard import errors
 from dashboard.api import schemas
 from dashboard.api.actions import EmptyRequest, act
-from dashboard.errors import Refused
+from dashboard.core import errors
+from dashboard.core.errors import Refused
 from zkbridge.protocol.calls import LINK_ACTIONS
 
 router = Router(tags=["lab"])

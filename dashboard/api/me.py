@@ -5,8 +5,8 @@ from django.conf import settings
 from django.http import HttpRequest
 from ninja import Router, Schema
 
-from dashboard import clusters
 from dashboard.accounts import invitations, permissions
+from dashboard.core import clusters
 
 router = Router(tags=["users"])
 

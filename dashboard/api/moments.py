@@ -9,8 +9,8 @@ from typing import Annotated
 from django.http import HttpRequest, HttpResponse
 from ninja import Field, Query, Router, Schema
 
-from dashboard import clusters
 from dashboard.api.actions import ask
+from dashboard.core import clusters
 from zkbridge.protocol.topics import MAX_NAME
 
 router = Router(tags=["recording"])

@@ -13,9 +13,9 @@ from typing import Any
 from django.conf import settings
 from django.http import HttpRequest
 
-from dashboard import errors
 from dashboard.api.auth import SAFE
-from dashboard.errors import Refused
+from dashboard.core import errors
+from dashboard.core.errors import Refused
 
 View = Callable[..., Awaitable[Any]]
 

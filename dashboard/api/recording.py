@@ -17,17 +17,18 @@ from django.http import HttpRequest, HttpResponse, StreamingHttpResponse
 from django.utils.cache import patch_vary_headers
 from ninja import Field, Query, Router, Schema
 
-from dashboard import clusters, errors, recording_file
+from dashboard import recording_file
 from dashboard.accounts import permissions
 from dashboard.api import actions
 from dashboard.api.actions import ask
 from dashboard.api.history import Time, told
 from dashboard.api.schemas import answers, file_of
-from dashboard.assets import NotBuilt
-from dashboard.errors import Refused
+from dashboard.core import clusters, errors
+from dashboard.core.assets import NotBuilt
+from dashboard.core.errors import Refused
 from dashboard.models import AuditEntry
-from zkbridge.protocol.past_tree import RecordedTree
 from zkbridge.protocol.recording import MOST_PARTS, Overview, Stretch
+from zkbridge.protocol.tree_playback import RecordedTree
 
 router = Router(tags=["recording"])
 

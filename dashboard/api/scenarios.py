@@ -6,10 +6,10 @@ from django.http import HttpRequest, HttpResponse
 from ninja import Body, Router, Schema
 from pydantic import ConfigDict
 
-from dashboard import clusters, errors
 from dashboard.accounts import permissions
 from dashboard.api.actions import Command, EmptyRequest, carry_out
-from dashboard.errors import Refused
+from dashboard.core import clusters, errors
+from dashboard.core.errors import Refused
 from dashboard.jobs import job_rows
 
 router = Router(tags=["lab"])

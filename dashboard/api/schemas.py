@@ -16,8 +16,8 @@ from ninja.parser import Parser
 from ninja.responses import NinjaJSONEncoder
 from pydantic import ConfigDict
 
-from dashboard import acl, errors
-from dashboard.errors import HTTP_STATUS, Refused
+from dashboard.core import acl, errors
+from dashboard.core.errors import HTTP_STATUS, Refused
 from zkbridge.protocol.editing import Ace, Whole
 
 ZnodePath = Annotated[str, Field(json_schema_extra={"pattern": r"^(/|(/[^/]+)+)$"})]

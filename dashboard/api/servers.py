@@ -7,11 +7,11 @@ from django.http import HttpRequest, HttpResponse
 from ninja import Body, Router, Schema
 from pydantic import ConfigDict
 
-from dashboard import errors
 from dashboard.api import schemas
 from dashboard.api.actions import act
 from dashboard.api.links import Seconds
-from dashboard.errors import Refused
+from dashboard.core import errors
+from dashboard.core.errors import Refused
 from zkbridge.protocol.calls import SERVER_ACTIONS
 
 router = Router(tags=["lab"])

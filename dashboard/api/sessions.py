@@ -9,13 +9,13 @@ from django.http import HttpRequest, HttpResponse, JsonResponse
 from ninja import Body, Router, Schema
 from pydantic import ConfigDict, Field
 
-from dashboard import errors
 from dashboard.accounts import permissions
 from dashboard.accounts.audit_log import AuditEntry
 from dashboard.api import actions
 from dashboard.api.actions import Command, ask, carry_out
 from dashboard.api.schemas import answers
-from dashboard.errors import Refused
+from dashboard.core import errors
+from dashboard.core.errors import Refused
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.sessions import ExpiredSession, ExpiryPreview
 

@@ -12,13 +12,13 @@ from django.utils.http import content_disposition_header
 from msgspec.structs import replace
 from ninja import Router, Schema
 
-from dashboard import clusters, errors
 from dashboard.accounts import audit_log, permissions
 from dashboard.api import actions
 from dashboard.api.actions import ask
 from dashboard.api.schemas import NDJSON, ChangeId, ZnodePath, answers, file_of
 from dashboard.api.znodes import sound
-from dashboard.errors import Refused
+from dashboard.core import clusters, errors
+from dashboard.core.errors import Refused
 from dashboard.jobs import sources
 from dashboard.jobs.context import Asking, no_acls, znodes
 from dashboard.jobs.export_format import FORMAT, Header, Writer

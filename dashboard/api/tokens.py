@@ -8,10 +8,10 @@ from django.http import HttpRequest
 from ninja import Field, Router, Schema, Status
 from pydantic import ConfigDict
 
-from dashboard import errors
 from dashboard.accounts import api_tokens, permissions
 from dashboard.accounts.invitations import LINK
-from dashboard.errors import Refused
+from dashboard.core import errors
+from dashboard.core.errors import Refused
 from dashboard.models import ApiToken
 from zkbridge.protocol.calls import PERMISSIONS
 

@@ -11,8 +11,8 @@ import msgspec
 from django.conf import settings
 from django.http import HttpRequest
 
-from dashboard import errors
-from dashboard.errors import Refused
+from dashboard.core import errors
+from dashboard.core.errors import Refused
 
 MOST = 4
 """Files of the largest size that fit into an `UploadSpace`. One person can use half of it."""

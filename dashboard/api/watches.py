@@ -8,7 +8,7 @@ from dashboard.api import sessions
 from dashboard.api.actions import ask
 from dashboard.api.schemas import answers
 from dashboard.api.znodes import sound
-from dashboard.errors import Refused
+from dashboard.core.errors import Refused
 from zkbridge.protocol.sessions import Watches
 
 router = Router(tags=["sessions"])

@@ -14,12 +14,12 @@ from django.http import HttpRequest, HttpResponse, JsonResponse
 from ninja import Query, Router, Schema
 from pydantic import ConfigDict, Field
 
-from dashboard import acl, errors
 from dashboard.accounts import guesses, permissions
 from dashboard.api import actions, schemas
 from dashboard.api.actions import Command, ask, carry_out
 from dashboard.api.schemas import NONE, Data, ZnodePath, file_of
-from dashboard.errors import Refused
+from dashboard.core import acl, errors
+from dashboard.core.errors import Refused
 from dashboard.jobs.subtree import parent_of
 from dashboard.live.bridge_connection import CallFailed
 from dashboard.models import AuditEntry

@@ -9,11 +9,11 @@ import time
 
 import msgspec
 
+from dashboard.core.sharing import Person
 from dashboard.decoding import messages, plugins
 from dashboard.decoding.builtin import BUILTIN, RAW
 from dashboard.decoding.layers import AUTO, Costly, Decoded, Layers
 from dashboard.decoding.worker_pool import SMALL, Ended, Workers
-from dashboard.sharing import Person
 
 NOBODY = Person("")
 
@@ -42,7 +42,8 @@ class Decoders:
     async def decode(self, data: bytes, path: str, wanted: str = AUTO, person: Person = NOBODY) -> Decoded:
         """Decode ``data`` of the znode at ``path``, with the decoder of this name or with the best one.
 
-        Small and simple data are decoded here, if no plug-in is installed. Raise `dashboard.sharing.Full` if too many
+        Small and simple data are decoded here, if no plug-in is installed. Raise `dashboard.core.sharing.Full`
+        if too many
         people ask.
         """
         if not await self._names() and len(data) <= SMALL:

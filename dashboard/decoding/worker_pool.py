@@ -9,8 +9,8 @@ import sys
 from asyncio.subprocess import DEVNULL, PIPE, Process
 from typing import TypeVar
 
+from dashboard.core.sharing import Person, Turns
 from dashboard.decoding import messages
-from dashboard.sharing import Person, Turns
 
 WORKERS = 2
 WAITING = 400

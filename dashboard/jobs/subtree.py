@@ -7,7 +7,7 @@ from typing import Literal, TypeVar
 
 import msgspec
 
-from dashboard.acl import is_masked, masked
+from dashboard.core.acl import is_masked, masked
 from zkbridge.protocol.editing import HIDDEN, Ace, Entry
 from zkbridge.protocol.znodes import Kind, Unseen
 

@@ -1,4 +1,4 @@
-"""Hears the topics that a bridge publishes through Redis for all web processes (`zkbridge.publisher.channel`)."""
+"""Hears the topics that a bridge publishes through Redis for all web processes (`zkbridge.runtime.channel_layer`)."""
 
 from __future__ import annotations
 

@@ -15,12 +15,12 @@ from channels.consumer import get_handler_name
 from channels.generic.websocket import AsyncWebsocketConsumer
 from django.conf import settings
 
-from dashboard import addresses, clusters, errors
 from dashboard.accounts import permissions, sign_on
 from dashboard.accounts.viewers import SessionStore
+from dashboard.core import addresses, clusters, errors
+from dashboard.core.sharing import Full
 from dashboard.live.hub import CROWDED, Hub
 from dashboard.live.open_page import OpenPage
-from dashboard.sharing import Full
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.frames import MAX_FRAME, Ack, ClientFrame, ErrorFrame, Subscribe
 from zkbridge.protocol.topics import BadTopic

@@ -12,9 +12,9 @@ from typing import Any, Protocol
 import msgspec
 
 from dashboard.accounts import viewers
+from dashboard.core.sharing import Full, Person, Pool, Turns
 from dashboard.live.bridge_connection import BridgeConnection, BridgeFrame, CallFailed
 from dashboard.live.open_page import HubCounters, OpenPage
-from dashboard.sharing import Full, Person, Pool, Turns
 from zkbridge.protocol import COMMAND
 from zkbridge.protocol.base import Message, Ms, Problem
 from zkbridge.protocol.calls import ALLOWED, READS
@@ -111,7 +111,8 @@ LOOK = 0.01
 
 MAX_PAGES, MAX_TOPICS, MAX_SEARCHES = 4_000, 4_000, 800
 MAX_USER_PAGES, MAX_USER_TOPICS, MAX_USER_SEARCHES = MOST_PLACES
-"""Limits for all users of this process, and for one user in all processes together (`dashboard.sharing`). A topic that
+"""Limits for all users of this process, and for one user in all processes together (`dashboard.core.sharing`).
+A topic that
 several people look at counts once. Topics without parameters do not count, because there are few of them and every page
 needs them."""
 

@@ -10,8 +10,8 @@ from contextlib import contextmanager
 from typing import Any, Literal
 
 from dashboard.accounts import permissions, viewers
+from dashboard.core.sharing import Person
 from dashboard.live.bridge_connection import CallFailed
-from dashboard.sharing import Person
 
 OTHER = "other"
 

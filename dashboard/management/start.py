@@ -12,18 +12,18 @@ from django.conf import settings
 from django.core.management.base import CommandParser
 from msgspec.structs import replace
 
-from dashboard import clusters
+from dashboard.core import clusters
 from dashboard.management.base import ZooscopeCommand, check_environment
-from zkbridge.history.recorder import Kept
+from zkbridge.alerts import apprise
+from zkbridge.alerts.notifier import Monitoring
+from zkbridge.alerts.store import book_of
+from zkbridge.history import time_series_store as plots
+from zkbridge.history.change_recorder import Kept
 from zkbridge.lab import java
 from zkbridge.launcher import options, run_dir, site
 from zkbridge.launcher.terminal import Terminal
 from zkbridge.model import connect_string
 from zkbridge.model.observations import spell_address
-from zkbridge.monitoring import notices
-from zkbridge.monitoring import plot_files as plots
-from zkbridge.monitoring.alert_file import book_of
-from zkbridge.monitoring.service import Monitoring
 from zkbridge.protocol.alert_rules import DEFAULTS
 from zkbridge.protocol.clusters import (
     HISTORY_DAYS,
@@ -264,13 +264,13 @@ def _own(cluster: Cluster, alerts: str) -> Path:
     return book_of(alerts, cluster.name, connect_string.parse(cluster.zookeeper).spelled)
 
 
-def _addresses(wanted: Notifications) -> tuple[notices.Address, ...]:
+def _addresses(wanted: Notifications) -> tuple[apprise.Address, ...]:
     """Where notices are sent. Raise `BadSetting` where that cannot be read."""
     if wanted.urls_env:
         lines = secret_files.variable("notifications.urls_env", wanted.urls_env, os.environ).split()
     else:
         lines = secret_files.content("notifications.urls_file", wanted.urls_file).splitlines()
-    return tuple(notices.Address.read(line) for line in lines if line.strip() and not line.startswith("#"))
+    return tuple(apprise.Address.read(line) for line in lines if line.strip() and not line.startswith("#"))
 
 
 def attempt(cluster: Cluster) -> None:
@@ -292,8 +292,8 @@ def examine(cluster: Cluster, file: str) -> None:
         seen = monitoring(cluster)
         if cluster.notifications is not None:
             try:
-                notices.check(seen.notices)
-            except notices.BadAddresses as bad:
+                apprise.check(seen.notices)
+            except apprise.BadAddresses as bad:
                 key = "urls_env" if cluster.notifications.urls_env else "urls_file"
                 raise BadSetting(f"notifications.{key}", str(bad)) from None
         attempt(cluster)

@@ -1,7 +1,7 @@
 """Interactive API documentation, rendered by the copy of Swagger UI that django-ninja ships.
 
 django-ninja's own view does not fit: it has no asynchronous sign-in check, and it embeds a cookie-based CSRF token in
-the page, whereas ours is kept in ``localStorage`` (see `dashboard.csrf`).
+the page, whereas ours is kept in ``localStorage`` (see `dashboard.core.csrf`).
 """
 
 from django.conf import settings
@@ -9,9 +9,9 @@ from django.http import HttpRequest, HttpResponse
 from django.shortcuts import render
 from django.views.decorators.http import require_safe
 
-from dashboard import errors
 from dashboard.accounts.permissions import Rights, User
-from dashboard.assets import NotBuilt, load_assets
+from dashboard.core import errors
+from dashboard.core.assets import NotBuilt, load_assets
 from dashboard.pages.views import for_people
 
 

@@ -7,7 +7,7 @@ from django.db import connection
 from django.http import HttpRequest, JsonResponse
 from django.views.decorators.http import require_safe
 
-from dashboard import clusters, database
+from dashboard.core import clusters, database
 
 FIRST_WORD = 2.0
 """Seconds that a new web process waits for the first frame of a bridge."""

@@ -17,9 +17,9 @@ from prometheus_client import CONTENT_TYPE_PLAIN_0_0_4, CollectorRegistry, Proce
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from dashboard import clusters, errors
 from dashboard.accounts import audit_log, permissions, token_auth
-from dashboard.errors import Refused
+from dashboard.core import clusters, errors
+from dashboard.core.errors import Refused
 from dashboard.live.open_page import OTHER, HubCounters
 from dashboard.pages import cluster_metrics
 from zkbridge.protocol.calls import PERMISSIONS, PROBLEM_STATUS, READS

@@ -13,11 +13,11 @@ from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.urls import reverse
 from django.views.decorators.http import require_http_methods
 
-from dashboard import devices
-from dashboard.accounts import api_tokens, login, open_sockets, people, rate_limit
+from dashboard.accounts import api_tokens, login, open_sockets, rate_limit, users
 from dashboard.accounts.permissions import Rights, User
+from dashboard.core import devices
+from dashboard.core.sharing import Full
 from dashboard.pages.views import for_people, show
-from dashboard.sharing import Full
 
 logger = logging.getLogger(__name__)
 
@@ -65,8 +65,8 @@ async def _change(request: HttpRequest, user: AbstractUser, *, keep_tokens: bool
     if len(new) > login.LONGEST:
         raise BadPassword("The new password is too long.", where="new")
     try:
-        await asyncio.to_thread(people.check_password, user, new)
-    except people.CannotChange as refused:
+        await asyncio.to_thread(users.check_password, user, new)
+    except users.CannotChange as refused:
         raise BadPassword(str(refused), where="new") from None
     encoded = await asyncio.to_thread(make_password, new)
     for session in await _kept(request, user, encoded, keep_tokens=keep_tokens):
@@ -98,7 +98,7 @@ def _kept(request: HttpRequest, user: AbstractUser, encoded: str, *, keep_tokens
     """The new one is theirs; this session goes on, by another key. The keys of all that ended."""
     before = request.session.session_key or ""
     address = request.META.get("REMOTE_ADDR") or ""
-    ended = people.change_password(user, encoded, before, address, keep_tokens=keep_tokens)
+    ended = users.change_password(user, encoded, before, address, keep_tokens=keep_tokens)
     request.session.cycle_key()
     request.session[HASH_SESSION_KEY] = user.get_session_auth_hash()
     request.session.save()

@@ -11,10 +11,10 @@ from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.shortcuts import render
 from django.views.decorators.http import require_safe
 
-from dashboard import clusters, csrf, errors
 from dashboard.accounts import invitations, login, permissions
 from dashboard.accounts.permissions import Rights, User
-from dashboard.assets import Assets, NotBuilt, load_assets
+from dashboard.core import clusters, csrf, errors
+from dashboard.core.assets import Assets, NotBuilt, load_assets
 from dashboard.models import AccessLink
 
 PATIENCE = 0.5

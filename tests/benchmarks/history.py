@@ -10,8 +10,8 @@ from pathlib import Path
 
 from tests.benchmarks.figures import Figure
 from tests.benchmarks.running import Rounds, main, say
+from zkbridge.history.change_store import RUN, Store
 from zkbridge.history.messages import Compare, Listed, Read, ReadDirectory, ReadLog, Row
-from zkbridge.history.store import RUN, Store
 from zkbridge.model.znode import Znode, pack
 
 CHANGES, PATHS, ZNODES = 10_000_000, 100_000, 1_000_000

@@ -19,8 +19,8 @@ def main(count: int) -> None:
     from django.test import Client
     from django.utils import timezone
 
-    from dashboard import csrf
     from dashboard.accounts.viewers import VIEWERS
+    from dashboard.core import csrf
 
     cookies = []
     with transaction.atomic():

@@ -18,11 +18,11 @@ from tests.benchmarks.figures import Figure
 from tests.benchmarks.running import Rounds, main
 from tests.live.redis_server import RedisServer
 from tests.live.support import until
-from tests.publisher.test_subscriptions import ClusterState
+from tests.runtime.test_subscriptions import ClusterState
 from zkbridge.protocol.clusters import Bridges, Cluster
 from zkbridge.protocol.frames import Call, Hello, Result
-from zkbridge.publisher.server import StreamServer
-from zkbridge.publisher.subscriptions import Values
+from zkbridge.runtime.server import StreamServer
+from zkbridge.runtime.subscriptions import Values
 
 HUBS = 50
 TOPICS = ("status", "ensemble", "groups", "summary", "timeline")

@@ -13,9 +13,9 @@ from kazoo.client import KazooClient
 from kazoo.recipe.cache import TreeCache, TreeEvent
 
 from tests.integration.mirroring import mirroring
+from zkbridge.applications.detector import Finder
 from zkbridge.model.connect_string import parse
 from zkbridge.model.observations import WatchEvent
-from zkbridge.systems.finder import Finder
 from zkbridge.zookeeper.requests import MultiRead
 from zkbridge.zookeeper.session import Session
 

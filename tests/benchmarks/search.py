@@ -29,9 +29,9 @@ from zkbridge.protocol.base import Message, Ms
 from zkbridge.protocol.frames import Call, Hello, Result
 from zkbridge.protocol.search import Search
 from zkbridge.protocol.topics import Topic, parse
-from zkbridge.publisher.server import StreamServer
-from zkbridge.publisher.subscriptions import Values
-from zkbridge.topics.search import Look, Searches
+from zkbridge.runtime.server import StreamServer
+from zkbridge.runtime.subscriptions import Values
+from zkbridge.znodes.search import Look, Searches
 
 SECONDS = 6.0
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Iterator
 
+from tests.applications.test_declarations import CASES, A, B, C
 from tests.integration.ensemble import RunningEnsemble
-from tests.systems.test_declared import CASES, A, B, C
 
 SYSTEMS = 100
 

@@ -10,13 +10,13 @@ import time
 from tests.benchmarks.figures import Figure, percentile
 from tests.benchmarks.forest import wide
 from tests.benchmarks.running import Rounds, main
+from zkbridge.cluster_state import ClusterState
 from zkbridge.mirror.change_log import ChangeKind, ChangeLog, Entry
 from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.observations import SessionFacts
 from zkbridge.model.znode import Znode, name_of, pack
-from zkbridge.publisher.subscriptions import INTERVAL, HubSubscriptions, Values
-from zkbridge.topics.children import ORDERS
-from zkbridge.topics.cluster import ClusterState
+from zkbridge.runtime.subscriptions import INTERVAL, HubSubscriptions, Values
+from zkbridge.znodes.children_topic import ORDERS
 
 CHILDREN = 100_000
 ROUNDS = 300

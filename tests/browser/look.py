@@ -15,13 +15,13 @@ from uuid import UUID
 from kazoo.client import KazooClient
 from playwright.sync_api import Browser, StorageState, sync_playwright
 
+from tests.applications.test_declarations import CASES, A, Case, Layout
 from tests.benchmarks.forest import plant, wide
 from tests.browser.conftest import ARGUMENTS, CHROMIUM, joined
 from tests.browser.demo import Demo
 from tests.browser.page import Page
 from tests.browser.test_3_servers import in_role, roles, start
 from tests.integration.stack import Stack
-from tests.systems.test_declared import CASES, A, Case, Layout
 
 SIZES = {
     "wide": {"width": 1600, "height": 900},

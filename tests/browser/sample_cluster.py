@@ -13,9 +13,9 @@ from uuid import UUID
 from kazoo.client import KazooClient
 from kazoo.security import make_acl, make_digest_acl
 
+from tests.applications.test_declarations import master as hbase_server_record
+from tests.applications.test_declarations import message as protobuf
 from tests.integration.ensemble import Running
-from tests.systems.test_declared import master as hbase_server_record
-from tests.systems.test_declared import message as protobuf
 
 CONFIG_PATH = "/config/production/checkout"
 CHECKOUT_CONFIG = {

@@ -12,9 +12,9 @@ from pathlib import Path
 import psutil
 import pytest
 
+from dashboard.core.sharing import Full, Person
 from dashboard.decoding import messages, worker_pool
 from dashboard.decoding.decoders import Decoders
-from dashboard.sharing import Full, Person
 from tests.decoding.samples import GZIP, PLAIN
 
 

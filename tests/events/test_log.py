@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from zkbridge.events import types as ev
-from zkbridge.events.chronicle import Chronicle
+from zkbridge.events.correlator import Chronicle
 from zkbridge.events.log import MOST, Log
 from zkbridge.events.names import Names
-from zkbridge.events.timeline import REACH, Lanes
+from zkbridge.overview.timeline import REACH, Lanes
 from zkbridge.protocol.events import Lane, Timeline
 
 

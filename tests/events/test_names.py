@@ -6,7 +6,7 @@ from itertools import permutations
 
 import pytest
 
-from tests.topics.world import World
+from tests.support.simulated_cluster import World
 from zkbridge.events.names import MOST, Names
 from zkbridge.protocol.groups import Group, Kind, Member
 

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from tests.topics.world import World
-from zkbridge.events.chronicle import Chronicle
+from tests.support.simulated_cluster import World
+from zkbridge.events.correlator import Chronicle
 from zkbridge.events.log import Log
 from zkbridge.events.names import Names
 

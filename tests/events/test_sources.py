@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.topics.world import World
+from tests.support.simulated_cluster import World
 from zkbridge.protocol.base import Sources
 
 BROKER = "/kafka/brokers/ids/1"

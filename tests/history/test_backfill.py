@@ -7,11 +7,11 @@ from pathlib import Path
 
 import msgspec
 
+from tests.history.test_change_store import NOW
 from tests.history.test_large_values import open_store
-from tests.history.test_store import NOW
 from zkbridge.history.backfill import fetch_values
+from zkbridge.history.change_store import BASELINE_RATIO, Store
 from zkbridge.history.messages import Compare, Listed, Read
-from zkbridge.history.store import BASELINE_RATIO, Store
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import NOTHING
 from zkbridge.model.znode import Znode, pack

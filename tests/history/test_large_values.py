@@ -12,9 +12,10 @@ from typing import Any
 import duckdb
 import pytest
 
-from tests.history.test_store import NOW, row
+from tests.history.test_change_store import NOW, row
+from zkbridge.history import change_store as store_module
 from zkbridge.history import messages, process
-from zkbridge.history import store as store_module
+from zkbridge.history.change_store import DAY, PAGE_DATA_BYTES, Store
 from zkbridge.history.messages import (
     Add,
     AddUp,
@@ -29,10 +30,9 @@ from zkbridge.history.messages import (
     ReadSpan,
     ReadSubtree,
 )
-from zkbridge.history.store import DAY, PAGE_DATA_BYTES, Store
+from zkbridge.history.time_series_store import UnusableFolder
 from zkbridge.history.values import ValueStore
 from zkbridge.model.znode import unpack
-from zkbridge.monitoring.plot_files import UnusableFolder
 
 VALUE_BYTES = 900_000
 

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.history.test_store import row
+from tests.history.test_change_store import row
 from tests.integration.canary import find_markers, read_files
+from zkbridge.history.change_store import Store
 from zkbridge.history.messages import Read, Turn
-from zkbridge.history.store import Store
 
 NAME = "name5f0c9e41d7b2a8"
 SMALL_VALUE = "small83d1c6f0e9a47b"

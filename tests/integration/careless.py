@@ -11,8 +11,9 @@ import time
 
 from kazoo.exceptions import NodeExistsError
 
-from zkbridge.lab import node, node_tasks
-from zkbridge.lab.node_tasks import Sent, Worker
+from zkbridge.lab import node
+from zkbridge.lab.workload import worker
+from zkbridge.lab.workload.worker import Sent, Worker
 from zkbridge.model.workload import STATUS, Result, write
 from zkbridge.model.znode import join, name_of
 
@@ -42,5 +43,5 @@ class Careless(Worker):
 
 
 if __name__ == "__main__":
-    node_tasks.Worker = Careless  # type: ignore[misc]
+    worker.Worker = Careless  # type: ignore[misc]
     node.main()

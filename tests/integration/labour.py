@@ -15,11 +15,11 @@ from typing import Any
 
 from tests.integration.ensemble import RunningEnsemble
 from tests.integration.mirroring import Mirroring, clock, mirroring
-from zkbridge.commands.client import CommandClient
-from zkbridge.commands.workload import WorkloadCommands
+from zkbridge.cluster_state import ClusterState
 from zkbridge.events.sentence import plain
 from zkbridge.lab.client import LabClient
 from zkbridge.lab.servers import TICK
+from zkbridge.lab.workload.commands import WorkloadCommands
 from zkbridge.launcher import run_dir
 from zkbridge.launcher.process_log import Tail
 from zkbridge.launcher.run_dir import Registry, end
@@ -29,7 +29,7 @@ from zkbridge.protocol.groups import Diagram
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import parse
 from zkbridge.protocol.workload import Workload
-from zkbridge.topics.cluster import ClusterState
+from zkbridge.zookeeper.command_client import CommandClient
 
 SCRIPT = """
 import asyncio, sys

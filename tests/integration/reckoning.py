@@ -9,7 +9,7 @@ from typing import Any
 
 from kazoo.client import KazooClient
 
-from tests.battery.record import Op
+from tests.soak.record import Op
 from zkbridge.model.workload import ASSIGN, STATUS, TASKS, Ledger, Result, number_of, read
 from zkbridge.model.znode import join, name_of, parent_of
 

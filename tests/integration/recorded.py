@@ -9,7 +9,7 @@ from typing import Any
 from tests.integration.ensemble import SCALE
 from tests.integration.person import Person
 from tests.integration.stack import Page
-from zkbridge.history.recording import MEASURED
+from zkbridge.history.frame_recorder import MEASURED
 from zkbridge.protocol.patch import apply
 
 Value = dict[str, Any]

@@ -12,11 +12,11 @@ from kazoo.security import ACL, make_acl, make_digest_acl
 
 from tests.integration.ensemble import BOB, RunningEnsemble
 from tests.integration.mirroring import clock, mirroring
-from zkbridge.commands.client import CommandClient
-from zkbridge.commands.identity import MOST_CHILDREN, IdentityCommand, judge
 from zkbridge.model.hidden import Hidden
 from zkbridge.protocol.editing import Ace, Child, Seen, digest_of
 from zkbridge.protocol.status import Status
+from zkbridge.znodes.impersonation import MOST_CHILDREN, IdentityCommand, judge
+from zkbridge.zookeeper.command_client import CommandClient
 
 pytestmark = pytest.mark.ensemble
 

@@ -13,14 +13,14 @@ import pytest
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 
-from tests.battery.record import Op
-from tests.battery.transactions import HEADER, committed, read, records
 from tests.integration.conftest import Factory
 from tests.integration.ensemble import LOCKED, SCALE, RunningEnsemble, wait_for
 from tests.integration.listening import Listening, until
 from tests.integration.person import Person
 from tests.integration.secured import NETTY
 from tests.integration.stack import Page, Stack
+from tests.soak.record import Op
+from tests.soak.transactions import HEADER, committed, read, records
 from tests.zookeeper.certificates import Authority
 from zkbridge.lab import java
 from zkbridge.lab.links import HOST

@@ -18,7 +18,7 @@ from tests.integration import students
 from tests.integration.ensemble import SCALE, RunningEnsemble
 from tests.integration.lens import Lens, running
 from tests.integration.students import Student
-from zkbridge.lens.verdict import REST
+from zkbridge.tracing.verdict import REST
 
 pytestmark = pytest.mark.timeout(180 * SCALE)
 

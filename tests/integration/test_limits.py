@@ -11,10 +11,10 @@ from tests.integration.conftest import Factory
 from tests.integration.ensemble import SCALE, RunningEnsemble
 from tests.integration.mirroring import clock, mirroring
 from tests.integration.stack import Stack
-from zkbridge.commands.client import CommandClient
 from zkbridge.protocol.base import Refused
 from zkbridge.protocol.editing import OPEN
 from zkbridge.protocol.status import Status
+from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.limits import takes
 from zkbridge.zookeeper.requests import Make
 

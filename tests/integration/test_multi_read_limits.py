@@ -10,10 +10,10 @@ import pytest
 from tests.integration.ensemble import RunningEnsemble
 from tests.integration.mirroring import clock, mirroring
 from tests.zookeeper.fakes import serving
-from zkbridge.commands.client import Answer, CommandClient
 from zkbridge.model.hidden import Hidden
 from zkbridge.model.znode import unpack
 from zkbridge.protocol.status import Status
+from zkbridge.zookeeper.command_client import Answer, CommandClient
 from zkbridge.zookeeper.errors import BAD_ARGUMENTS
 from zkbridge.zookeeper.requests import NO_NODE, MultiRead, ReadStat
 

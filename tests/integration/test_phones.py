@@ -11,10 +11,11 @@ import pytest
 
 from tests.integration.conftest import Factory
 from tests.integration.ensemble import SCALE, RunningEnsemble, children
-from zkbridge.lab import description, phones
-from zkbridge.lab.phones import OPENING, QUIET, TIMEOUT, Line, Servers, clock
+from zkbridge.lab import description
+from zkbridge.lab.classroom import phones
+from zkbridge.lab.classroom.phones import OPENING, QUIET, TIMEOUT, Line, Servers, clock
 from zkbridge.protocol.base import Refused
-from zkbridge.protocol.phones import CLASS, Answer, Ask
+from zkbridge.protocol.classroom import CLASS, Answer, Ask
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(90 * SCALE)]
 

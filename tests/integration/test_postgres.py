@@ -20,7 +20,7 @@ from urllib.request import urlopen
 import psycopg
 import pytest
 
-from dashboard.connections import POOL
+from dashboard.core.connections import POOL
 from tests import postgres
 from tests.integration.ensemble import SCALE, wait_for
 from tests.integration.person import Person

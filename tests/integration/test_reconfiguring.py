@@ -24,8 +24,8 @@ from tests import claims
 from tests.integration.conftest import Factory
 from tests.integration.ensemble import SCALE, RunningEnsemble, connected, wait_for
 from tests.integration.mirroring import Mirroring, clock, mirroring
-from zkbridge.commands.client import CommandClient
-from zkbridge.commands.reconfig import IN_FLIGHT, ReconfigCommands
+from zkbridge.ensemble.reconfig import IN_FLIGHT, ReconfigCommands
+from zkbridge.ensemble.state import EnsembleState
 from zkbridge.lab.credentials import set_acl
 from zkbridge.launcher.readiness import free_ports
 from zkbridge.model.dynamic_config import read
@@ -33,8 +33,8 @@ from zkbridge.protocol.base import Problem, Refused
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.ensemble import Preview, Reconfigured, Server, ServerSpec
 from zkbridge.protocol.status import Status
-from zkbridge.topics.ensemble import EnsembleState
 from zkbridge.zookeeper.auth import Identity
+from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.probes import ServerProbes
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * SCALE)]

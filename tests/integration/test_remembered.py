@@ -15,10 +15,10 @@ from tests.integration.ensemble import SCALE, RunningEnsemble, wait_for
 from tests.integration.proxy import Proxy
 from tests.integration.receiver import Receiver
 from tests.integration.test_clusters import Visitor
+from zkbridge.ensemble.time_series import Row
+from zkbridge.history.time_series_store import Folder, folder_of
 from zkbridge.launcher.readiness import free_ports
-from zkbridge.monitoring.plot_files import Folder, folder_of
-from zkbridge.protocol.plots import LENGTHS, STEPS
-from zkbridge.topics.plots import Row
+from zkbridge.protocol.charts import LENGTHS, STEPS
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]
 

@@ -14,7 +14,7 @@ from tests.integration.conftest import Factory
 from tests.integration.ensemble import SCALE, RunningEnsemble, wait_for
 from tests.integration.receiver import Receiver
 from tests.integration.stack import Stack
-from zkbridge.systems.zooscope import CANDIDATE
+from zkbridge.applications.zooscope import CANDIDATE
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(240 * SCALE)]
 

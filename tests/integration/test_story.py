@@ -14,6 +14,7 @@ import pytest
 from tests.integration.ensemble import RunningEnsemble
 from tests.integration.mirroring import Mirroring, clock, mirroring
 from tests.integration.nodes import Nodes
+from zkbridge.cluster_state import ClusterState
 from zkbridge.events.sentence import plain
 from zkbridge.lab.servers import TICK
 from zkbridge.launcher.process_log import Tail, Writer
@@ -22,7 +23,6 @@ from zkbridge.model.process_log import Record
 from zkbridge.protocol.events import Summary, Timeline
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import parse
-from zkbridge.topics.cluster import ClusterState
 from zkbridge.zookeeper.probes import ServerProbes
 
 pytestmark = pytest.mark.ensemble

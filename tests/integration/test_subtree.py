@@ -13,12 +13,12 @@ from kazoo.security import ACL, OPEN_ACL_UNSAFE, Id, Permissions, make_digest_ac
 
 from tests.integration.ensemble import BOB, LOCKED, RunningEnsemble
 from tests.integration.mirroring import Mirroring, clock, mirroring
-from zkbridge.commands.client import CommandClient
-from zkbridge.commands.subtree_steps import SubtreeStepCommand
-from zkbridge.commands.subtrees import Subtrees
 from zkbridge.protocol.base import Refused
 from zkbridge.protocol.editing import Ace, Applied, Entry, Op, Paged, SubtreeCount
 from zkbridge.protocol.status import Status
+from zkbridge.znodes.batch_writes import SubtreeStepCommand
+from zkbridge.znodes.subtree_reader import Subtrees
+from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.connection import Done
 from zkbridge.zookeeper.requests import Make, Multi, Sent, Sync
 

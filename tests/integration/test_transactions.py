@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from tests.battery.transactions import committed
 from tests.integration.conftest import Factory
 from tests.integration.ensemble import SCALE, RunningEnsemble
+from tests.soak.transactions import committed
 
 pytestmark = pytest.mark.ensemble
 

@@ -16,18 +16,18 @@ from typing import Any
 import pytest
 from kazoo.client import KazooClient
 
-from tests.battery.record import Op
-from tests.battery.transactions import committed
 from tests.integration.ensemble import RunningEnsemble
 from tests.integration.labour import Labour, labour
 from tests.integration.mirroring import mirroring
 from tests.integration.reckoning import faults
-from zkbridge.commands.client import CommandClient
-from zkbridge.commands.workload import WorkloadCommands
-from zkbridge.lab.node_tasks import Master, NodeTasks, NoLongerLeads, Worker, commit
+from tests.soak.record import Op
+from tests.soak.transactions import committed
+from zkbridge.lab.workload.commands import WorkloadCommands
+from zkbridge.lab.workload.worker import Master, NodeTasks, NoLongerLeads, Worker, commit
 from zkbridge.model.workload import ASSIGN, STATUS, TASKS, Ledger, Order, Reassignments, Task, write
 from zkbridge.protocol.base import Refused
 from zkbridge.protocol.status import Status
+from zkbridge.zookeeper.command_client import CommandClient
 
 pytestmark = pytest.mark.ensemble
 

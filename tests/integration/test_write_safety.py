@@ -14,10 +14,7 @@ from kazoo.client import KazooClient
 from tests.integration.conftest import Factory
 from tests.integration.ensemble import BOB, LOCKED, SCALE, RunningEnsemble
 from tests.integration.mirroring import clock, mirroring
-from zkbridge.commands.client import CommandClient
-from zkbridge.commands.sessions import Expiring
-from zkbridge.commands.subtree_steps import SubtreeStepCommand
-from zkbridge.commands.znodes import Znodes
+from zkbridge.cluster_state import ClusterState
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.model.observations import hexadecimal
 from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES, close_session_bytes
@@ -25,7 +22,10 @@ from zkbridge.protocol.base import Problem, Refused
 from zkbridge.protocol.editing import Ace, Op
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import MAX_DEPTH
-from zkbridge.topics.cluster import ClusterState
+from zkbridge.sessions.commands import Expiring
+from zkbridge.znodes.batch_writes import SubtreeStepCommand
+from zkbridge.znodes.commands import Znodes
+from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.requests import USUAL_REQUEST, Authenticate
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * SCALE)]

@@ -17,12 +17,12 @@ from kazoo.security import ACL, Id, Permissions, make_digest_acl
 from tests.integration.ensemble import RunningEnsemble
 from tests.integration.mirroring import Mirroring, clock, mirroring
 from tests.integration.proxy import Proxy, proxied
-from zkbridge.commands.client import CommandClient
-from zkbridge.commands.outcome import IN_FLIGHT, OutcomeCommand
-from zkbridge.commands.znodes import MOST_PARENTS, Znodes
 from zkbridge.protocol.base import Problem, Refused
 from zkbridge.protocol.editing import Ace, Done, Mark, Verdict, Whole
 from zkbridge.protocol.status import Status
+from zkbridge.znodes.commands import MOST_PARENTS, Znodes
+from zkbridge.znodes.write_outcome import IN_FLIGHT, OutcomeCommand
+from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.requests import BEFORE, USUAL_REQUEST, WriteData
 
 pytestmark = pytest.mark.ensemble
@@ -426,7 +426,7 @@ async def test_a_server_that_does_not_answer_makes_the_result_unknown_and_the_se
     far: tuple[Bridge, Proxy], client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """No connection was lost: what is asked over the same one comes after the change."""
-    monkeypatch.setattr("zkbridge.commands.client.CHANGE", 0.2)
+    monkeypatch.setattr("zkbridge.zookeeper.command_client.CHANGE", 0.2)
     bridge, proxy = far
     mark = await bridge.mark("/a")
     proxy.replies.clear()

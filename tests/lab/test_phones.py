@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from zkbridge.lab.phone_names import NAMES
-from zkbridge.lab.phones import choose
-from zkbridge.protocol.phones import MOST
+from zkbridge.lab.classroom.nicknames import NAMES
+from zkbridge.lab.classroom.phones import choose
+from zkbridge.protocol.classroom import MOST
 
 
 def test_a_login_gets_the_same_name_again_unless_another_phone_has_it() -> None:

@@ -7,10 +7,10 @@ from unittest.mock import AsyncMock, Mock
 import msgspec
 import pytest
 
-from zkbridge.lab import phones
-from zkbridge.lab.poll import Poll
+from zkbridge.lab.classroom import phones
+from zkbridge.lab.classroom.poll import Poll
 from zkbridge.protocol.base import Refused
-from zkbridge.protocol.phones import Answer, Ask, Close, Question
+from zkbridge.protocol.classroom import Answer, Ask, Close, Question
 
 
 def asked(poll: Poll) -> Question:

@@ -15,7 +15,7 @@ import pytest
 from kazoo.protocol.serialization import Connect, Exists, write_string
 
 from tests.integration.ensemble import SCALE
-from tests.lens.test_reading import answered, asked, framed
+from tests.tracing.test_parser import answered, asked, framed
 from zkbridge.lab import relay
 from zkbridge.lab.links import HOST, Door, LinkState, RelayPlan, node_address, peer_address, way
 from zkbridge.lab.relay import Relay, readdressed

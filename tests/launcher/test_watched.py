@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from dashboard import clusters
+from dashboard.core import clusters
 from zkbridge.launcher import run_dir
 from zkbridge.launcher.process_log import Writer
 from zkbridge.launcher.site import watched, write

@@ -16,18 +16,18 @@ import pytest
 import pytest_asyncio
 from websockets.asyncio.server import ServerConnection, serve
 
+from dashboard.core.sharing import Full
 from dashboard.live import bridge_connection
 from dashboard.live.hub import MAX_USER_PAGES, MAX_USER_SEARCHES, Hub
-from dashboard.sharing import Full
 from tests.live.support import SCALE, Page, until
-from tests.publisher.test_subscriptions import ClusterState
+from tests.runtime.test_subscriptions import ClusterState
 from tests.zookeeper.certificates import Authority
 from zkbridge.launcher.readiness import free_ports
 from zkbridge.protocol.clusters import Bridges, Cluster
 from zkbridge.protocol.frames import MAX_SILENCE, Call, Hello, Result
-from zkbridge.publisher import server as publisher
-from zkbridge.publisher.server import CannotListen, StreamServer
-from zkbridge.publisher.subscriptions import Values
+from zkbridge.runtime import server as publisher
+from zkbridge.runtime.server import CannotListen, StreamServer
+from zkbridge.runtime.subscriptions import Values
 
 
 @pytest.fixture

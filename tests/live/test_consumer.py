@@ -18,14 +18,14 @@ from django.test import Client
 from django.utils import timezone
 from msgspec.structs import replace
 
-from dashboard import csrf
 from dashboard.accounts.permissions import OPERATORS
 from dashboard.asgi import compose
+from dashboard.core import csrf
+from dashboard.core.sharing import Pool
 from dashboard.decoding.decoders import Decoders
 from dashboard.live import consumer
 from dashboard.live.consumer import NOT_HERE, OTHER_ORIGIN, is_ours
 from dashboard.live.hub import Hub
-from dashboard.sharing import Pool
 from tests.live.support import SCALE, FakeBridge, until
 from zkbridge.protocol.calls import METHODS, VIEW
 from zkbridge.protocol.frames import Delta, Snapshot

@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
+from dashboard.core.sharing import Pool
 from dashboard.live import bridge_connection as line
 from dashboard.live import hub as hubs
 from dashboard.live.bridge_connection import CallFailed
 from dashboard.live.hub import MAX_USER_SEARCHES, SILENT, TOO_SLOW, Hub
 from dashboard.live.open_page import BEHIND_BYTES, BEHIND_FRAMES
-from dashboard.sharing import Pool
 from tests.live.support import FakeBridge, Page, until
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.frames import MAX_HUB_FRAME, MAX_SILENCE, Call, Delta, ErrorFrame, Result, Snapshot

@@ -13,11 +13,11 @@ import pytest_asyncio
 from dashboard.live.hub import Hub
 from tests.live.redis_server import RedisServer
 from tests.live.support import Page, until
-from tests.publisher.test_subscriptions import ClusterState
+from tests.runtime.test_subscriptions import ClusterState
 from zkbridge.protocol.clusters import Bridges, Cluster
 from zkbridge.protocol.frames import Call, Hello, Result
-from zkbridge.publisher.server import StreamServer
-from zkbridge.publisher.subscriptions import Values
+from zkbridge.runtime.server import StreamServer
+from zkbridge.runtime.subscriptions import Values
 
 pytestmark = pytest.mark.thorough
 

@@ -8,7 +8,7 @@ import contextlib
 import pytest
 
 from dashboard.accounts import viewers
-from dashboard.sharing import Full, Person, Pool, Turn, Turns
+from dashboard.core.sharing import Full, Person, Pool, Turn, Turns
 
 HERE, ELSEWHERE = "192.0.2.1", "198.51.100.7"
 

@@ -1,8 +1,8 @@
-"""`zkbridge.model.weights`: the places that hold most of a tree."""
+"""`zkbridge.model.subtree_sizes`: the places that hold most of a tree."""
 
 from __future__ import annotations
 
-from zkbridge.model.weights import Weights
+from zkbridge.model.subtree_sizes import Weights
 
 
 def folded(own: dict[str, int]) -> Weights:

@@ -9,7 +9,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from dashboard.errors import HTTP_STATUS
+from dashboard.core.errors import HTTP_STATUS
 from dashboard.live import consumer, hub, open_page
 from zkbridge.protocol import topics
 from zkbridge.protocol.calls import METHODS

@@ -10,8 +10,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dashboard.acl import MASK, BadAcl, is_masked, masked, unmasked, words, written
 from dashboard.api.schemas import Data
+from dashboard.core.acl import MASK, BadAcl, is_masked, masked, unmasked, words, written
 from zkbridge.protocol.editing import Ace, digest_of
 
 names = st.text(st.characters(exclude_categories=["Cs"], exclude_characters=":"), min_size=1, max_size=8)

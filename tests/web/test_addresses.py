@@ -6,7 +6,7 @@ import pytest
 from django.test import AsyncClient
 
 from dashboard import asgi
-from dashboard.addresses import client, customer, networks
+from dashboard.core.addresses import client, customer, networks
 
 PROXIES = networks("10.0.0.0/8, 2001:db8::1")
 

@@ -10,7 +10,7 @@ from typing import Any
 from channels.testing import HttpCommunicator
 from django.core.asgi import get_asgi_application
 
-from dashboard.static_files import StaticFiles
+from dashboard.core.static_files import StaticFiles
 from tests.web.support import Browser, Person
 
 

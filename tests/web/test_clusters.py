@@ -8,7 +8,7 @@ import pytest
 from django.conf import settings
 from django.test import RequestFactory
 
-from dashboard import clusters
+from dashboard.core import clusters
 from zkbridge.protocol.clusters import BadConfig, Cluster
 
 

@@ -13,8 +13,8 @@ from asgiref.sync import sync_to_async
 from django.conf import settings
 
 from dashboard.accounts import invitations
-from dashboard.addresses import networks
 from dashboard.asgi import compose
+from dashboard.core.addresses import networks
 from dashboard.decoding.decoders import Decoders
 from dashboard.live import hub as hubs
 from dashboard.live.hub import Hub

@@ -15,7 +15,7 @@ import pytest
 from asgiref.sync import sync_to_async
 from django.core.exceptions import ImproperlyConfigured
 
-from dashboard.connections import KeptThreads
+from dashboard.core.connections import KeptThreads
 from dashboard.environment import configure_database
 from tests import postgres
 from tests.postgres import SCALE

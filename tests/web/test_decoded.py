@@ -10,8 +10,8 @@ from typing import Any
 import msgspec
 import pytest
 
+from dashboard.core.sharing import Turns
 from dashboard.decoding.decoders import Decoders
-from dashboard.sharing import Turns
 from tests.decoding.samples import GZIP, PLAIN
 from tests.web.support import Browser, FakeHub, Person, problem
 from zkbridge.protocol.editing import Whole

@@ -16,8 +16,8 @@ from ninja.errors import ValidationError, ValidationErrorContext
 
 from dashboard.api import api
 from dashboard.api.schemas import PASSED_ON
-from dashboard.errors import HTTP_STATUS
-from dashboard.middleware import largest
+from dashboard.core.errors import HTTP_STATUS
+from dashboard.core.middleware import largest
 from tests.web.support import Browser, FakeHub, Person, problem
 
 

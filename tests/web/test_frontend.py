@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from dashboard.assets import Assets, NotBuilt, load_assets
+from dashboard.core.assets import Assets, NotBuilt, load_assets
 
 
 def test_a_page_has_one_script_and_one_style_sheet(tmp_path: Path) -> None:

@@ -12,7 +12,7 @@ from django.contrib.auth import get_user_model
 from django.contrib.auth.models import Group
 
 from dashboard.accounts import permissions
-from dashboard.errors import Refused
+from dashboard.core.errors import Refused
 from dashboard.models import AuditEntry, Job
 from tests.web.support import HERE, FakeHub, Person, on_cluster, problem
 from zkbridge.protocol.calls import CHANGES, LONG

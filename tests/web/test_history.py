@@ -11,8 +11,8 @@ from msgspec.structs import replace
 
 from dashboard.api import history as module
 from dashboard.api.history import streams
+from dashboard.core.sharing import Pool
 from dashboard.jobs.export_format import Reader
-from dashboard.sharing import Pool
 from tests.web.support import Browser, FakeHub, Person, on_cluster, problem
 from zkbridge.protocol.editing import OPEN, UNKNOWN, Ace, Entry
 from zkbridge.protocol.history import Differences, History, Pair, PastChange, PastPaged

@@ -15,11 +15,11 @@ from django.contrib.auth.models import Group
 from django.db import IntegrityError
 from django.utils import timezone
 
-from dashboard import sharing
 from dashboard.accounts.viewers import VIEWERS
+from dashboard.core import sharing
+from dashboard.core.sharing import Turns
 from dashboard.jobs import delete, job_rows, runner
 from dashboard.models import AuditEntry, Grant, Job
-from dashboard.sharing import Turns
 from tests.jobs.forest import Forest
 from tests.web.support import HERE, SCALE, Browser, Person, problem
 from zkbridge.protocol.clusters import Cluster

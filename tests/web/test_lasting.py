@@ -15,10 +15,10 @@ from django.db import connection
 
 from dashboard.accounts import api_tokens, invitations, permissions, revision
 from dashboard.accounts.viewers import VIEWERS
+from dashboard.core.sharing import Person as Somebody
+from dashboard.core.sharing import Turns
 from dashboard.jobs import runner
 from dashboard.models import AccessLink, ApiToken, AuditEntry, Grant
-from dashboard.sharing import Person as Somebody
-from dashboard.sharing import Turns
 from tests.jobs.forest import Forest
 from tests.web.support import Browser, Person, problem
 from tests.web.test_jobs import COPY, DELETE, ended, exported, finished, upload

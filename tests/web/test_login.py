@@ -13,16 +13,16 @@ from django.contrib.auth import get_user_model
 from django.http import HttpResponse
 from django.utils import timezone
 
-from dashboard.accounts import login, people, rate_limit
+from dashboard.accounts import login, rate_limit, users
+from dashboard.core.sharing import Full, Turns
 from dashboard.models import RateLimitBucket
-from dashboard.sharing import Full, Turns
 from tests.web.support import Browser, FakeHub, Person, signed_in
 
 pytestmark = pytest.mark.usefixtures("quick")
 
 PASSWORD, WRONG = "correct horse battery", "incorrect horse"
 
-add = sync_to_async(people.add)
+add = sync_to_async(users.add)
 
 
 @pytest.fixture
@@ -73,7 +73,7 @@ async def test_all_others_are_answered_alike(ann: Any, hub: FakeHub, name: str, 
 
 async def test_who_was_deactivated_gets_in_no_more(ann: Any, stranger: Browser) -> None:
     assert (await log_in(stranger)).status_code == 200
-    await sync_to_async(people.set_active)("ann", False, "a test")
+    await sync_to_async(users.set_active)("ann", False, "a test")
     assert (await stranger.get("/api/me")).status_code == 401
     assert (await log_in(stranger)).status_code == 401
 

@@ -11,16 +11,16 @@ from django.contrib.auth import get_user_model
 from django.http import HttpResponse
 from msgspec.structs import replace
 
-from dashboard.accounts import api_tokens, invitations, people, permissions, sign_on
+from dashboard.accounts import api_tokens, invitations, permissions, sign_on, users
 from dashboard.accounts.invitations import Role
-from dashboard.accounts.people import role_of
+from dashboard.accounts.users import role_of
 from dashboard.models import AccessLink, ApiToken, AuditEntry, Grant, SsoAccount
 from tests.web.support import Browser, FakeHub, Person, problem, signed_in
 
 pytestmark = pytest.mark.usefixtures("quick")
 
 PASSWORD = "correct horse battery"  # noqa: S105
-add, grant = sync_to_async(people.add), sync_to_async(people.grant)
+add, grant = sync_to_async(users.add), sync_to_async(users.grant)
 
 
 async def logged_in(hub: FakeHub, name: str, role: str) -> Person:

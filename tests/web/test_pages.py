@@ -20,12 +20,12 @@ from django.core import signing
 from django.test import AsyncRequestFactory
 from django.urls import URLPattern, URLResolver, get_resolver
 
-from dashboard import csrf
 from dashboard.accounts import permissions
 from dashboard.api import api, description
+from dashboard.core import csrf
+from dashboard.core.static_files import StaticFiles
 from dashboard.models import ApiToken, AuditEntry
 from dashboard.pages import views
-from dashboard.static_files import StaticFiles
 from tests.web.support import HERE, Browser, FakeHub, Person, on_cluster, problem, signed_in
 from zkbridge.protocol.calls import CHANGES, METHODS
 
@@ -255,7 +255,7 @@ async def test_headers_of_errors(stranger: Browser, operator: Person, monkeypatc
         raise RuntimeError("hunter2")
 
     monkeypatch.setattr(views, "load_assets", fail)
-    monkeypatch.setattr("dashboard.errors.load_assets", lambda *arguments: views.Assets())
+    monkeypatch.setattr("dashboard.core.errors.load_assets", lambda *arguments: views.Assets())
     monkeypatch.setattr(views.permissions, "rights", fail)
     failed = await operator.browser.get("/")
     in_api = await operator.browser.get("/api/me")

@@ -11,7 +11,7 @@ from django.conf import settings
 from django.contrib.auth import get_user_model
 from django.http import HttpResponse
 
-from dashboard.accounts import api_tokens, login, people, rate_limit
+from dashboard.accounts import api_tokens, login, rate_limit, users
 from dashboard.accounts.open_sockets import Sockets
 from dashboard.models import AuditEntry
 from tests.web.support import Browser, FakeHub, Person, signed_in
@@ -23,7 +23,7 @@ OLD, NEW, WRONG = "correct horse battery", "staple of the stable", "incorrect ho
 
 @pytest.fixture
 async def ann(database: None) -> Any:
-    return await sync_to_async(people.add)("ann", OLD, "operator", "a test")
+    return await sync_to_async(users.add)("ann", OLD, "operator", "a test")
 
 
 async def logged_in(hub: FakeHub, password: str = OLD, address: str = "127.0.0.1") -> Browser:
@@ -129,10 +129,10 @@ async def test_it_stays_where_something_is_wrong(
 
 
 async def test_one_like_the_name_is_refused(database: None, hub: FakeHub) -> None:
-    await sync_to_async(people.add)("annabelle.lee", OLD, "viewer", "a test")
+    await sync_to_async(users.add)("annabelle.lee", OLD, "viewer", "a test")
     user = await get_user_model().objects.aget(username="annabelle.lee")
-    with pytest.raises(people.CannotChange, match="similar"):
-        people.check_password(user, "annabelle-lee")
+    with pytest.raises(users.CannotChange, match="similar"):
+        users.check_password(user, "annabelle-lee")
 
 
 async def test_guessing_the_present_one_is_slowed_as_at_the_log_in(ann: Any, hub: FakeHub) -> None:

@@ -15,7 +15,7 @@ from django.test.utils import CaptureQueriesContext
 
 from dashboard.accounts import permissions
 from dashboard.accounts.viewers import VIEWERS
-from dashboard.errors import Refused
+from dashboard.core.errors import Refused
 from dashboard.models import Grant
 from tests.web.support import Person, on_cluster, problem
 from zkbridge.protocol.calls import PERMISSIONS, VIEW

@@ -17,9 +17,9 @@ from tests.web.support import FakeHub, Person, problem
 from zkbridge.protocol.base import Sources
 from zkbridge.protocol.events import Part, Summary, SummaryEntry
 from zkbridge.protocol.groups import Diagram, Group, Groups, Leadership, Member, Node
-from zkbridge.protocol.past_tree import ExportScope, RecordedTree
 from zkbridge.protocol.recording import Overview, RecordedMark, Stretch
 from zkbridge.protocol.recording_export import FIELDS, TopicExporter
+from zkbridge.protocol.tree_playback import ExportScope, RecordedTree
 
 SCOPE = ExportScope(
     paths=frozenset({"/", "/app", "/app/1", "/app/deleted"}),

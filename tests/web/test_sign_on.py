@@ -19,10 +19,11 @@ from django.contrib.auth.models import User
 from django.contrib.sessions.models import Session
 from django.core.asgi import get_asgi_application
 
-from dashboard import addresses, asgi
-from dashboard.accounts import invitations, people, permissions, sign_on
+from dashboard import asgi
+from dashboard.accounts import invitations, permissions, sign_on, users
+from dashboard.core import addresses
+from dashboard.core.errors import Refused
 from dashboard.decoding.decoders import Decoders
-from dashboard.errors import Refused
 from dashboard.live import consumer
 from dashboard.live.hub import Hub
 from dashboard.models import AuditEntry, SsoAccount
@@ -93,7 +94,7 @@ async def company(
     settings.PROXIES = addresses.networks(PROXY)
     settings.REMOTE_PASSWORD = "of the:proxy"  # noqa: S105
     settings.ROLES = {ADMINS: "admin", "zk-team": "operator", STAFF: "viewer"}
-    settings.MIDDLEWARE = [*settings.MIDDLEWARE, "dashboard.middleware.remote_user"]
+    settings.MIDDLEWARE = [*settings.MIDDLEWARE, "dashboard.core.middleware.remote_user"]
     settings.AUTHENTICATION_BACKENDS = [*settings.AUTHENTICATION_BACKENDS, "dashboard.accounts.sign_on.Backend"]
     monkeypatch.setattr(asgi, "django", get_asgi_application())
     hub = Hub(Cluster("here", socket=str(tmp_path / "no-bridge")))
@@ -203,12 +204,12 @@ async def test_groups_that_give_no_role_are_told(company: Company, caplog: pytes
 async def test_what_an_administrator_gave_stays(company: Company) -> None:
     company.named("ann", STAFF)
     assert await company.role() == "ann viewer"
-    await sync_to_async(people.set_role)("ann", "operator", "a test")
+    await sync_to_async(users.set_role)("ann", "operator", "a test")
     company.named("ann", "zk-team")
     assert await company.role() == "ann operator"
     company.named("ann")
     assert await company.role() == "ann operator"
-    await sync_to_async(people.set_active)("ann", False, "a test")
+    await sync_to_async(users.set_active)("ann", False, "a test")
     assert (await company.get())[0] == 403
 
 
@@ -246,7 +247,7 @@ async def test_logging_out_says_that_the_company_still_knows_the_person(company:
 
 @pytest.mark.parametrize("name", ["j\u00f6rg", "J\u00d6RG", "jo\u0308rg", "\uff4a\u00f6rg", "j\u00f6rg "])
 async def test_proxy_cannot_sign_in_as_local_account_or_variant(company: Company, name: str) -> None:
-    await sync_to_async(people.add)("j\u00f6rg", "a long passphrase", "admin", "a test")
+    await sync_to_async(users.add)("j\u00f6rg", "a long passphrase", "admin", "a test")
     company.named(name, STAFF)
     status, text = await company.get()
     assert status == 403 and "already has a user with your name" in text
@@ -263,8 +264,8 @@ async def test_proxy_cannot_sign_in_as_passwordless_account_it_did_not_create(co
 
 
 async def test_released_account_is_claimed_by_one_sign_in_method(company: Company) -> None:
-    await sync_to_async(people.add)("ann", "a long passphrase", "operator", "a test")
-    await sync_to_async(people.set_password)("ann", None, "a test")
+    await sync_to_async(users.add)("ann", "a long passphrase", "operator", "a test")
+    await sync_to_async(users.set_password)("ann", None, "a test")
     company.named("ann", STAFF)
     assert await company.role() == "ann operator"
     with pytest.raises(Refused):
@@ -274,5 +275,5 @@ async def test_released_account_is_claimed_by_one_sign_in_method(company: Compan
 async def test_proxy_loses_account_that_gets_a_password(company: Company) -> None:
     company.named("ann", STAFF)
     assert await company.role() == "ann viewer"
-    await sync_to_async(people.set_password)("ann", "a long passphrase", "a test")
+    await sync_to_async(users.set_password)("ann", "a long passphrase", "a test")
     assert await company.role() == "not-permitted"

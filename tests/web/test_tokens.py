@@ -14,7 +14,7 @@ from django.contrib.auth import get_user_model
 from django.http import HttpResponse
 from django.utils import timezone
 
-from dashboard.accounts import api_tokens, invitations, people, rate_limit
+from dashboard.accounts import api_tokens, invitations, rate_limit, users
 from dashboard.accounts.permissions import Rights
 from dashboard.models import ApiToken, AuditEntry, Grant
 from dashboard.pages.tokens import _groups
@@ -38,7 +38,7 @@ def test_each_permission_has_a_heading_of_its_own_on_the_page() -> None:
 @pytest.fixture
 async def ann(database: None, settings: Any) -> Any:
     settings.PASSWORD_HASHERS = ["django.contrib.auth.hashers.MD5PasswordHasher"]
-    return await sync_to_async(people.add)("ann", PASSWORD, "operator", "a test")
+    return await sync_to_async(users.add)("ann", PASSWORD, "operator", "a test")
 
 
 class Script(Browser):
@@ -104,7 +104,7 @@ async def test_what_has_ended_is_refused_in_words(ann: Any, hub: FakeHub, end: s
     elif end == "revoked":
         await sync_to_async(api_tokens.revoke)(ann, (await ApiToken.objects.aget()).pk, "ann")
     elif end == "deactivated":
-        await sync_to_async(people.set_active)("ann", False, "a test")
+        await sync_to_async(users.set_active)("ann", False, "a test")
     else:
         await ann.adelete()
     response = await script.ask("post", "/api/nodes/node-3/kill")

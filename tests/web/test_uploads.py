@@ -11,8 +11,8 @@ import pytest
 
 from dashboard.api import auth
 from dashboard.api.uploads import Upload, UploadSpace
-from dashboard.errors import Refused
-from dashboard.sharing import Turns
+from dashboard.core.errors import Refused
+from dashboard.core.sharing import Turns
 
 
 @pytest.fixture

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from django.core.management import CommandError, call_command
 
-from dashboard import clusters
+from dashboard.core import clusters
 from dashboard.management import start
 from dashboard.management.commands import demo
 from zkbridge.model.connect_string import BadHosts

@@ -13,11 +13,11 @@ import msgspec
 import pytest
 from django.conf import settings
 
-from dashboard import clusters
 from dashboard.accounts import permissions
 from dashboard.api import actions
-from dashboard.errors import Refused
-from dashboard.errors import problem as problem_of
+from dashboard.core import clusters
+from dashboard.core.errors import Refused
+from dashboard.core.errors import problem as problem_of
 from dashboard.models import AuditEntry
 from tests.web.support import SCALE, FakeHub, Person, problem
 

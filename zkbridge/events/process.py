@@ -15,7 +15,7 @@ from zkbridge.protocol.ensemble import ProcessState
 
 
 class Process(msgspec.Struct):
-    """As the lab's records tell since it was started; `zkbridge.events.chronicle.Chronicle` reads them. A moment or
+    """As the lab's records tell since it was started; `zkbridge.events.correlator.Chronicle` reads them. A moment or
     path that is not known is 0 or ''."""
 
     id: str

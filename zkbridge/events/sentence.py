@@ -1,6 +1,7 @@
 """Joins words, names and numerals to the text of a chapter, and counts the numerals. Pure.
 
-What a chapter says is decided in `zkbridge.events.story`, and the phrase for each event in `zkbridge.events.words`.
+What a chapter says is decided in `zkbridge.overview.summary`, and the phrase for each event in
+`zkbridge.events.descriptions`.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Typed events: a tagged union of structs that hold facts and no text.
 
-`zkbridge.events.words` renders them. The tag of an event is its class name in snake case.
+`zkbridge.events.descriptions` renders them. The tag of an event is its class name in snake case.
 """
 
 from __future__ import annotations

@@ -183,7 +183,8 @@ class Read(msgspec.Struct, frozen=True, tag=True):
 
 class ReadSubtree(msgspec.Struct, frozen=True, tag=True):
     """Read the znodes that existed at and below ``path`` just before the change at ``before``; see
-    `zkbridge.history.store.Store.read_subtree`. ``after``: only those that come later in the order of subtrees."""
+    `zkbridge.history.change_store.Store.read_subtree`. ``after``: only those that come later in the order of
+    subtrees."""
 
     path: Path
     before: Place
@@ -193,7 +194,7 @@ class ReadSubtree(msgspec.Struct, frozen=True, tag=True):
 
 class ReadDirectory(msgspec.Struct, frozen=True, tag=True):
     """Read a znode as it was ``at`` a moment (ms), and some of its children: those from ``offset`` on whose names have
-    ``text``, in an ``order`` of `zkbridge.topics.children.ORDERS`."""
+    ``text``, in an ``order`` of `zkbridge.znodes.children_topic.ORDERS`."""
 
     path: Path
     at: int
@@ -459,7 +460,7 @@ class AddedUp(msgspec.Struct, frozen=True, tag=True):
     since: int
     whole: Written
     places: list[Written]
-    """Those where most was written, and those that grew most; see `zkbridge.model.weights`."""
+    """Those where most was written, and those that grew most; see `zkbridge.model.subtree_sizes`."""
 
 
 class PastSession(msgspec.Struct, frozen=True):

@@ -20,6 +20,7 @@ from typing import BinaryIO, NoReturn
 import duckdb
 
 from zkbridge.history import messages
+from zkbridge.history.change_store import Store
 from zkbridge.history.messages import (
     Add,
     AddUp,
@@ -41,8 +42,7 @@ from zkbridge.history.messages import (
     Ruled,
     Setup,
 )
-from zkbridge.history.store import Store
-from zkbridge.monitoring.plot_files import UnusableFolder
+from zkbridge.history.time_series_store import UnusableFolder
 
 PATIENCE = 10.0
 """Seconds in which the process of an earlier bridge may still write."""

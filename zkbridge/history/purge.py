@@ -12,7 +12,7 @@ from pathlib import Path
 
 import duckdb
 
-from zkbridge.topics.sessions import OWN
+from zkbridge.sessions.registry import OWN
 
 _CHANGE_TABLES = ("sorted", "recent")
 

@@ -20,7 +20,7 @@ from zkbridge.model.connect_string import BadHosts, Hosts, parse
 from zkbridge.model.observations import LabFacts, Member, Usage
 from zkbridge.model.process_log import Record
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.phones import Classroom
+from zkbridge.protocol.classroom import Classroom
 from zkbridge.zookeeper.sasl import DigestMd5
 
 DEADLINE = 8.0
@@ -193,7 +193,7 @@ class BridgeLab:
         self.seen = Path(lab.seen) if lab.seen else None
         self._tail, self._usage_meter = Tail(lab.records), UsageMeter()
         self.phones = LabClient(lab.phones, who="The classroom")
-        """Takes the calls of `zkbridge.protocol.phones`."""
+        """Takes the calls of `zkbridge.protocol.classroom`."""
         self._phones = lab.phones
 
     def server_login(self) -> DigestMd5 | None:

@@ -182,7 +182,7 @@ class Demo(Site):
         return Program("node", "node", command, self.run_dir.logs, without=(DATABASE,), folder=self.manage.parent)
 
     def _phones(self) -> Program:
-        command = [sys.executable, "-m", "zkbridge.lab.phones", "--lab", str(self.run_dir.path)]
+        command = [sys.executable, "-m", "zkbridge.lab.classroom.phones", "--lab", str(self.run_dir.path)]
         log = self.run_dir.logs / "phones.log"
         return Program("phones", "helper", command, log, without=(DATABASE,), folder=self.manage.parent, respawn=True)
 

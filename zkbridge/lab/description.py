@@ -35,9 +35,10 @@ class LabDescription(msgspec.Struct, frozen=True):
     guarded: bool = False
     """Whether others can only read its znodes (`zkbridge.lab.credentials`)."""
     seen: str = ""
-    """Where the relay tells what nodes ask of the servers (`zkbridge.lens.feed`); '' if there is no network."""
+    """Where the relay tells what nodes ask of the servers (`zkbridge.tracing.feed`); '' if there is no network."""
     phones: str = ""
-    """Where the process with the sessions of a class takes questions (`zkbridge.lab.phones`); '' if there is none."""
+    """Where the process with the sessions of a class takes questions (`zkbridge.lab.classroom.phones`); '' if
+    there is none."""
 
 
 class NoLab(Exception):

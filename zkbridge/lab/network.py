@@ -41,7 +41,7 @@ class Network:
     def __init__(self, folder: Path, sockets: Path) -> None:
         self.plan, self.socket = folder / PLAN, sockets / SOCKET
         self.seen = sockets / SEEN
-        """Where the relay tells what clients ask of the servers (`zkbridge.lens.feed`)."""
+        """Where the relay tells what clients ask of the servers (`zkbridge.tracing.feed`)."""
         self.servers: dict[int, ServerPorts] = {}
         self.nodes: set[int] = set()
         self._states: Mapping[str, LinkState] = {}

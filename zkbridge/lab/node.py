@@ -17,7 +17,7 @@ leader deletes its own entry, watches the others, and calls them (`LeaderListene
 
 The storage. The leader writes to a storage that refuses earlier leaders (`Storing`).
 
-The workload, if there is one: see `zkbridge.lab.node_tasks`.
+The workload, if there is one: see `zkbridge.lab.workload.worker`.
 
 With `--identity`, a node authenticates itself, and others cannot change its znodes (`zkbridge.lab.credentials`).
 
@@ -50,8 +50,8 @@ from kazoo.protocol.states import EventType, WatchedEvent
 from zkbridge.lab import credentials
 from zkbridge.lab.credentials import SIGNATURE, sign, signed
 from zkbridge.lab.links import HOST
-from zkbridge.lab.node_tasks import FileJournal, NodeTasks
 from zkbridge.lab.variants import CHAIN, VARIANTS, Variant
+from zkbridge.lab.workload.worker import FileJournal, NodeTasks
 from zkbridge.launcher.process_log import Writer
 from zkbridge.model.observations import hexadecimal
 from zkbridge.model.process_log import Record, RecordKind

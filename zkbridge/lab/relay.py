@@ -7,7 +7,7 @@ the plan from FILE when it starts, and again for each line that it gets over the
 when the new plan holds. So a relay that was started again does the same as before, but connections that went through
 the old one are broken.
 
-It reads along what nodes ask of the servers, and tells this at the second Unix socket (`zkbridge.lens.feed`).
+It reads along what nodes ask of the servers, and tells this at the second Unix socket (`zkbridge.tracing.feed`).
 """
 
 from __future__ import annotations
@@ -29,9 +29,9 @@ from pathlib import Path
 import msgspec
 
 from zkbridge.lab.links import HOST, OPEN, Door, LinkState, RelayPlan, way
-from zkbridge.lens.client import Reader
-from zkbridge.lens.feed import SeenClients
 from zkbridge.model.observations import spell_address
+from zkbridge.tracing.client import Reader
+from zkbridge.tracing.feed import SeenClients
 
 LIMIT = 1 << 18
 """Bytes that can wait in one direction. When there are more, the relay reads no more from the sender."""

@@ -253,7 +253,7 @@ class Site(ABC):
             raise Failed(f"{error} Choose another one with --trace-port.") from None
         self.clients_at = spell_address(self.address.name, self._clients.getsockname()[1])
         feed_socket = str(self.run_dir.sockets / "trace.sock")
-        command = [sys.executable, "-m", "zkbridge.lens.proxy", "--fd", str(self._clients.fileno())]
+        command = [sys.executable, "-m", "zkbridge.tracing.proxy", "--fd", str(self._clients.fileno())]
         command += ["--zookeeper", hosts, "--socket", feed_socket]
         program = self._helper("trace", command, respawn=True, keeps=())
         self.supervisor.launch(msgspec.structs.replace(program, listener=self._clients.fileno()))

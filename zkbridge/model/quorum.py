@@ -300,7 +300,7 @@ def arithmetic(
 ) -> QuorumSummary:
     """A quorum in words: what it takes, what it can lose, and whose loss would hurt.
 
-    ``quorum`` is the verdict on ``up`` and ``serving``, as `zkbridge.topics.ensemble` has it. ``has_foreign``:
+    ``quorum`` is the verdict on ``up`` and ``serving``, as `zkbridge.ensemble.state` has it. ``has_foreign``:
     whether the connect string also leads to other installations.
     """
     groups = rule.groups or (VotingGroup("", dict.fromkeys(rule.voters, 1), rule.voters),)

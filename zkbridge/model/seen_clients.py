@@ -7,7 +7,7 @@ from collections.abc import Callable
 import msgspec
 
 from zkbridge.protocol.base import Ms, Path
-from zkbridge.protocol.lens import ClientStep
+from zkbridge.protocol.tracing import ClientStep
 from zkbridge.protocol.znodes import Kind
 
 

@@ -80,7 +80,7 @@ READS: tuple[str, ...] = (
     "phone.read",
 )
 """Calls that a person cannot ask for by name. ``subtree.apply`` changes znodes, as a step of a job in `LONG`. Those of
-a phone are in `zkbridge.protocol.phones`, and need no permission but `VIEW`."""
+a phone are in `zkbridge.protocol.classroom`, and need no permission but `VIEW`."""
 
 ALLOWED: frozenset[str] = frozenset({*CHANGES, "subtree.apply", "session.expire", "ensemble.reconfig"})
 """Calls that change a cluster. A bridge without ``--allow-changes`` refuses them."""

@@ -13,7 +13,7 @@ from typing import Any, Protocol
 
 from msgspec import inspect
 
-from zkbridge.protocol import alerts, ensemble, events, groups, lab, phones, scenarios, sessions, status, workload
+from zkbridge.protocol import alerts, classroom, ensemble, events, groups, lab, scenarios, sessions, status, workload
 from zkbridge.protocol.base import Message, Path, Sources
 from zkbridge.protocol.patch import Json, apply, difference
 from zkbridge.protocol.topics import BadTopic, parse
@@ -31,7 +31,7 @@ TOPICS: dict[str, type[Message]] = {
     "lab": lab.Lab,
     "workload": workload.Workload,
     "scenario": scenarios.Scenarios,
-    "classroom": phones.Classroom,
+    "classroom": classroom.Classroom,
 }
 
 # Before adding a field that can hold a path, or text derived from a znode, handle it in `TopicExporter`.
@@ -129,11 +129,11 @@ FIELDS: dict[type[Message], str] = {
     scenarios.ScenarioQuestion: "text options at step correct explanation",
     scenarios.Write: "node token verdict",
     scenarios.FinishedRun: "run name title state user started_at ended_at message",
-    phones.Classroom: "admission timeout phones leader last wave question unreachable",
-    phones.Phone: "state since number reason watches fired_at fired_by",
-    phones.Departure: "name number at reason was_leader silent_since notified remaining_count",
-    phones.Wave: "departed_count notified_count since until reason",
-    phones.Question: "id text options answers participant_count open correct explanation source",
+    classroom.Classroom: "admission timeout phones leader last wave question unreachable",
+    classroom.Phone: "state since number reason watches fired_at fired_by",
+    classroom.Departure: "name number at reason was_leader silent_since notified remaining_count",
+    classroom.Wave: "departed_count notified_count since until reason",
+    classroom.Question: "id text options answers participant_count open correct explanation source",
 }
 
 # Rules of these kinds, and their alerts, describe only servers and Zooscope's own connection.

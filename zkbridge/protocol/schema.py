@@ -13,18 +13,18 @@ import msgspec
 
 from zkbridge.protocol import (
     alerts,
+    charts,
+    classroom,
     ensemble,
     events,
     frames,
     groups,
     lab,
-    lens,
-    phones,
-    plots,
     scenarios,
     search,
     sessions,
     status,
+    tracing,
     workload,
     znodes,
 )
@@ -50,14 +50,14 @@ MESSAGES: tuple[type, ...] = (
     znodes.Znode,
     znodes.Changes,
     search.Search,
-    plots.Charts,
+    charts.Charts,
     alerts.Alerts,
     sessions.Sessions,
     sessions.ExpiryPreview,
     scenarios.Scenarios,
     workload.Workload,
-    phones.Classroom,
-    lens.Tracing,
+    classroom.Classroom,
+    tracing.Tracing,
 )
 
 

@@ -8,8 +8,8 @@ from django.conf import settings
 from django.core.management.base import CommandError, CommandParser
 from msgspec.structs import asdict
 
-from dashboard import clusters
 from dashboard.accounts import audit_log
+from dashboard.core import clusters
 from dashboard.live.bridge_connection import BridgeConnection, CallFailed
 from dashboard.management.base import get_audit_actor
 from dashboard.management.find_run import RunCommand

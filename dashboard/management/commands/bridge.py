@@ -10,7 +10,7 @@ from typing import Any
 from django.conf import settings
 from django.core.management.base import CommandError, CommandParser
 
-from dashboard import clusters
+from dashboard.core import clusters
 from dashboard.management import start
 from dashboard.management.base import ZooscopeCommand
 from zkbridge.bridge import Bridge, ReadAlong
@@ -19,7 +19,7 @@ from zkbridge.launcher import options
 from zkbridge.model import connect_string
 from zkbridge.model.hidden import Hidden
 from zkbridge.protocol.clusters import BadConfig, Cluster
-from zkbridge.publisher.server import CannotListen
+from zkbridge.runtime.server import CannotListen
 from zkbridge.zookeeper.auth import Identity
 from zkbridge.zookeeper.secret_files import BadSetting
 from zkbridge.zookeeper.tls import TlsContext

@@ -9,10 +9,10 @@ from django.core.management import call_command
 from django.core.management.base import CommandError, CommandParser
 from django.db import transaction
 
-from dashboard import run_dir
-from dashboard.accounts import invitations, people
+from dashboard.accounts import invitations, users
 from dashboard.accounts.invitations import Role
 from dashboard.accounts.permissions import OPERATORS
+from dashboard.core import run_dir
 from dashboard.management.base import get_audit_actor
 from dashboard.management.find_run import RunCommand
 
@@ -67,9 +67,9 @@ class Command(RunCommand):
                     invitations.revoke()
                 invitations.tidy()
                 for permission in permit:
-                    people.grant(people.group(OPERATORS), permission, "/", on, get_audit_actor())
+                    users.grant(users.group(OPERATORS), permission, "/", on, get_audit_actor())
                 found = {Role.OPERATOR: invitations.issue(Role.OPERATOR), Role.VIEWER: invitations.viewers_token()}
-        except people.CannotChange as refused:
+        except users.CannotChange as refused:
             raise CommandError(str(refused)) from None
         run_dir.remember_origin(settings.RUN, base)
         for role, token in found.items():

@@ -15,8 +15,8 @@ from django.conf import settings
 from django.core.management.commands import migrate
 from django.db import connection
 
-from dashboard import run_dir
 from dashboard.accounts import audit_triggers, revision
+from dashboard.core import run_dir
 from dashboard.management.base import ZooscopeCommand
 
 TURN = 0x7A6F6F73636F7065

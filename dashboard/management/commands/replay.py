@@ -9,7 +9,7 @@ from django.conf import settings
 from django.core.management.base import CommandError, CommandParser
 
 from dashboard import recording_file, replay
-from dashboard.assets import NotBuilt
+from dashboard.core.assets import NotBuilt
 from dashboard.management.base import ZooscopeCommand
 from zkbridge.launcher import options
 

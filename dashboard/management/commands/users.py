@@ -8,7 +8,7 @@ from typing import Any
 from django.contrib.auth.models import AbstractUser, Group
 from django.core.management.base import CommandError, CommandParser
 
-from dashboard.accounts import api_tokens, people
+from dashboard.accounts import api_tokens, users
 from dashboard.management.base import get_audit_actor
 from dashboard.management.find_run import RunCommand
 from dashboard.models import Grant
@@ -33,7 +33,7 @@ class Command(RunCommand):
             return subparser
 
         add = add_action("add", "create a user with a password")
-        add.add_argument("--role", choices=people.ROLES, default="viewer", help="initial role (default: viewer)")
+        add.add_argument("--role", choices=users.ROLES, default="viewer", help="initial role (default: viewer)")
         password = add_action("password", "set a password, sign the user out and revoke their tokens")
         password_source = password.add_mutually_exclusive_group()
         password_source.add_argument(
@@ -47,7 +47,7 @@ class Command(RunCommand):
                 help="read the password from a file, or from standard input with '-' (default: prompt)",
             )
 
-        add_action("role", "change a user's role").add_argument("role", choices=people.ROLES, help="new role")
+        add_action("role", "change a user's role").add_argument("role", choices=users.ROLES, help="new role")
         for name, summary in (("grant", "grant a permission"), ("revoke", "revoke a granted permission")):
             subparser = add_action(name, summary, "name of the user, or of a group with --group")
             subparser.add_argument("permission", help="for example znode.set or audit.read")
@@ -75,11 +75,11 @@ class Command(RunCommand):
     def handle(self, *, action: str, **arguments: Any) -> None:
         try:
             getattr(self, f"_{action}")(**arguments)
-        except (people.CannotChange, api_tokens.BadToken) as error:
+        except (users.CannotChange, api_tokens.BadToken) as error:
             raise CommandError(str(error)) from None
 
     def _list(self, **_: Any) -> None:
-        for user in people.everybody():
+        for user in users.everybody():
             groups = ", ".join(sorted(group.name for group in user.groups.all())) or "no group"
             self.stdout.write(f"{user.get_username()}  {groups}{'' if user.is_active else '  deactivated'}")
             self._print_grants(user)
@@ -93,46 +93,46 @@ class Command(RunCommand):
             self._print_grants(group)
 
     def _add(self, *, username: str, role: str, password_file: str, **_: Any) -> None:
-        people.add(username, _read_password(password_file), role, get_audit_actor())
+        users.add(username, _read_password(password_file), role, get_audit_actor())
         self.stdout.write(f"Created user {username} with the {role} role.")
 
     def _password(self, *, username: str, password_file: str, remove: bool, **_: Any) -> None:
-        people.set_password(username, None if remove else _read_password(password_file), get_audit_actor())
+        users.set_password(username, None if remove else _read_password(password_file), get_audit_actor())
         verb = "Removed" if remove else "Changed"
         self.stdout.write(f"{verb} the password of {username}. Their sessions and API tokens were revoked.")
 
     def _role(self, *, username: str, role: str, **_: Any) -> None:
-        people.set_role(username, role, get_audit_actor())
+        users.set_role(username, role, get_audit_actor())
         self.stdout.write(f"Changed the role of {username} to {role}.")
 
     def _grant(self, *, username: str, group: bool, permission: str, path: str, cluster: str, **_: Any) -> None:
-        people.grant(_get_grantee(username, group), permission, path, cluster, get_audit_actor())
+        users.grant(_get_grantee(username, group), permission, path, cluster, get_audit_actor())
         self.stdout.write(f"Granted to {username}: {_format_grant(permission, path, cluster)}.")
 
     def _revoke(self, *, username: str, group: bool, permission: str, path: str, cluster: str, **_: Any) -> None:
-        people.withdraw(_get_grantee(username, group), permission, path, cluster, get_audit_actor())
+        users.withdraw(_get_grantee(username, group), permission, path, cluster, get_audit_actor())
         self.stdout.write(f"Revoked from {username}: {_format_grant(permission, path, cluster)}.")
 
     def _token(self, *, username: str, name: str, scope: list[str], days: int | None, **_: Any) -> None:
-        self.stdout.write(api_tokens.make(people.named(username), name, scope, days, get_audit_actor())[1])
+        self.stdout.write(api_tokens.make(users.named(username), name, scope, days, get_audit_actor())[1])
         if not scope:
             self.stderr.write("The token is read-only because no --scope was given.")
 
     def _deactivate(self, *, username: str, **_: Any) -> None:
-        people.set_active(username, False, get_audit_actor())
+        users.set_active(username, False, get_audit_actor())
         self.stdout.write(f"Deactivated {username}. Their sessions and API tokens were revoked.")
 
     def _activate(self, *, username: str, **_: Any) -> None:
-        people.set_active(username, True, get_audit_actor())
+        users.set_active(username, True, get_audit_actor())
         self.stdout.write(f"Activated {username}.")
 
     def _print_grants(self, grantee: AbstractUser | Group) -> None:
-        for grant in Grant.objects.filter(**people.whom(grantee)).order_by("prefix", "permission"):
+        for grant in Grant.objects.filter(**users.whom(grantee)).order_by("prefix", "permission"):
             self.stdout.write(f"    {_format_grant(grant.permission, grant.prefix, grant.cluster)}")
 
 
 def _get_grantee(name: str, is_group: bool) -> AbstractUser | Group:
-    return people.group(name) if is_group else people.named(name)
+    return users.group(name) if is_group else users.named(name)
 
 
 def _format_grant(permission: str, path: str, cluster: str) -> str:
@@ -146,10 +146,10 @@ def _read_password(file: str) -> str:
         try:
             return Path(file).read_text().removesuffix("\n")
         except (OSError, UnicodeDecodeError) as error:
-            raise people.CannotChange(f"Cannot read the password from {file}: {error}.") from None
+            raise users.CannotChange(f"Cannot read the password from {file}: {error}.") from None
     if file or not sys.stdin.isatty():
         return sys.stdin.readline(4_097).removesuffix("\n")
     password = getpass.getpass("Password: ")
     if password != getpass.getpass("Password (again): "):
-        raise people.CannotChange("The passwords do not match.")
+        raise users.CannotChange("The passwords do not match.")
     return password

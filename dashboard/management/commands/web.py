@@ -6,7 +6,7 @@ from typing import Any
 from django.conf import settings
 from django.core.management.base import CommandError, CommandParser
 
-from dashboard import clusters, database
+from dashboard.core import clusters, database
 from dashboard.management import start
 from dashboard.management.base import ZooscopeCommand
 from zkbridge.launcher.options import BadOption

@@ -111,7 +111,7 @@ export function declaration(group: Group): string {
   alike = alike.replace(/\d+$/, "");
   const parent = nameOf(group.path);
   const mark = alike.length < 3 && /^[\w-]+$/.test(parent) ? `${parent}/.+` : `${alike}.+`;
-  return `from zkbridge.systems.declaring import System\n\nMINE = System("My application", "${mark}", "membership")`;
+  return `from zkbridge.applications.declarations import System\n\nMINE = System("My application", "${mark}", "membership")`;
 }
 
 const unknown = (group: Group): TemplateResult => html`<h3 class="part">Declare this application</h3>

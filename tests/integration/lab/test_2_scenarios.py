@@ -22,7 +22,7 @@ from tests.integration.person import Person
 from tests.integration.recorded import compare
 from tests.integration.stack import Page
 from zkbridge.events.sentence import plain
-from zkbridge.history.recording import TOPICS
+from zkbridge.history.frame_recorder import TOPICS
 from zkbridge.lab import description
 from zkbridge.lab.client import LabClient
 from zkbridge.lab.scenario_cli import CannotPlay, Player

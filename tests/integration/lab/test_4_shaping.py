@@ -15,7 +15,7 @@ from tests.integration.commands import Command
 from tests.integration.ensemble import SCALE, connected
 from tests.integration.person import Person
 from tests.integration.stack import Page
-from zkbridge.commands.rolling_restart import AWAY
+from zkbridge.ensemble.restart_commands import AWAY
 from zkbridge.lab import description
 from zkbridge.zookeeper.srvr import mode_of
 

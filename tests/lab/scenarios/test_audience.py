@@ -7,11 +7,11 @@ from typing import Any
 
 import msgspec
 
-from zkbridge.lab.poll import Poll
+from zkbridge.lab.classroom.poll import Poll
 from zkbridge.lab.scenarios.audience import Audience
 from zkbridge.protocol.base import Message, Ms
+from zkbridge.protocol.classroom import Answer, Ask, Classroom, Close, Phone, Question
 from zkbridge.protocol.frames import Call, Result
-from zkbridge.protocol.phones import Answer, Ask, Classroom, Close, Phone, Question
 from zkbridge.protocol.scenarios import ScenarioQuestion, ScenarioRun
 from zkbridge.protocol.topics import Topic
 

@@ -9,8 +9,8 @@ from string import ascii_lowercase
 from typing import Any
 
 from zkbridge.protocol.base import Message, Ms
+from zkbridge.protocol.classroom import Classroom, Question
 from zkbridge.protocol.frames import Call, Result
-from zkbridge.protocol.phones import Classroom, Question
 from zkbridge.protocol.scenarios import ScenarioQuestion, ScenarioRun
 from zkbridge.protocol.topics import Topic, parse
 

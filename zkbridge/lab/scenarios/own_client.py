@@ -12,7 +12,7 @@ from zkbridge.lab.scenarios.script import PATIENCE, NotSo, Scenario, Script, Wor
 from zkbridge.model.znode import join, name_of
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.editing import OPEN
-from zkbridge.protocol.lens import TracedClient, Tracing
+from zkbridge.protocol.tracing import TracedClient, Tracing
 from zkbridge.zookeeper.requests import Make
 
 OTHERS = 4

@@ -1,0 +1,168 @@
+"""Answers for requests that are refused: a page, or below /api/ a problem in JSON.
+
+They never repeat anything from the request.
+"""
+
+import logging
+import sys
+from typing import Any
+
+from django.conf import settings
+from django.core.exceptions import DisallowedHost
+from django.db import InterfaceError, OperationalError
+from django.http import HttpRequest, HttpResponse, JsonResponse
+from django.shortcuts import render
+
+from dashboard.core import clusters
+from dashboard.core.assets import Assets, NotBuilt, load_assets
+from zkbridge.protocol import COMMAND
+from zkbridge.protocol.base import Problem
+from zkbridge.protocol.calls import PROBLEM_STATUS
+
+HTTP_STATUS = {
+    "not-found": 404,
+    "method-not-allowed": 405,
+    "request-timeout": 408,
+    "last-administrator": 409,
+    "length-required": 411,
+    "uri-too-long": 414,
+    "rate-limited": 429,
+    "database-unavailable": 503,
+    **PROBLEM_STATUS,
+}
+"""The HTTP status of every code."""
+
+_WORDS = {
+    "bad-request": ("The request is invalid.", "Open Zooscope at the URL that it printed on startup."),
+    "not-authenticated": ("You are not signed in, or your session has expired.", "Sign in or open an invite link."),
+    "not-permitted": ("You do not have permission to do this.", "Ask an administrator."),
+    "not-found": (
+        "Page not found.",
+        "Check the URL.",
+    ),
+    "method-not-allowed": ("This endpoint does not support the HTTP method.", "See /api/docs."),
+    "request-timeout": ("The request timed out while it was being received.", "Retry over a faster connection."),
+    "length-required": (
+        "The request has no valid Content-Length header.",
+        "Send the header; chunked bodies are not supported.",
+    ),
+    "rate-limited": (
+        "Too many requests with invalid API tokens came from your IP address.",
+        "Retry after the delay in the Retry-After header.",
+    ),
+    "database-unavailable": (
+        "The Zooscope database is unavailable.",
+        "Try again shortly. The Zooscope log has the details.",
+    ),
+    "no-such-action": ("None of your actions has this ID.", "Use the audit_id from the action's response."),
+    "failed": ("Internal server error.", "The web process log has the details."),
+}
+
+OTHER_ORIGIN = Problem(
+    "not-permitted",
+    "The request failed the CSRF origin check.",
+    "Reload the page and try again. If the error persists, set ZOOSCOPE_URL to the URL in your browser.",
+)
+
+NO_TOKEN = Problem(
+    "not-permitted",
+    "The CSRF token is missing or out of date.",
+    "Reload the page. If the error persists, sign in again or open a new link.",
+)
+
+OTHER_ADDRESS = Problem(
+    "bad-request",
+    "Zooscope is not configured for this host name.",
+    "Use the URL that Zooscope printed on startup, or set ZOOSCOPE_URL to yours, such as "
+    "https://tools.example/zooscope/. List additional origins in ZOOSCOPE_ORIGINS.",
+)
+
+logger = logging.getLogger(__name__)
+
+
+class Refused(Exception):
+    """Raised to answer the request with ``problem``. Nothing was done, unless its code is 'unknown'. ``wait``: seconds
+    until the next attempt."""
+
+    def __init__(self, problem: Problem, wait: int = 0) -> None:
+        super().__init__(problem.code)
+        self.problem, self.wait = problem, wait
+
+
+def problem(code: str, text: str = "", hint: str = "") -> Problem:
+    """The problem for this code, with its usual text unless another is given."""
+    usual_text, usual_hint = _WORDS.get(code, ("", ""))
+    return Problem(code, text or usual_text, hint if text else usual_hint)
+
+
+def as_json(trouble: Problem, **more: Any) -> JsonResponse:
+    """``more`` is added to the answer."""
+    body = {"code": trouble.code, "message": trouble.message, "hint": trouble.hint}
+    return JsonResponse({"problem": body, **more}, status=HTTP_STATUS.get(trouble.code, 500))
+
+
+def door(
+    request: HttpRequest,
+    template: str,
+    context: dict[str, Any] | None = None,
+    *,
+    status: int,
+    page: str = "door",
+) -> HttpResponse:
+    """A page for people who have not joined. It is simple, and has no script unless ``page`` has one."""
+    try:
+        assets = load_assets(settings.STATIC_ROOT, page)
+    except NotBuilt:
+        assets = Assets()
+    cluster = clusters.of(request)
+    title = "" if cluster.private else cluster.title  # anybody can open these pages
+    usual = {"title": title, "assets": assets, "status": status, "command": COMMAND, "sso_name": settings.OIDC_NAME}
+    shown = {**usual, **(context or {})}
+    return render(request, f"door/{template}", shown, status=status)
+
+
+def answer(request: HttpRequest, trouble: str | Problem) -> HttpResponse:
+    """Refuse ``request`` with a problem, or with the usual text of a code, as a page or as JSON."""
+    if isinstance(trouble, str):
+        trouble = problem(trouble)
+    if request.path_info.startswith("/api/"):
+        return as_json(trouble)
+    return door(request, "error.html", {"problem": trouble}, status=HTTP_STATUS.get(trouble.code, 500))
+
+
+def bad_request(request: HttpRequest, exception: Exception) -> HttpResponse:
+    if not isinstance(exception, DisallowedHost):
+        return answer(request, "bad-request")
+    logger.warning(
+        "Rejected a request for host %.100r, which is in neither ZOOSCOPE_URL nor ZOOSCOPE_ORIGINS",
+        request.META.get("HTTP_HOST", ""),
+    )
+    return answer(request, OTHER_ADDRESS)
+
+
+def permission_denied(request: HttpRequest, exception: Exception) -> HttpResponse:
+    return answer(request, "not-permitted")
+
+
+def page_not_found(request: HttpRequest, exception: Exception) -> HttpResponse:
+    return answer(request, "not-found")
+
+
+def server_error(request: HttpRequest) -> HttpResponse:
+    broken = isinstance(sys.exception(), InterfaceError | OperationalError)
+    return answer(request, "database-unavailable" if broken else "failed")
+
+
+def forged(reason: str) -> Problem:
+    """The problem for a request that `dashboard.core.csrf` refused because of ``reason``."""
+    return NO_TOKEN if reason == NO_TOKEN.message else OTHER_ORIGIN
+
+
+def csrf_failure(request: HttpRequest, reason: str = "") -> HttpResponse:
+    trouble = forged(reason)
+    logger.warning("CSRF check failed for a %s request: %.200r %s", request.method, reason, trouble.hint)
+    response = answer(request, trouble)
+    if reason == NO_TOKEN.message and request.path_info == "/logout":
+        # Who has lost the token leaves this browser at least. The session ends by itself.
+        response.delete_cookie(settings.SESSION_COOKIE_NAME, settings.COOKIE_PATH, samesite="Lax")
+    return response

@@ -1,0 +1,88 @@
+"""The health of Solr shards and replicas. tests/integration/real/test_solr.py compares it with a real Solr."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.applications.test_declarations import A, B, json_of
+from tests.applications.test_detector import build, find
+from tests.support.simulated_cluster import World
+from zkbridge.protocol.groups import Group
+
+STATE_PATH = "/solr/collections/products/state.json"
+NO_LEADER = "1 shard has no leader."
+STRANDED = "1 replica is on a node that is not live."
+INACTIVE = "1 replica is not active, though its node is live."
+
+
+def make_state(leader: str, shard_state: str = "active", **options: object) -> bytes:
+    """Return a collection with one shard, which has an active replica on each of the nodes a and b."""
+    replicas = {
+        f"core_{node}": {"node_name": f"{node}:8983_solr", "state": "active", "leader": str(node == leader).lower()}
+        for node in "ab"
+    }
+    return json_of(products={"shards": {"shard1": {"state": shard_state, "replicas": replicas}}, **options})
+
+
+def evaluate(state: bytes, *replica_states: str) -> Group:
+    """Evaluate a cluster in which only node a is live."""
+    tree = build(
+        ("/solr/live_nodes/a:8983_solr", A, b""),
+        ("/solr/overseer_elect/leader", A, b""),
+        (STATE_PATH, 0, state),
+        *((f"{STATE_PATH}/{name}", 0, b"") for name in replica_states),
+    )
+    group = find(tree).get("/solr")
+    assert group is not None
+    return group
+
+
+@pytest.mark.parametrize(
+    ("leader", "shard_state", "expected"),
+    [("a", "active", "attention"), ("b", "active", "broken"), ("", "active", "broken"), ("", "inactive", "attention")],
+)
+def test_active_shard_without_a_live_leader_is_critical(leader: str, shard_state: str, expected: str) -> None:
+    group = evaluate(make_state(leader, shard_state))
+    assert (group.state, group.critical) == (expected, [NO_LEADER] if expected == "broken" else [])
+
+
+@pytest.mark.parametrize(
+    ("replica_states", "problems"),
+    [
+        (["core_a:3:A:L", "core_b:3:D"], [STRANDED]),
+        (["core_a:9:D", "core_a:10:A:L", "core_b:3:A", "core_deleted:1:D"], [STRANDED]),
+        (["core_a:3:D:L", "core_b:3:A"], [NO_LEADER, INACTIVE, STRANDED]),
+        (["core_b:3:A:L"], [NO_LEADER, INACTIVE, STRANDED]),
+    ],
+    ids=["down on a dead node", "outdated entries", "leader down", "no entry"],
+)
+def test_per_replica_state_counts_each_replica_once(replica_states: list[str], problems: list[str]) -> None:
+    assert evaluate(make_state("a", perReplicaState=True), *replica_states).problems == problems
+
+
+@pytest.mark.parametrize(("root", "group_path"), [("", "/live_nodes"), ("/solr", "/solr")])
+def test_shard_elections_belong_to_solr(root: str, group_path: str) -> None:
+    election = f"{root}/collections/products/leader_elect/shard1/election"
+    tree = build(
+        (f"{root}/live_nodes/a:8983_solr", A, b""),
+        (f"{root}/overseer_elect/leader", A, b""),
+        (f"{election}/1-core_a-n_0000000001", A, b""),
+        (f"{election}/2-core_b-n_0000000002", B, b""),
+    )
+    assert [group.path for group in find(tree).all()] == [group_path]
+
+
+def test_leaderless_shard_raises_a_critical_alert_by_default() -> None:
+    world = World(lab=False)
+    world.put("/solr/live_nodes/a:8983_solr", b"", A)
+    world.put("/solr/overseer_elect/leader", b"", A)
+
+    def list_alerts_after(state: bytes, wait_ms: int) -> list[tuple[str, str]]:
+        world.put(STATE_PATH, state)
+        return [(alert.severity, alert.message) for alert in world.wait(wait_ms).value("alerts").firing.values()]
+
+    firing = [("critical", f"SolrCloud at /solr: {NO_LEADER}")]
+    assert list_alerts_after(make_state("b"), 5_000) == [], "an election takes a few seconds"
+    assert list_alerts_after(make_state("b"), 15_000) == firing
+    assert list_alerts_after(b"malformed", 10_000) == firing, "missing data does not resolve it"
+    assert list_alerts_after(make_state("a"), 10_000) == []

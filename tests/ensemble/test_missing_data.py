@@ -1,0 +1,46 @@
+"""Missing data is reported as missing, not as a fact about the cluster."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.alerts.test_rules import Watched
+from tests.support.simulated_cluster import World
+from zkbridge.model.observations import Member, Probe
+from zkbridge.model.znode import Znode
+from zkbridge.protocol.alert_rules import Rule
+from zkbridge.znodes.stat_descriptions import OVERFLOWED, explain
+
+
+@pytest.mark.parametrize("path", ["/app", "/app/workers"])
+def test_members_rule_has_no_data_for_an_unreadable_group(path: str) -> None:
+    world = Watched({"workers": Rule("members", hold=0, path=path, below=3)})
+    world.tree.apply({"/app": Znode(locked=True)})
+    world.wait(2_000)
+    assert world.alerts.rules["workers"].state == "unknown"
+
+
+def test_session_on_an_unreachable_server_is_not_reported_as_disconnected() -> None:
+    world = World(lab=False)
+    world.put("/app/worker", owner=7)
+    reachable = Probe(Member("1", "a", 2181), world.now, "leader", zxid=1 << 32, sessions=())
+    unreachable = Probe(Member("2", "b", 2181, where="guess"), world.now, late=True)
+    world.cluster_state.on_probes((reachable, unreachable), world.now)
+    sessions = world.value("sessions")
+    assert not sessions.connections
+    assert sessions.sessions["0x7"].connected is None
+
+
+@pytest.mark.parametrize(
+    ("path", "znode"),
+    [
+        ("/", Znode()),
+        ("/", Znode(mzxid=5, mtime=1_800_000_000_000, version=1)),
+        ("/zookeeper/config", Znode(mtime=1_800_000_000_000, version=-1, aversion=-1)),
+    ],
+)
+def test_placeholder_stat_fields_are_not_interpreted(path: str, znode: Znode) -> None:
+    text = str(explain(path, znode, "", "unknown"))
+    assert "1970" not in text
+    assert "days after" not in text
+    assert OVERFLOWED not in text

@@ -1,0 +1,86 @@
+"""`zkbridge.history.usage`: what fills the tree, with and without a history."""
+
+from __future__ import annotations
+
+import pytest
+
+from zkbridge.history import usage as module
+from zkbridge.history.messages import AddedUp, AddUp, Writes, Written
+from zkbridge.history.usage import RECORD, UsageCommand
+from zkbridge.mirror.tree import FreshTree, Tree
+from zkbridge.model.hidden import Hidden
+from zkbridge.model.znode import Znode, pack
+from zkbridge.protocol.base import Refused
+from zkbridge.protocol.sessions import Session
+from zkbridge.protocol.usage import SubtreeUsage
+
+
+class Recorder:
+    """``added``: what is recorded, or None without a history."""
+
+    def __init__(self, *places: Written, history: bool = True) -> None:
+        self.places, self.history = list(places), history
+        self.asked: list[AddUp] = []
+
+    async def add_up(self, wanted: AddUp) -> AddedUp:
+        self.asked.append(wanted)
+        if not self.history:
+            raise Refused("unsupported", "History is disabled.")
+        return AddedUp(wanted.first, Written("/", 900, 2, 1, []), self.places)
+
+
+def tree() -> Tree:
+    """A large znode, and many small ones of which none was deleted."""
+    found, leaf = Tree(), pack(Znode(1, data_length=10))
+    top = {"big": pack(Znode(1, data_length=1_000_000)), "jobs": pack(Znode(1, cversion=3_000, num_children=3_000))}
+    jobs = {f"{number:04}": leaf for number in range(3_000)}
+    found.adopt(FreshTree(pack(Znode()), {"/": top, "/jobs": jobs}), 1, 1)
+    return found
+
+
+def command(recorder: Recorder, hidden: Hidden = Hidden()) -> UsageCommand:  # noqa: B008
+    known = {7: Session("0x7", "node-7", client="10.0.0.7:1")}
+    return UsageCommand(recorder, tree(), hidden, lambda: 5_000_000.0, lambda sessions: known, "/chroot")  # type: ignore[arg-type]
+
+
+async def test_each_place_has_its_size_and_what_was_written(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("zkbridge.history.usage.SLICE", 700)
+    recorder = Recorder(
+        Written("/gone", 9, 0, 1, [Writes(7, "", 8), Writes(0, "", 1)]), Written("/jobs", 5, 5, 0, [], 700)
+    )
+    usage = await command(recorder).read({"hours": 1})
+    places = {place.path: place for place in usage.subtrees}
+    assert set(recorder.asked[0].paths) == {"/big", "/jobs"} and recorder.asked[0].first == 1_400_000
+    each = RECORD + len("/chroot/jobs/0000") + 10
+    assert places["/jobs"] == SubtreeUsage(
+        "/jobs", True, 3_000 * each + RECORD + len("/chroot/jobs"), 3_001, 3_000, 3_000, 5, 5, 0, 700
+    )
+    assert (places["/big"].bytes, places["/big"].znodes) == (1_000_000 + RECORD + len("/chroot/big"), 1)
+    gone = places["/gone"]
+    assert (gone.exists, gone.writes, gone.writers[0].name, gone.writers[1].session) == (False, 9, "node-7", "")
+    assert usage.root.znodes == 3_003 and usage.root.writes == 900
+
+
+async def test_without_a_history_sizes_are_told_all_the_same() -> None:
+    usage = await command(Recorder(history=False)).read({})
+    assert usage.problem is not None and usage.since is None
+    assert usage.root.writes is None and usage.root.bytes > 1_000_000
+
+
+async def test_many_who_ask_at_once_cost_one_reading() -> None:
+    recorder = Recorder()
+    asked = command(recorder)
+    first, *others = [await asked.read({"hours": 24}) for _ in range(3)]
+    assert all(other is first for other in others) and len(recorder.asked) == 1
+    for hours in range(module.KEPT + 1):
+        await asked.read({"hours": hours})
+    assert (await asked.read({"hours": 24})) is not first
+    with pytest.raises(Refused):
+        await asked.read({"hours": -1})
+
+
+async def test_hidden_znodes_leave_no_trace() -> None:
+    usage = await command(Recorder(Written("/hidden/a", 9, 9, 0, [])), Hidden(["/hidden", "/jobs/x"])).read({})
+    places = {place.path: place for place in usage.subtrees}
+    assert "/hidden/a" not in places
+    assert places["/jobs"].children_created is None, "the number of changes of its children includes hidden ones"

@@ -1,0 +1,92 @@
+"""The history withholds what Zooscope's credentials can no longer read."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tests.history.test_change_store import NOW, row
+from zkbridge.history import messages
+from zkbridge.history.change_store import Store
+from zkbridge.history.point_in_time import grown
+from zkbridge.history.visible_history import VisibleHistory
+from zkbridge.model.hidden import NOTHING
+from zkbridge.model.visibility import Visibility
+from zkbridge.model.znode import Znode
+
+
+class DirectRecorder:
+    """Answer from a store in this process."""
+
+    def __init__(self, store: Store) -> None:
+        self._store = store
+
+    def __getattr__(self, method: str) -> Any:
+        async def call(query: object) -> object:
+            return getattr(self._store, method)(query)
+
+        return call
+
+
+@pytest.fixture(scope="module", params=["protected", "protected, then deleted"])
+def history(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[VisibleHistory]:
+    directory: Path = tmp_path_factory.mktemp("history")
+    store = Store(directory, 1 << 30, 30)
+    store.open()
+    rows = [
+        row(1, "created", "/", readable=True),
+        row(2, "created", "/vault", readable=True),
+        row(3, "created", "/vault/secret-name", session=7, who="secret-label", znode_kind="ephemeral", readable=True),
+        row(4, "created", "/work", session=7, who="secret-label", readable=True),
+        row(5, "data", "/work", session=8, who="ann"),
+        row(6, "acl", "/vault", acl='[{"scheme":"ip","id":"secret-acl","perms":"r"}]', readable=False),
+    ]
+    znodes = {"/work": Znode(czxid=4)}
+    if request.param == "protected":
+        znodes["/vault"] = Znode(czxid=2, locked=True)
+    else:
+        rows += [row(7, "deleted", "/vault"), row(8, "created", "/vault", readable=True)]
+        rows.append(row(9, "deleted", "/vault/secret-name", number=messages.FOUND + 1))
+        znodes["/vault"] = Znode(czxid=8)
+    store.add(rows, 0)
+    tree = grown(znodes)
+
+    async def recheck(paths: Collection[str]) -> bool:
+        return True
+
+    recorder: Any = DirectRecorder(store)
+    yield VisibleHistory(recorder, tree, Visibility(NOTHING, tree), recheck, lambda session: "")
+    store.close()
+
+
+@pytest.mark.parametrize(
+    ("method", "query"),
+    [
+        ("read", messages.Read("/", below=True)),
+        ("read_subtree", messages.ReadSubtree("/", (6, 0), limit=3)),
+        ("read_differences", messages.ReadDifferences("/", NOW, NOW + 2 + 1)),
+        ("read_directory", messages.ReadDirectory("/vault", NOW + 5, limit=10)),
+        ("read_log", messages.ReadLog("/", NOW + 10, 10)),
+        ("add_up", messages.AddUp(paths=["/vault/secret-name"])),
+        ("read_sessions", messages.ReadSessions()),
+    ],
+)
+async def test_answers_omit_unlistable_names_acls_and_labels(history: VisibleHistory, method: str, query: Any) -> None:
+    unfiltered = await getattr(history._recorder, method)(query)
+    assert "secret-name" in repr(unfiltered) or "secret-label" in repr(unfiltered)
+    answer = repr(await getattr(history, method)(query))
+    assert not [marker for marker in ("secret-name", "secret-label", "secret-acl") if marker in answer]
+
+
+async def test_dropped_rows_do_not_shorten_a_page(history: VisibleHistory) -> None:
+    rows = (await history.read(messages.Read("/", below=True, limit=4))).rows
+    assert [(change.zxid, change.who) for change in rows] == [(1, ""), (2, ""), (4, ""), (5, "ann")]
+
+
+async def test_filters_do_not_confirm_guesses(history: VisibleHistory) -> None:
+    assert not (await history.read_sessions(messages.ReadSessions(text="secret"))).sessions
+    assert not (await history.read_sessions(messages.ReadSessions(path="/vault/secret-name"))).writes
+    assert not (await history.read_directory(messages.ReadDirectory("/vault", NOW + 5, text="secret"))).total

@@ -1,0 +1,99 @@
+"""Writes that the storage rejected because another led already: told where, and by which token."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.overview.test_summary import inherit, pause_leader_too_long
+from tests.support.simulated_cluster import World
+
+OLD, NEW = "0x500000003", "0x500000009"
+
+
+def store(world: World, who: str, token: str) -> None:
+    world.say("storage", "stored", path=world.candidates[who], by=who, token=token, held=token)
+
+
+def refuse(world: World, who: str, at: float | None = None) -> None:
+    world.say("storage", "refused", at, path=world.candidates[who], by=who, token=OLD, held=NEW)
+
+
+def zombie() -> World:
+    world = World()
+    pause_leader_too_long(world)
+    store(world, "node-2", NEW)
+    world.say("node-1", "asked", action="node.resume")
+    world.wait(5)
+    return world
+
+
+def lose(world: World) -> None:
+    world.say("node-1", "lost")
+    world.wait(20)
+    world.connect("node-1", again=True)
+    world.join("node-1")
+
+
+REFUSED = f"The storage rejected node-1's write: fencing token {OLD} is lower than node-2's, {NEW}"
+
+
+def test_a_zombie_that_writes_before_it_knows() -> None:
+    world = zombie()
+    refuse(world, "node-1")
+    world.wait(7)
+    lose(world)
+    world.wait(20_000)
+    assert world.last == (
+        f"node-1 was paused by ada (1), node-2 leads /election (2), node-1 was resumed 3.0 s later (3). {REFUSED} (4)."
+    )
+    at = [mark.at for mark in world.chapters[-1].marks]
+    assert at == sorted(at), "numerals are in the order of time"
+
+
+@pytest.mark.parametrize("first", ["lost", "refused"])
+def test_a_zombie_whose_write_comes_after_it_knows(first: str) -> None:
+    """Whichever the bridge reads first: what counts is when it was."""
+    world = zombie()
+    old, now = world.candidates["node-1"], world.now
+    if first == "refused":
+        world.say("storage", "refused", now + 30, path=old, by="node-1", token=OLD, held=NEW)
+    lose(world)
+    if first == "lost":
+        world.say("storage", "refused", now + 30, path=old, by="node-1", token=OLD, held=NEW)
+    world.wait(20_000)
+    assert world.last.endswith(f"node-1 was resumed 3.0 s later (3). {REFUSED} (4).")
+
+
+def test_whose_token_is_held_is_left_out_where_it_is_not_known() -> None:
+    world = World()
+    pause_leader_too_long(world)
+    world.say("node-1", "asked", action="node.resume")
+    refuse(world, "node-1")
+    assert world.wait(500).last.endswith(
+        f" The storage rejected node-1's write: fencing token {OLD} is lower than the highest accepted token, {NEW} "
+        "(4)."
+    )
+
+
+def test_a_leader_that_is_cut_off_is_refused_before_its_link_is_healed() -> None:
+    """The storage is not behind the link: that leader's writes go on arriving."""
+    world = World().nodes(3)
+    world.say("node-1", "fault", fault="f1", action="link.cut", to="ensemble", by="ada")
+    world.wait(4_300)
+    world.expire("node-1")
+    inherit(world, "node-2", "node-1")
+    store(world, "node-2", NEW)
+    world.wait(400)
+    refuse(world, "node-1")
+    world.wait(2_000)
+    assert world.last.endswith(f"node-2 leads /election (3). {REFUSED} (4).")
+    world.say("node-1", "healed", fault="f1", action="link.cut", to="ensemble", by="ada")
+    assert f"{REFUSED} (3). node-1's link was healed by ada 2.0 s later (4)" in world.last
+
+
+def test_it_is_on_the_lane_of_whose_write_it_was() -> None:
+    world = zombie()
+    refuse(world, "node-1")
+    found = next(one for one in world.timeline.events.values() if "rejected" in one.label)
+    assert (found.lane, found.label) == ("node-1", REFUSED.replace("The", "the"))
+    assert found.id in [mark.event for mark in world.chapters[-1].marks]

@@ -1,0 +1,283 @@
+"""The stream's pure half: snapshots, deltas, pace, epochs, sharing."""
+
+from __future__ import annotations
+
+import itertools
+from typing import Any
+
+import msgspec
+import pytest
+
+from tests.benchmarks.figures import percentile
+from zkbridge.protocol.base import Message, Ms
+from zkbridge.protocol.frames import Delta, ErrorFrame, Snapshot
+from zkbridge.protocol.patch import apply
+from zkbridge.protocol.topics import BadTopic, Topic
+from zkbridge.runtime.subscriptions import INTERVAL, HubSubscriptions, Values
+
+
+class Numbers(Message, frozen=True):
+    numbers: dict[str, int]
+    note: str = ""
+
+
+class ClusterState:
+    """A source whose values are set by hand; it counts how often it is asked."""
+
+    def __init__(self) -> None:
+        self.values: dict[str, Numbers | Exception] = {}
+        self.stamps: dict[str, int] = {}
+        self.asked = 0
+        self.spent = 0.0
+        """Seconds: a list of children takes 10 ms, all else one."""
+
+    def put(self, key: str, note: str = "", **numbers: int) -> None:
+        self.values[key] = Numbers(numbers, note)
+        self.stamps[key] = self.stamps.get(key, 0) + 1
+
+    def fail(self, key: str) -> None:
+        self.values[key] = RuntimeError("a broken view")
+        self.stamps[key] = self.stamps.get(key, 0) + 1
+
+    def value(self, topic: Topic, now: Ms) -> Message:
+        self.asked += 1
+        self.spent += 0.01 if topic.name == "children" else 0.001
+        value = self.values[topic.key]
+        if isinstance(value, Exception):
+            raise value
+        return value
+
+    def stamp(self, topic: Topic) -> int:
+        return self.stamps.get(topic.key, 0)
+
+
+@pytest.fixture
+def cluster_state() -> ClusterState:
+    cluster_state = ClusterState()
+    cluster_state.put("status", a=1)
+    return cluster_state
+
+
+def test_a_snapshot_then_deltas_that_rebuild_the_value(cluster_state: ClusterState) -> None:
+    subscriptions = HubSubscriptions(Values(cluster_state))
+    subscriptions.subscribe("status")
+    (snapshot,), again = subscriptions.step(1000, 1)
+    assert isinstance(snapshot, Snapshot) and again is None
+    assert snapshot == Snapshot("status", 1, snapshot.seq, {"numbers": {"a": 1}})
+    cluster_state.put("status", b=2, note="x")
+    (delta,), _ = subscriptions.step(2000, 1)
+    assert delta == Delta("status", 1, snapshot.seq + 1, {"numbers": {"a": None, "b": 2}, "note": "x"})
+    assert isinstance(snapshot.data, dict) and isinstance(delta.patch, dict)
+    assert apply(snapshot.data, delta.patch) == msgspec.to_builtins(cluster_state.values["status"])
+
+
+def test_who_joins_gets_the_value_with_a_seq_that_the_others_have(cluster_state: ClusterState) -> None:
+    subscriptions = HubSubscriptions(Values(cluster_state))
+    subscriptions.join("status")
+    (first,), _ = subscriptions.step(1000, 1)
+    assert isinstance(first, Snapshot)
+    for _ in range(3):
+        subscriptions.join("status")
+    assert subscriptions.step(1001, 1) == ([], 1000 + INTERVAL), "those who come together are answered together"
+    assert subscriptions.step(2000, 1) == ([first], None)
+    subscriptions.join("status")
+    cluster_state.put("status", a=2)
+    (delta, second), _ = subscriptions.step(3000, 1)
+    assert isinstance(delta, Delta) and second == Snapshot("status", 1, first.seq + 1, {"numbers": {"a": 2}})
+    assert delta.seq == second.seq
+    assert subscriptions.step(4000, 1) == ([], None)
+
+
+def test_an_empty_patch_is_not_sent_and_leaves_no_gap_in_seq(cluster_state: ClusterState) -> None:
+    subscriptions = HubSubscriptions(Values(cluster_state))
+    subscriptions.subscribe("status")
+    (snapshot,), _ = subscriptions.step(0, 1)
+    cluster_state.put("status", a=1)
+    assert subscriptions.step(1000, 1) == ([], None)
+    cluster_state.put("status", a=2)
+    (delta,), _ = subscriptions.step(1001, 1)
+    assert delta.seq == snapshot.seq + 1
+
+
+def test_the_first_change_goes_at_once_the_next_waits(cluster_state: ClusterState) -> None:
+    subscriptions = HubSubscriptions(Values(cluster_state))
+    subscriptions.subscribe("status")
+    subscriptions.step(0, 1)
+    cluster_state.put("status", a=2)
+    frames, _ = subscriptions.step(1000, 1)
+    assert len(frames) == 1
+    cluster_state.put("status", a=3)
+    assert subscriptions.step(1001, 1) == ([], 1000 + INTERVAL)
+    cluster_state.put("status", a=4)
+    frames, again = subscriptions.step(1000 + INTERVAL, 1)
+    assert [frame.patch for frame in frames] == [{"numbers": {"a": 4}}] and again is None
+
+
+def test_never_more_than_twenty_a_second(cluster_state: ClusterState) -> None:
+    subscriptions = HubSubscriptions(Values(cluster_state))
+    subscriptions.subscribe("status")
+    sent = 0
+    for ms in range(10_000, 12_000):
+        cluster_state.put("status", a=ms)
+        sent += len(subscriptions.step(ms, 1)[0])
+    assert 36 <= sent <= 41
+
+
+def test_topics_that_change_all_the_time_fall_into_step(cluster_state: ClusterState) -> None:
+    cluster_state.put("ensemble", a=1)
+    subscriptions = HubSubscriptions(Values(cluster_state))
+    for key in ("status", "ensemble"):
+        subscriptions.subscribe(key)
+    subscriptions.step(0, 1)
+    together, sent = 0, 0
+    for ms in range(1_000, 2_000):
+        cluster_state.put("status", a=ms)
+        if ms >= 1_031:
+            cluster_state.put("ensemble", a=ms)
+        frames, _ = subscriptions.step(ms, 1)
+        sent += len(frames)
+        if ms > 1_120:
+            assert len(frames) in (0, 2)
+            together += len(frames) == 2
+    assert together >= 16 and sent <= 42
+
+
+def test_a_new_epoch_is_a_new_snapshot_and_seq_never_goes_back(cluster_state: ClusterState) -> None:
+    subscriptions = HubSubscriptions(Values(cluster_state))
+    subscriptions.subscribe("status")
+    (first,), _ = subscriptions.step(0, 1)
+    (second,), _ = subscriptions.step(1000, 2)
+    assert isinstance(second, Snapshot) and second.epoch == 2 and second.seq > first.seq
+    assert subscriptions.step(2000, 2) == ([], None)
+
+
+def test_a_second_subscribe_asks_for_a_fresh_snapshot(cluster_state: ClusterState) -> None:
+    subscriptions = HubSubscriptions(Values(cluster_state))
+    subscriptions.subscribe("status")
+    (first,), _ = subscriptions.step(0, 1)
+    subscriptions.subscribe("status")
+    (second,), _ = subscriptions.step(1, 1)
+    assert isinstance(second, Snapshot) and second.seq > first.seq
+
+
+def test_hubs_share_one_computation_and_differ_in_pace(cluster_state: ClusterState) -> None:
+    values = Values(cluster_state)
+    quick, slow = HubSubscriptions(values), HubSubscriptions(values)
+    for subscriptions in (quick, slow):
+        subscriptions.subscribe("status")
+        subscriptions.step(0, 1)
+    assert cluster_state.asked == 1
+    rebuilt: dict[str, Any] = {}
+    for n in range(1, 6):
+        cluster_state.put("status", a=n)
+        quick.step(n * 100, 1)
+    assert cluster_state.asked == 6
+    (delta,), _ = slow.step(1000, 1)
+    assert isinstance(delta, Delta)
+    rebuilt = apply({"numbers": {"a": 1}}, delta.patch)  # type: ignore[arg-type]
+    assert rebuilt == {"numbers": {"a": 5}}
+    assert cluster_state.asked == 6
+
+
+def test_seq_of_a_later_hub_is_above_what_an_earlier_one_saw(cluster_state: ClusterState) -> None:
+    values = Values(cluster_state)
+    early = HubSubscriptions(values)
+    early.subscribe("status")
+    seqs = [frame.seq for frame in early.step(0, 1)[0]]
+    for n in range(2, 9):
+        cluster_state.put("status", a=n)
+        seqs += [frame.seq for frame in early.step(n * 1000, 1)[0]]
+    early.close()
+    late = HubSubscriptions(values)
+    late.subscribe("status")
+    (snapshot,), _ = late.step(9000, 1)
+    assert snapshot.seq > max(seqs)
+
+
+def test_a_view_that_fails_is_told_once_and_recovers(cluster_state: ClusterState) -> None:
+    cluster_state.put("ensemble", a=1)
+    subscriptions = HubSubscriptions(Values(cluster_state))
+    subscriptions.subscribe("status")
+    subscriptions.subscribe("ensemble")
+    subscriptions.step(0, 1)
+    cluster_state.fail("status")
+    cluster_state.put("ensemble", a=2)
+    trouble, delta = subscriptions.step(1000, 1)[0]
+    assert isinstance(trouble, ErrorFrame) and trouble.topic == "status" and trouble.problem.code == "failed"
+    assert isinstance(delta, Delta) and delta.topic == "ensemble"
+    assert subscriptions.step(2000, 1) == ([], None)
+    cluster_state.put("status", a=7)
+    (delta,), _ = subscriptions.step(3000, 1)
+    assert isinstance(delta, Delta) and delta.patch == {"numbers": {"a": 7}}
+
+
+def test_bad_topics_are_refused(cluster_state: ClusterState) -> None:
+    subscriptions = HubSubscriptions(Values(cluster_state))
+    for key in ("nonsense", "znode", "znode?path=%2Fa%2F%2Fb", "status?x=1"):
+        with pytest.raises(BadTopic):
+            subscriptions.subscribe(key)
+
+
+def test_the_many_topics_of_one_do_not_delay_the_few_of_others(cluster_state: ClusterState) -> None:
+    """Each value takes a ms here, and a step has time for ten. All change all the time, and each comes in the end."""
+    subscriptions = HubSubscriptions(Values(cluster_state), lambda: cluster_state.spent)
+    many = [f"znode?path=%2F{n}" for n in range(200)]
+    keys = {key: turn for turn, key in enumerate(many, 1)} | {"status": 0, "znode?path=%2Fother": 2}
+    for key, turn in keys.items():
+        subscriptions.subscribe(key, turn=turn)
+    came: dict[str, list[int]] = {key: [] for key in keys}
+    for ms in range(0, 20_000, 20):
+        for key in keys:
+            cluster_state.put(key, a=ms)
+        frames, again = subscriptions.step(ms, 1)
+        assert len(frames) <= 12 and again == ms
+        for frame in frames:
+            came[frame.topic].append(ms)
+    for key in ("status", "znode?path=%2Fother"):
+        assert max(after - before for before, after in itertools.pairwise([0, *came[key], 20_000])) <= 200
+    assert all(came.values())
+
+
+def test_the_large_topics_of_many_do_not_delay_the_small_ones_of_others(cluster_state: ClusterState) -> None:
+    """For somebody who has joined thirty times looks like thirty people."""
+    subscriptions = HubSubscriptions(Values(cluster_state), lambda: cluster_state.spent)
+    many = {f"children?path=%2F{n}-{turn}": turn for n in range(30) for turn in range(1, 11)}
+    small = "znode?path=%2Fother"
+    for key, turn in {**many, small: 1}.items():
+        subscriptions.subscribe(key, turn=turn)
+    came: dict[str, list[int]] = {key: [] for key in (*many, small)}
+    for ms in range(0, 40_000, 20):
+        for key in came:
+            cluster_state.put(key, a=ms)
+        for frame in subscriptions.step(ms, 1)[0]:
+            came[frame.topic].append(ms)
+    begun = max(times[0] for times in came.values())  # by then it is known how much work each is
+    late = [after - before for before, after in itertools.pairwise(came[small]) if before >= begun]
+    assert len(late) > 100 and max(late) <= 400 and percentile(late, 0.5) <= 120
+
+
+def test_a_topic_can_be_given_another_turn(cluster_state: ClusterState) -> None:
+    subscriptions = HubSubscriptions(Values(cluster_state))
+    subscriptions.subscribe("status", turn=3)
+    assert len(subscriptions.step(0, 1)[0]) == 1
+    subscriptions.subscribe("status", turn=1)
+    assert subscriptions.step(1000, 1) == ([], None)
+    subscriptions.subscribe("status", turn=1)
+    assert len(subscriptions.step(2000, 1)[0]) == 1
+
+
+def test_values_are_freed_with_the_last_hub(cluster_state: ClusterState) -> None:
+    values = Values(cluster_state)
+    one, two = HubSubscriptions(values), HubSubscriptions(values)
+    for subscriptions in (one, two):
+        subscriptions.subscribe("status")
+        subscriptions.step(0, 1)
+    one.close()
+    cluster_state.put("status", a=2)
+    assert len(two.step(1000, 1)[0]) == 1
+    two.unsubscribe("status")
+    two.unsubscribe("status")
+    asked = cluster_state.asked
+    one.subscribe("status")
+    one.step(2000, 1)
+    assert cluster_state.asked == asked + 1

@@ -1,0 +1,24 @@
+"""What the bridge and the process that reads along tell each other."""
+
+from __future__ import annotations
+
+import asyncio
+from pathlib import Path
+
+import pytest
+
+from tests.integration.listening import until
+from zkbridge.tracing.feed import Order, SeenClients, order
+
+
+async def test_an_order_arrives_while_many_clients_are_told(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)  # the path of a socket must be short
+    taken: list[Order] = []
+    clients = SeenClients(lambda: 0, taken.append)
+    for number in range(1, 900):
+        clients.session(number, "127.0.0.1:1").seen.data = {f"/{number}/{'a' * 900}"}
+    serving = asyncio.create_task(clients.serve(Path("socket")))
+    await until("it listens", Path("socket").exists)
+    await order(Path("socket"), Order(cut_off=7))
+    assert taken == [Order(cut_off=7)]
+    serving.cancel()

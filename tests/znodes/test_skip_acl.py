@@ -1,0 +1,43 @@
+"""The write that tests whether servers enforce ACLs."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any
+
+import pytest
+
+from zkbridge.model.connect_string import parse
+from zkbridge.model.znode import Znode, pack
+from zkbridge.protocol.editing import Ace
+from zkbridge.protocol.status import Status
+from zkbridge.znodes.commands import Znodes
+from zkbridge.zookeeper.command_client import Answer, CommandClient
+from zkbridge.zookeeper.errors import BAD_VERSION
+from zkbridge.zookeeper.requests import Sent
+from zkbridge.zookeeper.session import Session, ZooKeeperError
+
+
+class SkipAclClient(CommandClient):
+    """Answers like a server with skipACL=yes whose znodes have a read-only ACL."""
+
+    write_count = 0
+
+    async def read(self, *requests: Sent, **options: Any) -> list[Answer | ZooKeeperError]:
+        packed = pack(Znode())
+        values = [None, packed, ([Ace("world", "anyone", "r")], packed), packed, [("ip", "127.0.0.1")]]
+        return [Answer(value, 1) for value in values]
+
+    async def change(self, request: Sent) -> Answer:
+        self.write_count += 1
+        await asyncio.sleep(0)
+        raise ZooKeeperError(BAD_VERSION)
+
+
+@pytest.mark.parametrize("allow_changes", [True, False])
+async def test_concurrent_reads_send_one_probe_and_none_in_read_only_mode(allow_changes: bool) -> None:
+    client = SkipAclClient(Session(parse("host"), float), lambda: Status("live", 0, "tested", 1), float)
+    znodes = Znodes(client, allow_changes=allow_changes)
+    results = await asyncio.gather(*(znodes.read({"path": "/a"}) for _ in range(10)))
+    assert client.write_count == int(allow_changes)
+    assert {result.data_problem is None for result in results} == {allow_changes}

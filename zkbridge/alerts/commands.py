@@ -1,0 +1,67 @@
+"""Reads, changes and tests the rules of alerts, for the page."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+import msgspec
+
+from zkbridge.alerts.notifier import MonitoringService
+from zkbridge.alerts.rules import describe
+from zkbridge.alerts.topic import Alerts
+from zkbridge.lab.bridge_commands import only
+from zkbridge.model.hidden import Hidden
+from zkbridge.protocol.alert_rules import BadRule, Rule, parse
+from zkbridge.protocol.alerts import AlertRules, ChangeRules, RuleTestResult, TryRule
+from zkbridge.protocol.base import Message, Refused
+from zkbridge.znodes.commands import Handler, read_params
+
+
+class AlertCommands:
+    """``alerts`` has the rules that are in use."""
+
+    def __init__(self, monitoring: MonitoringService, alerts: Alerts, hidden: Hidden) -> None:
+        self._monitoring, self._alerts, self._hidden = monitoring, alerts, hidden
+        self.calls: dict[str, Handler] = {
+            "alerts.read": self.read,
+            "alerts.change": self.change,
+            "alerts.test": self.test,
+        }
+
+    async def read(self, params: dict[str, Any]) -> Message:
+        only(params)
+        changed = self._monitoring.changed
+        rules = {name: msgspec.to_builtins(rule) for name, rule in self._alerts.rules.items()}
+        by, at = (changed.by, changed.at) if changed is not None else ("", None)
+        return AlertRules(rules, self._monitoring.receivers, by, at)
+
+    async def change(self, params: dict[str, Any]) -> Message:
+        asked = read_params(params, ChangeRules)
+        await self._monitoring.change(self._parsed(asked.rules) if asked.rules is not None else None, asked.by)
+        return await self.read({})
+
+    async def test(self, params: dict[str, Any]) -> Message:
+        asked = read_params(params, TryRule)
+        (rule,) = self._parsed({asked.name: asked.rule}).values()
+        now = self._alerts.look(rule)
+        sent = await self._monitoring.test(asked.name, rule, asked.by) if asked.send else {}
+        return RuleTestResult(describe(rule), now is not None, now or [], sent)
+
+    def _parsed(self, tables: Mapping[str, Any]) -> dict[str, Rule]:
+        """Raise `Refused` if a rule cannot be used here."""
+        try:
+            rules = parse(tables)
+        except BadRule as bad:
+            where = f"Rule {bad.name!r}{f', {bad.key}' if bad.key else ''}" if bad.name else "Rules"
+            raise Refused("bad-request", f"{where}: {bad.words}") from None
+        for name, rule in rules.items():
+            unknown = [one for one in rule.to if one not in self._monitoring.receivers]
+            if unknown:
+                known = ", ".join(self._monitoring.receivers) or "none"
+                words = f"Rule {name!r}, to: unknown receiver {unknown[0]!r}."
+                raise Refused("bad-request", words, f"Configured receivers: {known}.")
+            if rule.path and self._hidden.hides(rule.path):
+                words = f"Rule {name!r}, path: is hidden on this cluster, so its members cannot be counted."
+                raise Refused("bad-request", words)
+        return rules

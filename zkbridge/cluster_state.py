@@ -1,0 +1,637 @@
+"""The cluster state: everything that topics are made from, and their values. Pure.
+
+Facts come in through the ``on_…`` methods, in any order, and `tick` says that time passes. Nothing here reads a clock,
+and no method blocks.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+from functools import partial
+
+import msgspec
+
+from zkbridge.alerts.evaluator import AlertMonitor, stamped
+from zkbridge.applications import course
+from zkbridge.applications.detector import Finder, Lines
+from zkbridge.ensemble import status_topic
+from zkbridge.ensemble.rolling_restart import RestartPlan
+from zkbridge.ensemble.servers_topic import ServerDetails
+from zkbridge.ensemble.state import EnsembleState
+from zkbridge.ensemble.status_topic import Meter, Rates
+from zkbridge.events.correlator import Chronicle
+from zkbridge.events.log import Log
+from zkbridge.events.names import Names
+from zkbridge.events.types import Event, MemberAbsent
+from zkbridge.history.markers import Marks
+from zkbridge.lab.faults_topic import LabRecords
+from zkbridge.lab.workload.topic import WorkloadView
+from zkbridge.mirror.tree import LogReader, TreeReader
+from zkbridge.mirror.unlisted import Revocation
+from zkbridge.model.hidden import NOTHING
+from zkbridge.model.observations import (
+    Costs,
+    Details,
+    LabFacts,
+    ListedWatches,
+    Member,
+    Probe,
+    SessionFacts,
+    Usage,
+    hexadecimal,
+    signed,
+    spell_address,
+)
+from zkbridge.model.process_log import Record, is_node
+from zkbridge.model.seen_clients import SeenClient
+from zkbridge.model.transactions import Missed, Transaction
+from zkbridge.model.visibility import Visibility, with_ancestors
+from zkbridge.model.znode import parent_of
+from zkbridge.overview.diagram_topic import Stages
+from zkbridge.overview.groups_topic import fit
+from zkbridge.overview.leader_history import Absences, Leaderships
+from zkbridge.overview.summary import Opening, Storyteller
+from zkbridge.overview.timeline import Lanes
+from zkbridge.protocol.alert_rules import DEFAULTS, Rule
+from zkbridge.protocol.alerts import Alert, Delivery, Sender
+from zkbridge.protocol.base import Hex, Message, Ms, Path, Problem, Sources
+from zkbridge.protocol.classroom import CLASS, Classroom
+from zkbridge.protocol.ensemble import Role
+from zkbridge.protocol.events import Timeline
+from zkbridge.protocol.groups import Groups
+from zkbridge.protocol.scenarios import Scenarios
+from zkbridge.protocol.topics import Topic
+from zkbridge.protocol.znodes import Change
+from zkbridge.runtime.invalidation import Stamps
+from zkbridge.sessions.registry import OWN, SessionRegistry, SessionTopics
+from zkbridge.tracing.topic import LensView
+from zkbridge.znodes import changes_topic as changes_view
+from zkbridge.znodes import znode_topic as znode
+from zkbridge.znodes.children_topic import ChildrenTopic
+
+_SYSTEM = "/zookeeper/"
+
+_MOST_DELAYED = 5_000
+
+
+class ClusterState:
+    """``tree`` and ``log`` belong to the mirror. They must already be in the new state when `on_changes` is called.
+    ``rules`` are the rules for alerts, by name. ``cpu_clock`` limits the work on applications: see `Finder`."""
+
+    def __init__(
+        self,
+        tree: TreeReader,
+        log: LogReader,
+        cluster: str,
+        lab: LabFacts | None,
+        now: Ms,
+        rules: Mapping[str, Rule] = DEFAULTS,
+        cpu_clock: Callable[[], float] | None = None,
+        *,
+        chroot: str = "",
+        has_hidden_paths: bool = False,
+    ) -> None:
+        self._tree, self._log, self._cluster, self._lab = tree, log, cluster, lab
+        self._chroot = chroot
+        self._facts = SessionFacts("connecting", now)
+        self._rates, self._meter = Rates(), Meter()
+        self._stamps = Stamps()
+        # Hidden and redacted znodes are filtered before they get here, which leaves the ACLs.
+        self._visibility = Visibility(NOTHING, tree)
+        self._authors = changes_view.Authors()
+
+        def owned(session: Hex) -> Collection[Path]:
+            return tree.owners.get(signed(session), ())
+
+        self._known = {lab.election: course.ELECTION, lab.registry: course.REGISTRY} if lab else {}
+        self._finder = Finder(tree, self._known, cpu_clock=cpu_clock)
+        self._chronicle = Chronicle(
+            Log(CLASS if lab else ""), now, owned, Names(owned), None if lab else self._finder.around
+        )
+        self._ensemble_state = EnsembleState(lab.tick if lab else 0, self._chronicle.processes)
+        self._server_details = ServerDetails(self._ensemble_state, now)
+        self.restart_plan = RestartPlan(lab=lab is not None)
+        self._faults = LabRecords(self._ensemble_state, self._chronicle.processes, lab)
+        self._children = ChildrenTopic(tree, log, self._finder, self._chronicle.holder)
+        self._leaderships, self._absences = Leaderships(self._chronicle), Absences(self._chronicle)
+        self._opening = Opening(cluster)
+        self._story, self._lanes = Storyteller(self._chronicle, self._opening), Lanes(self._chronicle)
+        self._story_stamp = 0
+        self._delayed: list[Change] = []
+        self._sessions = sessions = SessionRegistry(self._ensemble_state, self._chronicle)
+        self.alert_monitor = AlertMonitor(
+            rules,
+            self._count_members,
+            self._finder.all,
+            self._ensemble_state.paces.untold,
+            self._ensemble_state.passing,
+            self.restart_plan.restarting,
+        )
+        self.marks = Marks(self._chronicle, self.alert_monitor.alerts)
+        self.session_topics = SessionTopics(
+            tree, sessions, self._chronicle, self._finder, self._stamps, chroot, has_hidden_paths
+        )
+        self._lens = LensView(tree, self._chronicle, self._finder, self._visibility)
+        self._stages = Stages(tree, self._chronicle, self._finder, lab, sessions, self._faults.state, self._lens)
+        self._workload = WorkloadView(tree, self._chronicle, lab.registry if lab else "")
+        self._scenarios = Scenarios({}, [])
+        self._class = Classroom()
+        self._second = 0
+        self._unrecorded: Problem | None = None
+        self._settle(now)
+
+    # ---- facts in ----
+
+    def on_changes(self, changes: Sequence[Change], now: Ms) -> None:
+        """The mirror has these ``changes``. Changes that were ``found`` after a gap count in no second's rate, because
+        their time is not known."""
+        self._finder.note(changes)
+        self._workload.note(changes)
+        seen = (change for change in changes if not change.inferred and change.kind not in ("gap", "children"))
+        self._rates.add(sum(change.writes for change in seen), now)
+        held = any(change.overloaded for change in changes)
+        if held:
+            self._reread(now)
+            self._story.note_skipped_changes(now - max(change.gap_ms or 0 for change in changes), now)
+        for change in changes:
+            if change.kind == "gap":
+                continue
+            self._touch(change)
+        told = [
+            one
+            for one in changes
+            if not (one.overloaded or self._workload.owns(one) or f"{one.path}/".startswith(_SYSTEM))
+        ]
+        groups = self._stages.refresh(now)
+        self._chronicle.tree(self._ready([] if held else told), groups, now)
+        self._tell_tasks()
+        self._stamps.touch("status", "changes", "timeline", "diagram", "groups", "tracing")
+        self._settle(now)
+
+    def on_protected(self, revocation: Revocation, now: Ms) -> None:
+        """Forget everything that was derived from znodes that have become unreadable."""
+        protected_until = revocation.protected_until
+        is_allowed = partial(self._visibility.allows, protected_until=protected_until)
+        lineage = with_ancestors(revocation.protected)
+
+        def is_unaffected(group: Path) -> bool:
+            return group not in lineage and is_allowed(Sources.of([group]))
+
+        def is_visible(event: Event) -> bool:
+            if isinstance(event, MemberAbsent):
+                return is_unaffected(event.group)
+            return is_allowed(Sources.of([event.path, event.group]))
+
+        self._finder.note(Change(0, now, "deleted", path) for path in revocation.pruned)
+        self._finder.note(Change(0, now, "acl", path) for path in revocation.protected)
+        self._chronicle.tree((), self._stages.refresh(now), now)
+        self._delayed = [change for change in self._delayed if is_allowed(Sources([change.path]))]
+        self._chronicle.names.retain(is_allowed)
+        self._chronicle.log.retain(is_visible)
+        self._story.retain(is_allowed, is_visible)
+        self._stages.retain(is_allowed)
+        self._absences.retain(is_unaffected)
+        self.marks.retain(is_visible, is_allowed)
+        self.alert_monitor.alerts.retain(is_allowed, now)
+        self._lens.on_protected(protected_until)
+        self._children.forget_deleted()
+        self._children.forget()
+        self.session_topics.changed()
+        self._stamps.touch_all_paths()
+        self._stamps.touch("status", "changes", "groups", "diagram", "summary", "timeline", "tracing", "alerts")
+        self._settle(now)
+
+    def on_session(self, facts: SessionFacts, now: Ms) -> None:
+        """The state of the bridge's own session, its zxid, or its progress has changed."""
+        before, self._facts = self._facts, facts
+        self._opening.problem = facts.problem.message if facts.problem is not None else ""
+        if facts.epoch or (facts.problem is not None and facts.problem.code == "no-quorum"):
+            self._answered(facts.since)
+        served, was_served = facts.served, before.served
+        first = served and self._opening.live is None
+        if served and (not was_served or before.epoch != facts.epoch):
+            self._reread(now, first=first)
+            self._chronicle.connected(facts.since, self._stages.standing(), first=first)
+        elif was_served and not served:
+            self._chronicle.disconnected(facts.since)
+        if first:
+            self._opening.live = now
+        vouched = facts.state in ("live", "catching-up")
+        if self._ensemble_state.vouched != vouched:
+            self._ensemble_state.vouched = vouched
+            self._roles(self._ensemble_state.age(now), now)
+            self._stamps.touch("ensemble", "servers")
+        if facts.transactions != before.transactions:
+            self._stamps.touch_all_paths()  # the kinds of all znodes are known now
+        self.session_topics.on_session(facts)
+        self.session_topics.churn.set_streaming(facts.transactions and facts.served, now)
+        self._stamps.touch("status", "timeline")
+        self._settle(now)
+
+    def on_probes(self, probes: tuple[Probe, ...], now: Ms) -> None:
+        """The answers of all servers in one round."""
+        differ = self._ensemble_state.take(probes, now)
+        if self._ensemble_state.answered:
+            self._answered(now)
+        if self._ensemble_state.shift is not None:
+            at = max((probe.at for probe in probes), default=now)
+            self._chronicle.members(self._ensemble_state.shift, at)
+        self._roles(differ, now)
+        self._server_details.on_round(now)
+        leader_sessions = (group.leader_session for group in self._chronicle.groups.values() if group.leader_session)
+        self._chronicle.losses.add_probes(probes, leader_sessions)
+        self.session_topics.on_probes(probes, now)
+        if self._lab is None:
+            self._finder.locate(self._sessions.host)
+        ensemble = self._ensemble_state.value(now)
+        if self.restart_plan.look(ensemble, now) and (restart := self.restart_plan.value) is not None:
+            restarted = [ident for ident, server in restart.servers.items() if server.state == "restarted"]
+            self._chronicle.restarted(restarted, restart.user, now)
+        touched = self.alert_monitor.probed(ensemble, now)
+        self._stamps.touch("ensemble", "servers", "diagram", "status", *touched)
+        if differ:
+            self._stamps.touch("lab")
+        self._settle(now)
+
+    @property
+    def doubted(self) -> list[Member]:
+        """Servers that follow a leader which does not answer."""
+        return self._ensemble_state.doubted()
+
+    @property
+    def used(self) -> Collection[Path]:
+        """Znodes whose data names of clients, and what is said of systems, are made of."""
+        return self._finder.used
+
+    @property
+    def traced_parents(self) -> Collection[Path]:
+        """Parents of the znodes that traced clients have used."""
+        return self._lens.parents
+
+    def list_sources(self) -> set[Path]:
+        """Return the znodes whose data or child names the groups and the sessions currently show."""
+        paths = {*self.used, *self._finder.member_parents, *(group.path for group in self._finder.all())}
+        # Nothing is shown of an unreadable znode. Listing it would restrict the recording after every restart.
+        return {path for path in paths if path not in self._tree.locked}
+
+    def wanted(self, now: Ms, most: int) -> list[str]:
+        """Up to this many znodes whose whole data a system needs. Call `on_data` for each one that was read."""
+        return self._finder.wanted(now, most)
+
+    def on_data(self, path: str, mzxid: int, data: bytes, now: Ms) -> None:
+        """The data of such a znode were read. ``mzxid`` is the transaction that wrote them."""
+        self._finder.arrived(path, mzxid, data)
+        self._regroup(now)
+        self._settle(now)
+
+    def on_pulse(self, agrees: bool, now: Ms) -> None:
+        """Whether a test has just shown that the servers can agree on something."""
+        self._ensemble_state.tried(agrees)
+        self._roles(self._ensemble_state.age(now), now)
+        self._stamps.touch("ensemble", "servers", "status")
+        self._settle(now)
+
+    def on_details(self, details: Details, now: Ms) -> None:
+        """What one server reports besides ``srvr``."""
+        self._server_details.take(details)
+        self.session_topics.churn.add_counters(details)
+        self._ensemble_state.take_leader_report(details)
+        self._stamps.touch("servers", "ensemble")
+
+    def on_foreign_addresses(self, addresses: Sequence[tuple[str, int]]) -> None:
+        """Record which addresses of the connect string lead to other installations."""
+        foreign = [spell_address(*address) for address in addresses]
+        if foreign != self._ensemble_state.foreign:
+            self._ensemble_state.foreign = foreign
+            self._stamps.touch("ensemble", "servers", "status")
+
+    def on_watches(self, lists: ListedWatches) -> None:
+        """Servers listed who watches what."""
+        self._stages.watches(lists)
+        self._stamps.touch("diagram")
+
+    @property
+    def strangers(self) -> bool:
+        """Whether the stage shows somebody who does not report its own watches."""
+        return self._stages.strangers
+
+    def on_transactions(self, heard: Sequence[Transaction | Missed], chroot: Path, now: Ms) -> None:
+        """The leader told these. Their paths have the ``chroot``."""
+        self._authors.take(heard, chroot)
+        self._chronicle.losses.add_transactions(heard)
+        self.session_topics.churn.add_transactions(heard, now)
+        self._stamps.touch("changes")
+
+    def on_learner(self, problem: Problem | None) -> None:
+        """Why the leader tells no transactions; None if it does."""
+        self._authors.problem = problem
+        self._stamps.touch("changes")
+
+    def on_lens(self, address: str) -> None:
+        """Clients can connect at this address, and all of them will be told."""
+        self._lens.begin(address)
+        self._stamps.touch("tracing")
+
+    def on_client(self, client: SeenClient) -> None:
+        """What a client does that connects there."""
+        self._lens.take(client)
+        self._stamps.touch("tracing", "diagram")
+
+    def on_node(self, client: SeenClient) -> None:
+        """The same of a node of the lab."""
+        self._lens.take_node(client)
+        self._stamps.touch("diagram")
+
+    def on_costs(self, costs: Costs, now: Ms) -> None:
+        """What the mirror has asked of the ensemble so far."""
+        if self._meter.take(costs, now):
+            self._stamps.touch("status")
+
+    def on_record(self, record: Record, now: Ms) -> None:
+        """A record of the lab, in the order of the file. Older records only set the initial state."""
+        self._chronicle.record(record)
+        self.session_topics.changed()
+        if self._faults.fold(record):
+            self._stamps.touch("lab", "ensemble")
+        node = record.to if record.kind in ("fault", "healed") and is_node(record.to) else record.who
+        if is_node(node):
+            self._stages.record(msgspec.structs.replace(record, who=node))
+            for path in self._tree.owners.get(signed(self._chronicle.process(node).session), ()):
+                self._stamps.touch_path(path, 1)
+        else:
+            self._stamps.touch("ensemble", "servers")
+        self._stamps.touch("diagram", "timeline")
+        self._settle(now)
+
+    def group_of(self, node_id: str) -> str:
+        """The path of a node's election. Of a client that is no node of the lab: the main group, or '' without one."""
+        return self._chronicle.process(node_id).election or self._stages.main
+
+    def on_scenarios(self, scenarios: Scenarios, now: Ms) -> None:
+        """The scenarios of the lab, and the progress of the current run."""
+        before, play = self._scenarios.current, scenarios.current
+        self._scenarios = scenarios
+        self._story.play(play, now)
+        if play is not None and (
+            before is None or (before.run, before.state, before.group) != (play.run, play.state, play.group)
+        ):
+            shown = play.group if play.state in ("running", "holding") else ""
+            self._stages.play(shown, play.started_at)
+            self._stamps.touch("diagram", "timeline")
+        self._stamps.touch("scenario")
+
+    def on_class(self, value: Classroom) -> None:
+        """What the process with the phones of a class says."""
+        self._class = value
+        self.marks.on_class(value)
+        self._stamps.touch("classroom", *(["diagram"] if self._stages.on_class(value) else []))
+
+    def on_usage(self, usage: Usage) -> None:
+        """What the lab's processes need of the machine."""
+        self._faults.measure(usage)
+        self._stamps.touch("lab")
+
+    def dismiss(self, node_id: str, now: Ms) -> bool:
+        """Remove a tombstone from the stage; False if there is none with this id."""
+        dismissed = self._stages.dismiss(node_id)
+        self._stamps.touch("diagram", "timeline")
+        return dismissed
+
+    def _timeline(self, group: Path, now: Ms) -> Timeline:
+        servers = {probe.member.id for probe in self._ensemble_state.probes}
+        return self._lanes.value(*self._stages.lanes(group, now), servers, now)
+
+    def tick(self, now: Ms) -> None:
+        """Time passes. Call this a few times a second."""
+        for parent in self._children.fade(now):
+            self._stamps.touch_path(parent)
+        if roles := self._ensemble_state.age(now):
+            self._roles(roles, now)
+            self._stamps.touch("ensemble", "servers", "status")
+        self._regroup(now)
+        if self._chronicle.losses.update(now):
+            self._stamps.touch("groups")
+        self.session_topics.tick(now)
+        if self._workload.refresh(self._facts.state == "live", now):
+            self._stamps.touch("workload")
+        self._tell_tasks()
+        if self._stages.restless(now):
+            self._stamps.touch("diagram")
+        if self._facts.state == "live" and self._lens.judge():
+            self._stamps.touch("tracing", "diagram")
+        second = int(now // 1000)
+        if second != self._second:
+            self._second = second
+            self._watch(now)
+            if self._rates.last(now) or self._facts.read:
+                self._stamps.touch("status")
+        self._settle(now)
+        self._story.refresh(now)
+        if self._story.stamp != self._story_stamp:
+            self._story_stamp = self._story.stamp
+            self._stamps.touch("summary")
+
+    def delivers(self, delivery: Delivery) -> None:
+        """The state of the webhook."""
+        if self.alert_monitor.alerts.delivers(delivery):
+            self._stamps.touch("alerts")
+
+    def notifies(self, delivery: Delivery) -> None:
+        """How the addresses for notices do."""
+        if self.alert_monitor.alerts.notifies(delivery):
+            self._stamps.touch("alerts")
+
+    def sent_by(self, sender: Sender) -> None:
+        """Which Zooscope sends alerts."""
+        if self.alert_monitor.alerts.sent_by(sender):
+            self._stamps.touch("alerts")
+
+    def use_rules(self, rules: Mapping[str, Rule], changed: Ms | None, now: Ms) -> None:
+        """The rules of alerts from now on. ``changed``: when somebody changed them on the page."""
+        self.alert_monitor.alerts.use(rules, now, changed)
+        self._stamps.touch("alerts")
+
+    def restore(self, alerts: Sequence[Alert], now: Ms) -> None:
+        """Alerts that fired in an earlier run of the bridge."""
+        self.alert_monitor.alerts.restore(alerts, now)
+        rules = self.alert_monitor.alerts.rules
+        for alert in alerts:
+            if alert.rule in rules and rules[alert.rule].kind == "no-quorum":
+                self._ensemble_state.resume_loss(alert.since)
+        self._stamps.touch("alerts")
+
+    def recorded(self, problem: Problem | None) -> None:
+        """Why changes cannot be recorded; None if they are."""
+        self._unrecorded = problem
+        self._stamps.touch("status")
+
+    @property
+    def unseen(self) -> Collection[Path]:
+        """Znodes that went before this process began. Call `recalled` for each one of which the history says when."""
+        return self._chronicle.unseen
+
+    def recalled(self, path: Path, at: Ms, zxid: Hex) -> None:
+        self._chronicle.recalled(path, at, zxid)
+        self._stamps.touch("diagram", "timeline")
+
+    def lines(self, tree: TreeReader) -> Lines:
+        """Finds elections and locks in another tree of this cluster."""
+        return Lines(tree, self._known)
+
+    def called(self, session: Hex) -> str:
+        """What a session is called on all pages; '' if nothing names it."""
+        return self._chronicle.name(self._chronicle.who(session))
+
+    def get_name_sources(self, session: Hex) -> Sources:
+        """Return the znodes that the result of `called` is derived from."""
+        return self._chronicle.names.sources(self._chronicle.who(session))
+
+    def client(self, session: int) -> tuple[str, str]:
+        """The address of a session's client, and the person who asked for its end; each is '' if it is not known."""
+        known = self._sessions.sessions.get(session)
+        return known.client if known is not None else "", self._chronicle.ended_by(hexadecimal(session))
+
+    def kept(self, problem: Problem | None) -> None:
+        """Why plots cannot be kept on disk; None if they are."""
+        self._stamps.touch(*self.alert_monitor.kept(problem))
+
+    # ---- values out ----
+
+    def value(self, topic: Topic, now: Ms, data: bytes | None = None) -> Message:
+        """The value of the topic. ``data`` is for the topic ``znode``, if more was read than the tree keeps. Raises
+        `zkbridge.protocol.topics.BadTopic` if the parameters are wrong."""
+        name = topic.name
+        if name == "status":
+            quorum = self._ensemble_state.quorum() if self._ensemble_state.known else None
+            lab, znodes = self._lab is not None, len(self._tree)
+            value = status_topic.value(
+                self._facts,
+                quorum,
+                self._ensemble_state.quorum_lost,
+                self._cluster,
+                lab,
+                znodes,
+                self._rates,
+                self._meter.value,
+                now,
+            )
+            problem = status_topic.add_foreign_addresses(value.problem, self._ensemble_state.foreign)
+            return msgspec.structs.replace(value, chroot=self._chroot, problem=problem or self._unrecorded)
+        plain: dict[str, Callable[[], Message]] = {
+            "ensemble": lambda: self._ensemble_state.value(now, self._faults.state, self._faults.since),
+            "servers": lambda: msgspec.structs.replace(
+                self._server_details.value(now), restart=self.restart_plan.value
+            ),
+            "lab": lambda: self._faults.value(now),
+            "diagram": lambda: self._stages.value(topic.parameters.get("group", ""), now),
+            "groups": lambda: self._groups(now),
+            "summary": lambda: self._story.value(now),
+            "children": lambda: self._children.value(topic),
+            "timeline": lambda: self._timeline(topic.parameters.get("group", ""), now),
+            "workload": self._workload.value,
+            "classroom": lambda: self._class,
+            "charts": lambda: self.alert_monitor.value(topic),
+            "alerts": lambda: self.alert_monitor.value(topic),
+            "sessions": lambda: self.session_topics.value(topic),
+            "session": lambda: self.session_topics.value(topic),
+            "scenario": lambda: self._scenarios,
+            "tracing": self._lens.value,
+            "changes": lambda: changes_view.value(topic, self._log, self._tree, self._authors, self._called),
+        }
+        if name in plain:
+            return plain[name]()
+        return znode.value(topic.parameters["path"], data, self._tree, self._finder, self._chronicle.holder)
+
+    def stamp(self, topic: Topic) -> int:
+        """Rises when the value of the topic may have changed."""
+        if topic.name in ("children", "znode"):
+            return self._stamps.path(topic.parameters.get("path", "/"))
+        return self._stamps.topic(stamped(topic))
+
+    # ---- inside ----
+
+    def _count_members(self, path: Path) -> int | None:
+        """Return the size of the group at ``path``, or None if an ACL keeps Zooscope from listing it."""
+        nearest = path
+        while nearest != "/" and self._tree.get(nearest) is None:
+            nearest = parent_of(nearest)
+        znode = self._tree.get(nearest)
+        return None if znode is not None and znode.locked else self._finder.count(path)
+
+    def _called(self, session: int) -> str:
+        """'' where nothing names it."""
+        return OWN if session and session == self._facts.session else self._chronicle.holder(session)
+
+    def _regroup(self, now: Ms) -> None:
+        """Tell of groups that are to be read again though no znode changed."""
+        differ = self._stages.refresh(now)
+        changes = self._ready(())
+        if differ or changes:
+            self._chronicle.tree(changes, differ, now)
+            self._stamps.touch("groups", "diagram", "timeline")
+
+    def _ready(self, changes: Sequence[Change]) -> list[Change]:
+        """``changes``, and earlier ones, without those of large groups that are not read again yet: who came there is
+        not known."""
+        ready, delayed = list[Change](), list[Change]()
+        for change in (*self._delayed, *changes):
+            (delayed if self._finder.waits(change.path) else ready).append(change)
+        self._delayed = delayed[-_MOST_DELAYED:]
+        return ready
+
+    def _groups(self, now: Ms) -> Groups:
+        groups = {path: self._absences.told(group, now) for path, group in self._finder.value().groups.items()}
+        led = self._leaderships.value(now)
+        return fit(groups, {path: known for path, known in led.items() if path in groups and not groups[path].failed})
+
+    def _watch(self, now: Ms) -> None:
+        """A second is over: measure, and look whether anything is wrong."""
+        ensemble = self._ensemble_state.value(now) if self._ensemble_state.known else None
+        lost = self._ensemble_state.quorum_lost is not None
+        servers = ensemble.servers.values() if ensemble is not None else ()
+        churn = self.session_topics.churn
+        # The "sessions" topic picks up the new value with the next round of probes.
+        churn.update([server.id for server in servers if server.role not in ("down", "looking")], now)
+        rate = self._rates.count(now)
+        self._stamps.touch(*self.alert_monitor.second(self._facts, ensemble, lost, rate, churn.value, now))
+
+    def _tell_tasks(self) -> None:
+        """What is new of the workload, for the story."""
+        for report in self._workload.news():
+            self._chronicle.workload(report, self._stages.leader, self._workload.alive)
+            self._stamps.touch("timeline")
+
+    def _touch(self, change: Change) -> None:
+        self.session_topics.changed(change.owner)
+        self._stamps.touch_path(change.path, 2 if change.kind in ("created", "deleted") else 1)
+        self._children.changed(change)
+
+    def _reread(self, now: Ms, *, first: bool = False) -> None:
+        """The whole tree was read anew, and what came and went meanwhile was not seen."""
+        self._children.forget()
+        self._delayed = []
+        self._chronicle.tree((), self._stages.rescan(now), now, first=first)
+        self.session_topics.changed()
+        self._workload.rescan()
+        self._stamps.touch_all_paths()
+        self._stamps.touch("groups", "diagram", "changes")
+
+    def _answered(self, at: Ms) -> None:
+        """A server answered as ZooKeeper: the ensemble's lane begins."""
+        self._ensemble_state.answered = True
+        self._chronicle.answered(at)
+
+    def _roles(self, differ: list[tuple[str, Role, Role]], now: Ms) -> None:
+        if not differ or not self._ensemble_state.answered:
+            return
+        self._chronicle.roles(differ, self._ensemble_state.probes, self._ensemble_state.epoch(), now)
+        self._stamps.touch("timeline")
+
+    def _settle(self, now: Ms) -> None:
+        """Take in how the ensemble stands. What is new is told when somebody reads the story, or at the next `tick`."""
+        ensemble_state = self._ensemble_state
+        quorum, leader, epoch = ensemble_state.quorum(), ensemble_state.leader, ensemble_state.epoch()
+        self._chronicle.stands(quorum, leader, epoch, ensemble_state.quorum_lost, now)
+        self._opening.znodes = len(self._tree)
+        if self._chronicle.log.new:
+            self._stamps.touch("summary")

@@ -1,1 +1,0 @@
-"""Carries out calls over the bridge's session. Nothing is repeated automatically."""

@@ -1,0 +1,197 @@
+"""The history as viewers may see it today.
+
+Rows were recorded under the ACLs of their time, and the learner records changes regardless of ACLs. Commands read
+through `VisibleHistory`, which drops unlistable names, the ACLs of unreadable znodes, and the names of sessions that
+were derived from either. Values are withheld by `zkbridge.history.queries.Rights`, which also reports the reason.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping
+from dataclasses import dataclass
+from itertools import islice
+
+from msgspec.structs import replace
+
+from zkbridge.history import messages
+from zkbridge.history.change_recorder import Recorder
+from zkbridge.history.messages import Logged, Row, Written
+from zkbridge.mirror.tree import Tree
+from zkbridge.model.observations import hexadecimal
+from zkbridge.model.visibility import ANY_ZXID, CURRENT_ZXID, Access, Visibility, ancestors, with_ancestors
+from zkbridge.model.znode import czxid_of, join
+from zkbridge.protocol.base import Hex, Path
+
+RECHECK_TIMEOUT_SECONDS = 1.5
+"""After this, the ACLs that the mirror saw last apply."""
+
+MAX_RECHECKED_EPHEMERALS = 20
+"""Per session. A session can own many thousands, and only a few of them give it a name."""
+
+MAX_QUERIES_PER_PAGE = 8
+
+
+@dataclass(frozen=True)
+class _Filter:
+    """The policy, applied to the paths and sessions of one answer."""
+
+    visibility: Visibility
+    protected_until: Mapping[Path, int]
+    current_names: Mapping[int, str]
+    """What replaces the recorded name of each session that has owned an unreadable ephemeral."""
+
+    def access(self, path: Path, zxid: int) -> Access:
+        return self.visibility.access(path, zxid, self.protected_until)
+
+    def shows(self, row: Row) -> bool:
+        # A deletion that was found by comparison has the zxid of the comparison, long after its znode was concealed.
+        zxid = ANY_ZXID if row.kind == "deleted" and row.number >= messages.FOUND else row.zxid
+        return row.kind == "gap" or self.access(_path_of(row), zxid).shows_name
+
+    def name(self, session: int, recorded: str) -> str:
+        return self.current_names.get(session, recorded)
+
+    def row(self, row: Row) -> Row:
+        acl = row.acl if row.acl and self.access(_path_of(row), row.zxid).shows_acl else ""
+        return replace(row, acl=acl, who=self.name(row.session, row.who))
+
+    def log(self, log: Iterable[Logged]) -> list[Logged]:
+        return [
+            Logged(self.row(entry.row), entry.owner, self.name(entry.owner, entry.holder))
+            for entry in log
+            if self.shows(entry.row)
+        ]
+
+    def written(self, branch: Written) -> Written:
+        return replace(
+            branch, by=[replace(writer, name=self.name(writer.session, writer.name)) for writer in branch.by]
+        )
+
+
+class VisibleHistory:
+    """Offer the read methods of `Recorder`, filtered by the visibility policy. They raise `Refused` like the originals.
+
+    Args:
+        recheck: Rereads znodes and their ancestors, because no event reports a changed ACL.
+        current_name: Returns the name that live pages use for a session, or ''.
+    """
+
+    def __init__(
+        self,
+        recorder: Recorder,
+        tree: Tree,
+        visibility: Visibility,
+        recheck: Callable[[Collection[Path]], Awaitable[bool]],
+        current_name: Callable[[Hex], str],
+    ) -> None:
+        self._recorder = recorder
+        self._tree = tree
+        self._visibility = visibility
+        self._recheck = recheck
+        self._current_name = current_name
+
+    async def read(self, query: messages.Read) -> messages.Found:
+        # Unlistable subtrees are excluded in the next query, or a busy one would fill every page with dropped rows.
+        for _ in range(MAX_QUERIES_PER_PAGE):
+            result = await self._recorder.read(query)
+            policy = await self._filter_for(map(_path_of, result.rows), (row.session for row in result.rows if row.who))
+            concealing = {
+                self._visibility.unlistable_ancestor(_path_of(row), row.zxid, policy.protected_until)
+                for row in result.rows
+            }
+            excluded = {
+                path: CURRENT_ZXID - 1 if path in self._tree.locked else policy.protected_until[path]
+                for path in concealing
+                if path is not None
+            }
+            if not excluded:
+                break
+            query = replace(query, excluded=query.excluded | excluded)
+        return replace(result, rows=[policy.row(row) for row in result.rows if policy.shows(row)])
+
+    async def read_subtree(self, query: messages.ReadSubtree) -> messages.PastSubtree:
+        while True:
+            result = await self._recorder.read_subtree(query)
+            policy = await self._filter_for(znode.path for znode in result.znodes)
+            znodes = [znode for znode in result.znodes if policy.access(znode.path, znode.zxid).shows_name]
+            if znodes or not result.more:  # The last znode is the cursor for the next page.
+                return replace(result, znodes=znodes)
+            query = replace(query, before=result.before, after=result.znodes[-1].path)
+
+    async def read_differences(self, query: messages.ReadDifferences) -> messages.Differences:
+        while True:
+            result = await self._recorder.read_differences(query)
+            sides = [[znode for znode in pair if znode is not None] for pair in result.pairs]
+            policy = await self._filter_for(znodes[0].path for znodes in sides)
+            pairs = [
+                pair
+                for pair, znodes in zip(result.pairs, sides, strict=True)
+                if any(policy.access(znode.path, znode.zxid).shows_name for znode in znodes)
+            ]
+            if pairs or not result.more:
+                return replace(result, pairs=pairs)
+            query = replace(query, after=sides[-1][0].path)
+
+    async def read_directory(self, query: messages.ReadDirectory) -> messages.PastDirectory:
+        result = await self._recorder.read_directory(query)
+        if not result.znodes:
+            return replace(result, total=0, log=[])
+        paths = [*(znode.path for znode in result.znodes), *(_path_of(entry.row) for entry in result.log)]
+        policy = await self._filter_for(paths, _named_sessions(result.log))
+        znodes = [znode for znode in result.znodes if policy.access(znode.path, czxid_of(znode.packed)).shows_name]
+        # The number of matches for a filter would spell out the names.
+        is_listable = policy.access(query.path, czxid_of(result.znodes[0].packed)).shows_acl
+        total = result.total if is_listable else len(znodes[1:])
+        return replace(result, znodes=znodes, total=total, log=policy.log(result.log))
+
+    async def read_log(self, query: messages.ReadLog) -> messages.PastLog:
+        result = await self._recorder.read_log(query)
+        policy = await self._filter_for((_path_of(entry.row) for entry in result.log), _named_sessions(result.log))
+        return replace(result, log=policy.log(result.log))
+
+    async def add_up(self, query: messages.AddUp) -> messages.AddedUp:
+        result = await self._recorder.add_up(query)
+        writers = (writer.session for branch in (result.whole, *result.places) for writer in branch.by if writer.name)
+        policy = await self._filter_for((branch.path for branch in result.places), writers)
+        branches = [
+            policy.written(branch) for branch in result.places if policy.access(branch.path, ANY_ZXID).shows_name
+        ]
+        return replace(result, whole=policy.written(result.whole), places=branches)
+
+    async def read_sessions(self, query: messages.ReadSessions) -> messages.FoundSessions:
+        result = await self._recorder.read_sessions(query)
+        policy = await self._filter_for([query.path], (past.session for past in result.sessions if past.name))
+        if not policy.access(query.path, ANY_ZXID).shows_name:
+            return replace(result, writes=0, unknown=0, sessions=[])
+        sessions = [replace(past, name=policy.name(past.session, past.name)) for past in result.sessions]
+        # A match on a withheld name would confirm a guess.
+        text = query.text.lower()
+        return replace(result, sessions=[past for past in sessions if text in f"{past.name} {past.client}".lower()])
+
+    async def _filter_for(self, paths: Iterable[Path], sessions: Iterable[int] = ()) -> _Filter:
+        lineage = with_ancestors(paths)
+        named = set(sessions) - {0}
+        parents = {ancestor for path in lineage for ancestor in islice(ancestors(path), 1) if ancestor in self._tree}
+        owners = self._tree.owners
+        ephemerals = {path for session in named for path in islice(owners.get(session, ()), MAX_RECHECKED_EPHEMERALS)}
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(RECHECK_TIMEOUT_SECONDS):
+                await self._recheck(parents | ephemerals)
+        protection = await self._recorder.read_protection(messages.ReadProtection(list(lineage), list(named)))
+        withheld = {
+            session
+            for session, path, zxid in protection.ephemerals
+            if not self._visibility.access(path, zxid, protection.protected_until).shows_acl
+        }
+        current_names = {session: self._current_name(hexadecimal(session)) for session in withheld}
+        return _Filter(self._visibility, protection.protected_until, current_names)
+
+
+def _path_of(row: Row) -> Path:
+    return join(row.parent, row.name) if row.name else "/"
+
+
+def _named_sessions(log: Collection[Logged]) -> set[int]:
+    return {entry.row.session for entry in log if entry.row.who} | {entry.owner for entry in log if entry.holder}

@@ -1,1 +1,0 @@
-"""Alerts, plots and the webhook."""
