@@ -91,13 +91,13 @@ test-python: .venv/.classes .venv/.chromium $(DIST)
 test-postgres: NEEDS += postgres
 test-postgres: .venv/.zooscope-test .venv/.postgres
 	.venv/bin/python -m tests.postgres tests/web
-	.venv/bin/python -m pytest -m "" tests/integration/test_postgres.py
+	.venv/bin/python -m pytest -m "" tests/integration/web/test_postgres.py
 
 # The tests start their own KDC, which needs the Debian packages krb5-kdc and krb5-admin-server.
 test-kerberos: NEEDS += kerberos
 test-kerberos: .venv/.zooscope-test .venv/.java .venv/.kerberos
 	@.ci/install "gssapi" $(INSTALL) --editable '.[test,kerberos]'
-	.venv/bin/python -m pytest tests/integration/test_kerberos.py
+	.venv/bin/python -m pytest tests/integration/zookeeper/test_kerberos.py
 
 # Runs the browser tests behind nginx, with three web processes, two bridges and PostgreSQL. A different process is killed
 # before each test. Skipped tests are listed at the end with the reason.
@@ -118,7 +118,7 @@ test-applications: .venv/.zooscope-test .venv/.java
 
 # Starts its own ensemble. "make test-all" runs the fuzzer for a few seconds.
 fuzz: .venv/.zooscope-test .venv/.java
-	FUZZ_SECONDS=$(or $(SECONDS),600) FUZZ_SEED=$(SEED) .venv/bin/python -m pytest -m "" tests/integration/test_fuzz.py
+	FUZZ_SECONDS=$(or $(SECONDS),600) FUZZ_SEED=$(SEED) .venv/bin/python -m pytest -m "" tests/integration/web/test_fuzz.py
 
 soak: .venv/.zooscope-test .venv/.java
 	.venv/bin/python -m tests.soak
@@ -182,7 +182,7 @@ NEEDS = venv java
 
 # A class data sharing archive cuts the startup CPU time of each test server by a third.
 .venv/.classes: .venv/.zooscope-test .venv/.java
-	@.venv/bin/python -m tests.integration.classes
+	@.venv/bin/python -m tests.support.classes
 	@touch $@
 
 $(NODE): static/package.json static/package-lock.json | .venv/.node

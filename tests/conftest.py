@@ -18,7 +18,7 @@ settings.load_profile("zooscope")
 
 OWN = 1_000
 """The ports of this process. Each process that runs tests has its own. The same number again is for the commands that
-it starts (`tests.integration.commands`). So no process takes the port of a server that another one has just killed."""
+it starts (`tests.support.commands`). So no process takes the port of a server that another one has just killed."""
 
 TOGETHER = ("tests/browser/", "tests/integration/lab/")
 """The tests of each of these folders share a demo, so one process runs them."""

@@ -25,9 +25,9 @@ from tests.benchmarks.crowd import RATE, Crowd, sent
 from tests.benchmarks.figures import Figure, percentile
 from tests.benchmarks.running import Part, Rounds, main
 from tests.benchmarks.viewers import feed, fresh, sessions
-from tests.integration.ensemble import wait_for
-from tests.integration.stack import ROOT, Stack
 from tests.live.support import FakeBridge
+from tests.support.ensemble import wait_for
+from tests.support.stack import ROOT, Stack
 from zkbridge.launcher.readiness import free_ports
 
 STEPS = (200, 400, 600, 800, 1_000, 1_250, 1_500)

@@ -12,7 +12,7 @@ from tests.benchmarks.figures import Figure
 from tests.benchmarks.forest import forest, plant
 from tests.benchmarks.running import Rounds, main
 from tests.benchmarks.servers import servers
-from tests.integration.mirroring import Mirroring, mirroring
+from tests.support.mirroring import Mirroring, mirroring
 from zkbridge.mirror.mirror import PERIOD
 
 ZNODES = 10_000

@@ -25,10 +25,10 @@ from tests.benchmarks.figures import Figure, percentile
 from tests.benchmarks.forest import plant
 from tests.benchmarks.running import Rounds, main
 from tests.benchmarks.servers import servers
-from tests.integration.caller import Caller
-from tests.integration.person import Person
-from tests.integration.stack import Page, Stack
-from tests.integration.strangers import sending, unfinished
+from tests.support.caller import Caller
+from tests.support.person import Person
+from tests.support.stack import Page, Stack
+from tests.support.strangers import sending, unfinished
 from zkbridge.protocol.topics import spell
 
 SECONDS = 8.0

@@ -16,8 +16,8 @@ import psutil
 
 from tests.benchmarks.figures import Figure
 from tests.benchmarks.running import Rounds, main
-from tests.integration.commands import Command
-from tests.integration.stack import Page
+from tests.support.commands import Command
+from tests.support.stack import Page
 
 SECONDS = 12.0
 PAGES = 3

@@ -21,7 +21,7 @@ from kazoo.client import KazooClient
 from tests.benchmarks.figures import Figure, percentile
 from tests.benchmarks.running import Rounds, main
 from tests.benchmarks.servers import servers
-from tests.integration.stack import Page, Stack
+from tests.support.stack import Page, Stack
 
 PATH = "/latency"
 TOPIC = "znode?path=%2Flatency"

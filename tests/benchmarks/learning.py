@@ -16,8 +16,8 @@ from tests.benchmarks.figures import Figure
 from tests.benchmarks.forest import forest, plant
 from tests.benchmarks.running import Rounds, main
 from tests.benchmarks.servers import servers
-from tests.integration.ensemble import RunningEnsemble
-from tests.integration.listening import Listening, until
+from tests.support.ensemble import RunningEnsemble
+from tests.support.listening import Listening, until
 
 WRITERS = 2
 IN_FLIGHT = 500

@@ -19,7 +19,7 @@ from tests.benchmarks.forest import forest, plant
 from tests.benchmarks.running import Rounds, main, say
 from tests.benchmarks.servers import servers
 from tests.benchmarks.systems import systems
-from tests.integration.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble, wait_for
 
 ZNODES = 1_000_000
 HEAP = 1_800

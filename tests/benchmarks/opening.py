@@ -19,9 +19,9 @@ from tests.benchmarks.crowd import Crowd, sent
 from tests.benchmarks.figures import Figure
 from tests.benchmarks.running import Part, Rounds, main
 from tests.benchmarks.viewers import sessions
-from tests.integration.ensemble import wait_for
-from tests.integration.stack import Stack
 from tests.live.support import FakeBridge
+from tests.support.ensemble import wait_for
+from tests.support.stack import Stack
 from zkbridge.launcher.readiness import free_ports
 from zkbridge.protocol.frames import Result
 from zkbridge.protocol.recording import Overview

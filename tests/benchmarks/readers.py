@@ -12,7 +12,7 @@ import psutil
 from kazoo.client import KazooClient
 from kazoo.recipe.cache import TreeCache, TreeEvent
 
-from tests.integration.mirroring import mirroring
+from tests.support.mirroring import mirroring
 from zkbridge.applications.detector import Finder
 from zkbridge.model.connect_string import parse
 from zkbridge.model.observations import WatchEvent

@@ -13,7 +13,7 @@ import msgspec
 
 from tests.benchmarks.figures import Figure
 from tests.benchmarks.running import Rounds, main
-from tests.integration.ensemble import wait_for
+from tests.support.ensemble import wait_for
 from zkbridge.lab.links import HOST, Door, RelayPlan, node_address
 from zkbridge.launcher.readiness import free_ports
 

@@ -22,8 +22,8 @@ from tests.benchmarks.running import Rounds, main
 from tests.benchmarks.servers import servers
 from tests.browser.conftest import ARGUMENTS, CHROMIUM, WIDE
 from tests.browser.scrolling import EMPTY, Frames, open_parent, scroll, twist
-from tests.integration.ensemble import wait_for
-from tests.integration.stack import ROOT, Stack
+from tests.support.ensemble import wait_for
+from tests.support.stack import ROOT, Stack
 
 CHILDREN = 100_000
 CHANGES, BATCH = 1_000, 0.02

@@ -7,7 +7,7 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from tests.integration.ensemble import RunningEnsemble
+from tests.support.ensemble import RunningEnsemble
 
 
 @contextlib.contextmanager

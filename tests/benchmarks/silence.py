@@ -11,8 +11,8 @@ import psutil
 from tests.benchmarks.crowd import Page as Plain
 from tests.benchmarks.figures import Figure, percentile
 from tests.benchmarks.running import Rounds, main
-from tests.integration.stack import Page, Stack
 from tests.live.support import FakeBridge, until
+from tests.support.stack import Page, Stack
 from zkbridge.protocol.frames import Delta, Snapshot
 
 SILENT = 20

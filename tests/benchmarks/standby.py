@@ -11,9 +11,9 @@ from tests.benchmarks.figures import Figure
 from tests.benchmarks.forest import forest, plant
 from tests.benchmarks.running import Rounds, main
 from tests.benchmarks.servers import servers
-from tests.integration.ensemble import wait_for
-from tests.integration.stack import Page
-from tests.integration.test_bridges import TwoBridges, started
+from tests.integration.web.test_bridges import TwoBridges, started
+from tests.support.ensemble import wait_for
+from tests.support.stack import Page
 
 ZNODES = 200_000
 GOAL = 2_000.0

@@ -14,9 +14,9 @@ from tests.benchmarks.figures import Figure
 from tests.benchmarks.forest import forest, plant
 from tests.benchmarks.running import Rounds, main
 from tests.benchmarks.servers import servers
-from tests.integration.caller import Caller
-from tests.integration.ensemble import wait_for
-from tests.integration.stack import Stack
+from tests.support.caller import Caller
+from tests.support.ensemble import wait_for
+from tests.support.stack import Stack
 
 ZNODES = 50_000
 

@@ -6,7 +6,7 @@ import contextlib
 from collections.abc import Iterator
 
 from tests.applications.test_declarations import CASES, A, B, C
-from tests.integration.ensemble import RunningEnsemble
+from tests.support.ensemble import RunningEnsemble
 
 SYSTEMS = 100
 

@@ -28,9 +28,9 @@ from tests.benchmarks.crowd import FILL, RATE, probed
 from tests.benchmarks.figures import Figure, percentile
 from tests.benchmarks.running import Rounds, main
 from tests.benchmarks.servers import servers
-from tests.integration.ensemble import wait_for
-from tests.integration.stack import ROOT, Stack
 from tests.live.support import FakeBridge, until
+from tests.support.ensemble import wait_for
+from tests.support.stack import ROOT, Stack
 from zkbridge.launcher.readiness import free_ports
 from zkbridge.protocol.frames import Delta, Snapshot
 

@@ -9,8 +9,8 @@ from pathlib import Path
 
 from tests.benchmarks.figures import Figure
 from tests.benchmarks.running import Rounds, main
-from tests.integration.ensemble import RunningEnsemble
-from tests.integration.labour import labour
+from tests.support.ensemble import RunningEnsemble
+from tests.support.labour import labour
 
 NODES, TASKS = 5, 5_000
 

@@ -15,10 +15,10 @@ from pathlib import Path
 from tests import postgres
 from tests.browser.demo import Demo
 from tests.browser.nginx import HOST, Nginx
-from tests.integration.ensemble import wait_for
-from tests.integration.stack import MANAGE
-from tests.integration.test_bridges import TwoBridges
-from tests.integration.test_sign_on import SECRET, Provider
+from tests.integration.web.test_bridges import TwoBridges
+from tests.integration.web.test_sign_on import SECRET, Provider
+from tests.support.ensemble import wait_for
+from tests.support.stack import MANAGE
 from zkbridge.lab import credentials
 from zkbridge.launcher.readiness import free_ports, is_free
 

@@ -14,7 +14,7 @@ from playwright.sync_api import Browser, BrowserContext, StorageState, ViewportS
 
 from tests.browser.demo import Demo
 from tests.browser.page import Page
-from tests.integration.ensemble import SCALE
+from tests.support.ensemble import SCALE
 
 ROOT = Path(__file__).parents[2]
 SHOTS = Path(__file__).parent / "shots"

@@ -9,8 +9,8 @@ from pathlib import Path
 import psutil
 from kazoo.client import KazooClient
 
-from tests.integration.commands import Command, manage
-from tests.integration.ensemble import Running, connected
+from tests.support.commands import Command, manage
+from tests.support.ensemble import Running, connected
 from zkbridge.lab import description
 from zkbridge.launcher.readiness import free_ports
 

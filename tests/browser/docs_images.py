@@ -26,8 +26,8 @@ from tests.browser.conftest import ARGUMENTS, CHROMIUM, ROOT
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
 from tests.browser.sample_cluster import CHECKOUT_CONFIG, CONFIG_PATH, SampleCluster
-from tests.integration.commands import Command
-from tests.integration.ensemble import RunningEnsemble
+from tests.support.commands import Command
+from tests.support.ensemble import RunningEnsemble
 
 IMAGES = ROOT / "docs/images"
 VIEWPORT: ViewportSize = {"width": 1440, "height": 810}

@@ -21,7 +21,7 @@ from tests.browser.conftest import ARGUMENTS, CHROMIUM, joined
 from tests.browser.demo import Demo
 from tests.browser.page import Page
 from tests.browser.test_3_servers import in_role, roles, start
-from tests.integration.stack import Stack
+from tests.support.stack import Stack
 
 SIZES = {
     "wide": {"width": 1600, "height": 900},

@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from types import MappingProxyType
 
-from tests.integration.ensemble import wait_for
-from tests.integration.stack import ROOT
+from tests.support.ensemble import wait_for
+from tests.support.stack import ROOT
 from tests.zookeeper.certificates import Authority
 from zkbridge.launcher.readiness import free_ports, is_free
 

@@ -15,7 +15,7 @@ from kazoo.security import make_acl, make_digest_acl
 
 from tests.applications.test_declarations import master as hbase_server_record
 from tests.applications.test_declarations import message as protobuf
-from tests.integration.ensemble import Running
+from tests.support.ensemble import Running
 
 CONFIG_PATH = "/config/production/checkout"
 CHECKOUT_CONFIG = {

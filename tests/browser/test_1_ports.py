@@ -15,7 +15,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.browser.page import Page
-from tests.integration.ensemble import SCALE
+from tests.support.ensemble import SCALE
 
 
 class Other(ThreadingHTTPServer):

@@ -12,8 +12,8 @@ from tests.browser.conftest import WIDE
 from tests.browser.demo import Demo
 from tests.browser.nginx import HOST, Nginx
 from tests.browser.page import Page, znode_url
-from tests.integration.commands import Command
-from tests.integration.ensemble import SCALE
+from tests.support.commands import Command
+from tests.support.ensemble import SCALE
 from zkbridge.launcher.readiness import free_ports
 
 pytestmark = [pytest.mark.thorough, pytest.mark.timeout(120 * SCALE)]

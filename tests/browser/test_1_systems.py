@@ -13,8 +13,8 @@ from tests.browser.conftest import WIDE, joined
 from tests.browser.demo import Demo
 from tests.browser.page import Page
 from tests.browser.test_1_access import faults
-from tests.integration.ensemble import SCALE
-from tests.integration.stack import Stack
+from tests.support.ensemble import SCALE
+from tests.support.stack import Stack
 
 pytestmark = pytest.mark.thorough
 

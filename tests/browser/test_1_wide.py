@@ -13,7 +13,7 @@ from tests.benchmarks.forest import fell, plant, wide
 from tests.browser.demo import Demo
 from tests.browser.page import Page
 from tests.browser.scrolling import open_parent, scroll, twist
-from tests.integration.ensemble import SCALE
+from tests.support.ensemble import SCALE
 
 CHILDREN = 3_000
 

@@ -13,7 +13,7 @@ from tests.benchmarks.forest import fell, plant
 from tests.browser.conftest import Opener
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
-from tests.integration.ensemble import SCALE
+from tests.support.ensemble import SCALE
 
 HOSTILE = "<img src=x onerror=alert(1)>'\"{{7*7}}<script>alert(1)<\u2215script>a\u202egpj.exe" + "x" * 150
 TOP = "/changes"

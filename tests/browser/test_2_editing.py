@@ -12,7 +12,7 @@ from playwright.sync_api import Locator, expect
 
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
-from tests.integration.ensemble import SCALE
+from tests.support.ensemble import SCALE
 
 TOP = "/editing"
 

@@ -19,8 +19,8 @@ from tests.browser.conftest import Opener, joined
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
 from tests.browser.test_1_access import PHONE, faults
-from tests.integration.commands import Command
-from tests.integration.ensemble import SCALE
+from tests.support.commands import Command
+from tests.support.ensemble import SCALE
 from zkbridge.launcher.readiness import free_ports
 
 PASSWORD = "correct horse battery"  # noqa: S105

@@ -10,7 +10,7 @@ from playwright.sync_api import expect
 from tests.browser.conftest import Opener
 from tests.browser.demo import Demo
 from tests.browser.page import Page
-from tests.integration.ensemble import SCALE
+from tests.support.ensemble import SCALE
 
 
 @pytest.mark.thorough

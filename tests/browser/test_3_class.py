@@ -11,7 +11,7 @@ from playwright.sync_api import Browser, Locator, ViewportSize, expect
 from tests.browser.conftest import ROOT, Opener
 from tests.browser.page import Page
 from tests.browser.test_1_access import faults
-from tests.integration.ensemble import SCALE
+from tests.support.ensemble import SCALE
 
 JSQR = ROOT / "static/node_modules/jsqr/dist/jsQR.js"
 pytestmark = pytest.mark.timeout(180 * SCALE)

@@ -9,7 +9,7 @@ from playwright.sync_api import Locator, ViewportSize, expect
 
 from tests.browser.demo import Demo
 from tests.browser.page import Page
-from tests.integration.ensemble import SCALE
+from tests.support.ensemble import SCALE
 from tests.zookeeper import hostile
 from tests.zookeeper.fakes import SRVR
 

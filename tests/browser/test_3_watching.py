@@ -9,7 +9,7 @@ from playwright.sync_api import expect
 
 from tests.browser.page import Page
 from tests.browser.test_3_servers import in_role, roles, start
-from tests.integration.ensemble import SCALE
+from tests.support.ensemble import SCALE
 
 INKED = """(canvas) => {
     const { data } = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height);

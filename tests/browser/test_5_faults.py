@@ -15,7 +15,7 @@ from tests import claims
 from tests.browser.demo import Demo
 from tests.browser.page import Answer, Page
 from tests.browser.test_3_servers import in_role, roles
-from tests.integration.ensemble import SCALE, wait_for
+from tests.support.ensemble import SCALE, wait_for
 from zkbridge.launcher.process_log import Tail
 from zkbridge.model.process_log import Record
 

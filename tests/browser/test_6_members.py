@@ -8,7 +8,7 @@ from playwright.sync_api import StorageState, expect
 from tests.browser.conftest import Opener
 from tests.browser.demo import Demo
 from tests.browser.page import Page
-from tests.integration.ensemble import SCALE
+from tests.support.ensemble import SCALE
 
 pytestmark = [pytest.mark.thorough, pytest.mark.timeout(180 * SCALE)]
 

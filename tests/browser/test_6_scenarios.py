@@ -9,7 +9,7 @@ from playwright.sync_api import Locator, expect
 
 from tests.browser.demo import Demo
 from tests.browser.page import Page
-from tests.integration.ensemble import SCALE
+from tests.support.ensemble import SCALE
 
 pytestmark = pytest.mark.timeout(120 * SCALE)
 

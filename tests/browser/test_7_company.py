@@ -15,7 +15,7 @@ from tests import postgres
 from tests.browser.company import BRIDGES, WEB, Company
 from tests.browser.conftest import WIDE
 from tests.browser.page import Page, znode_url
-from tests.integration.ensemble import SCALE
+from tests.support.ensemble import SCALE
 
 pytestmark = [
     pytest.mark.thorough,

@@ -16,7 +16,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from tests.integration.ensemble import SCALE
+from tests.support.ensemble import SCALE
 from zkbridge.history import change_recorder as module
 from zkbridge.history.change_recorder import Kept, Recorder
 from zkbridge.history.change_store import FILE, Store

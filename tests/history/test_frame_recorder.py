@@ -10,7 +10,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from tests.integration.ensemble import SCALE
+from tests.support.ensemble import SCALE
 from tests.support.simulated_cluster import World
 from zkbridge.history import frame_recorder as module
 from zkbridge.history.change_recorder import Kept

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.history.test_change_store import row
-from tests.integration.canary import find_markers, read_files
+from tests.support.canary import find_markers, read_files
 from zkbridge.history.change_store import Store
 from zkbridge.history.messages import Read, Turn
 

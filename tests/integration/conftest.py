@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.ensemble import RunningEnsemble
-from tests.integration.nodes import Nodes
-from tests.integration.receiver import Receiver
-from tests.integration.stack import Stack
+from tests.support.ensemble import RunningEnsemble
+from tests.support.nodes import Nodes
+from tests.support.receiver import Receiver
+from tests.support.stack import Stack
 
 Factory = Callable[..., RunningEnsemble]
 

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 
 import pytest
 
-from tests.integration.ensemble import SCALE
+from tests.support.ensemble import SCALE
 from zkbridge.lab import faults
 from zkbridge.lab.faults import ENSEMBLE, Faults
 from zkbridge.lab.links import LinkState

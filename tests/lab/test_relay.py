@@ -14,7 +14,7 @@ import msgspec
 import pytest
 from kazoo.protocol.serialization import Connect, Exists, write_string
 
-from tests.integration.ensemble import SCALE
+from tests.support.ensemble import SCALE
 from tests.tracing.test_parser import answered, asked, framed
 from zkbridge.lab import relay
 from zkbridge.lab.links import HOST, Door, LinkState, RelayPlan, node_address, peer_address, way

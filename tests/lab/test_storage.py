@@ -11,7 +11,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.integration.ensemble import SCALE
+from tests.support.ensemble import SCALE
 from zkbridge.lab import node
 from zkbridge.lab.fenced_storage import MOST, Storage, handler
 from zkbridge.lab.node import Storing, Token

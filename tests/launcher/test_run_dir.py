@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.ensemble import SCALE
+from tests.support.ensemble import SCALE
 from zkbridge.launcher import run_dir
 from zkbridge.launcher.readiness import is_free
 from zkbridge.launcher.run_dir import Registry, Started, end, start_of

@@ -23,7 +23,7 @@ from websockets.streams import StreamReader
 
 from dashboard.asgi_server import Factory, PromptSocket, frame
 from dashboard.core.http_limits import LATE, SLOWEST, Unfinished
-from tests.integration.ensemble import SCALE, wait_for
+from tests.support.ensemble import SCALE, wait_for
 from zkbridge.launcher.readiness import free_ports
 
 

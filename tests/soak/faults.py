@@ -12,10 +12,10 @@ from collections.abc import Iterator
 from kazoo.client import KazooClient
 
 from tests import claims
-from tests.integration.ensemble import RunningEnsemble
-from tests.integration.proxy import Proxy
 from tests.soak.follower import Follower
 from tests.soak.processes import WatchedStack
+from tests.support.ensemble import RunningEnsemble
+from tests.support.proxy import Proxy
 
 TIMEOUT = 6.0
 """The session timeout of the bridge in seconds. The invariants call it T."""

@@ -15,9 +15,9 @@ import msgspec
 from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import ConnectionClosed, InvalidHandshake, InvalidMessage
 
-from tests.integration.ensemble import SCALE
-from tests.integration.stack import Stack
 from tests.soak.logbook import Logbook
+from tests.support.ensemble import SCALE
+from tests.support.stack import Stack
 from zkbridge.protocol.patch import apply
 
 _CLOSED = (OSError, TimeoutError, ConnectionClosed, InvalidHandshake, InvalidMessage, EOFError)

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import duckdb
 
-from tests.integration.ensemble import RunningEnsemble, wait_for
-from tests.integration.stack import Stack
 from tests.soak import checks, transactions
 from tests.soak.record import Op
+from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.stack import Stack
 from zkbridge.history.change_store import FILE
 from zkbridge.model.znode import join
 

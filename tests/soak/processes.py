@@ -1,4 +1,4 @@
-"""The processes of a battery. `tests.integration.stack` starts the bridge and the web process."""
+"""The processes of a battery. `tests.support.stack` starts the bridge and the web process."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ from pathlib import Path
 
 import msgspec
 
-from tests.integration.ensemble import SCALE, wait_for
-from tests.integration.stack import ROOT, Stack
 from tests.soak.bridge import Dump
 from tests.soak.record import Summary
+from tests.support.ensemble import SCALE, wait_for
+from tests.support.stack import ROOT, Stack
 from zkbridge.model.znode import Znode
 
 

@@ -11,9 +11,6 @@ from pathlib import Path
 import msgspec
 
 from tests import claims
-from tests.integration.ensemble import SCALE, RunningEnsemble, wait_for
-from tests.integration.mirroring import fresh
-from tests.integration.proxy import Proxy, proxied
 from tests.soak import checks, history, record, transactions, truth, walk
 from tests.soak.bridge import Dump
 from tests.soak.checks import Weight
@@ -22,6 +19,9 @@ from tests.soak.follower import Follower
 from tests.soak.logbook import Logbook
 from tests.soak.processes import WatchedStack, Writers, since, znodes
 from tests.soak.writers import DIRECTORIES, WRITERS
+from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
+from tests.support.mirroring import fresh
+from tests.support.proxy import Proxy, proxied
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.topics import spell
 

@@ -12,12 +12,12 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.ensemble import SCALE, RunningEnsemble, wait_for
-from tests.integration.mirroring import fresh
 from tests.soak import checks, truth
 from tests.soak.history import judge
 from tests.soak.processes import WatchedStack, Writers, znodes
 from tests.soak.runner import servers
+from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
+from tests.support.mirroring import fresh
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(240 * SCALE)]
 

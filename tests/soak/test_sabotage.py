@@ -10,8 +10,8 @@ import pytest
 from kazoo.client import KazooClient
 
 from tests import claims
-from tests.integration.ensemble import SCALE, RunningEnsemble, wait_for
 from tests.soak.runner import KEEPING, Battery, battery
+from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
 
 pytestmark = [pytest.mark.thorough, pytest.mark.ensemble, pytest.mark.timeout(240 * SCALE)]
 

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.ensemble import SCALE
 from tests.soak.runner import battery, servers, words
+from tests.support.ensemble import SCALE
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(240 * SCALE)]
 

@@ -6,9 +6,9 @@ import asyncio
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from tests.integration.stack import Stack
 from tests.soak import checks
 from tests.soak.follower import Follower
+from tests.support.stack import Stack
 from zkbridge.model.znode import Znode, join
 from zkbridge.protocol.topics import spell
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.listening import until
+from tests.support.listening import until
 from zkbridge.tracing.feed import Order, SeenClients, order
 
 

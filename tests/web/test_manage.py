@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from django.core.management import load_command_class
 
-from tests.integration.stack import MANAGE, ROOT
+from tests.support.stack import MANAGE, ROOT
 
 COMMANDS = sorted(file.stem for file in (ROOT / "dashboard/management/commands").glob("[a-z]*.py"))
 

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 
 import pytest
 
-from tests.integration.mirroring import clock, mirroring
+from tests.support.mirroring import clock, mirroring
 from tests.zookeeper.fakes import GREETING, SRVR, Handler, refusing, saying, serving
 from tests.zookeeper.test_identity import MD5, asking
 from zkbridge.model.connect_string import parse

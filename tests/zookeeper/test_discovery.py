@@ -10,7 +10,7 @@ from itertools import cycle
 
 import pytest
 
-from tests.integration.mirroring import clock
+from tests.support.mirroring import clock
 from tests.zookeeper.fakes import Handler, saying, serving, silent
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.connect_string import Hosts

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 from kazoo.protocol.serialization import Connect
 
-from tests.integration.mirroring import clock
+from tests.support.mirroring import clock
 from tests.zookeeper.fakes import GREETING, Handler, serving
 from zkbridge.model.connect_string import parse
 from zkbridge.protocol.clusters import Cluster, Sasl

@@ -13,7 +13,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.integration.ensemble import SCALE
+from tests.support.ensemble import SCALE
 from tests.zookeeper import hostile
 from tests.zookeeper.fakes import Handler, saying, serving
 from tests.zookeeper.hostile import MNTR, NOT_SERVING, PAGE, REFUSED, commands, http, words

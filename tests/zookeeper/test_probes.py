@@ -11,7 +11,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.integration.mirroring import clock
+from tests.support.mirroring import clock
 from tests.zookeeper import hostile
 from tests.zookeeper.fakes import SRVR, Handler, endless, saying, serving, silent
 from zkbridge.model.observations import Member, Probe

@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.ensemble import SCALE
-from tests.integration.mirroring import clock, mirroring
+from tests.support.ensemble import SCALE
+from tests.support.mirroring import clock, mirroring
 from tests.zookeeper.fakes import SRVR, Dropping, Expiring, Handler, endless, old_server, saying, serving, silent
 from zkbridge.model.connect_string import parse
 from zkbridge.model.observations import WatchEvent

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.mirroring import clock
+from tests.support.mirroring import clock
 from tests.zookeeper.certificates import Authority
 from tests.zookeeper.fakes import GREETING, SRVR, Handler, refusing, saying, serving, silent
 from zkbridge.model.connect_string import parse

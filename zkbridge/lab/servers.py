@@ -38,7 +38,7 @@ FLAGS = (
 
 CLASSES = Path(sys.prefix) / "zookeeper.jsa"
 """ZooKeeper's classes as Java has them in memory. With this file a server needs a third less processor time to start.
-`tests/integration/classes.py` makes it. If it is not for this Java and these jars, Java ignores it."""
+`tests/support/classes.py` makes it. If it is not for this Java and these jars, Java ignores it."""
 
 SUPER = "zookeeper.DigestAuthenticationProvider.superDigest"
 

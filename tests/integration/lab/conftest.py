@@ -7,9 +7,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.integration.commands import Command
-from tests.integration.ensemble import SCALE
-from tests.integration.person import Person
+from tests.support.commands import Command
+from tests.support.ensemble import SCALE
+from tests.support.person import Person
 
 
 @pytest.fixture(scope="package")

@@ -15,9 +15,9 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import NoAuthError
 from kazoo.security import make_acl
 
-from tests.integration.commands import Command
-from tests.integration.ensemble import SCALE, children, connected, wait_for
-from tests.integration.person import Person
+from tests.support.commands import Command
+from tests.support.ensemble import SCALE, children, connected, wait_for
+from tests.support.person import Person
 from zkbridge.lab import description
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]

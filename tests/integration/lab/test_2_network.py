@@ -10,8 +10,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.integration.commands import Command
-from tests.integration.ensemble import SCALE, wait_for
+from tests.support.commands import Command
+from tests.support.ensemble import SCALE, wait_for
 from zkbridge.lab import description
 from zkbridge.lab.client import LabClient
 from zkbridge.launcher.process_log import Tail

@@ -16,11 +16,11 @@ import msgspec
 import pytest
 from kazoo.client import KazooClient
 
-from tests.integration.commands import Command
-from tests.integration.ensemble import SCALE, connected, wait_for
-from tests.integration.person import Person
-from tests.integration.recorded import compare
-from tests.integration.stack import Page
+from tests.support.commands import Command
+from tests.support.ensemble import SCALE, connected, wait_for
+from tests.support.person import Person
+from tests.support.recorded import compare
+from tests.support.stack import Page
 from zkbridge.events.sentence import plain
 from zkbridge.history.frame_recorder import TOPICS
 from zkbridge.lab import description

@@ -12,10 +12,10 @@ import pytest
 from kazoo.client import KazooClient
 
 from tests import claims
-from tests.integration.commands import Command
-from tests.integration.ensemble import SCALE
-from tests.integration.person import Person
-from tests.integration.stack import Page
+from tests.support.commands import Command
+from tests.support.ensemble import SCALE
+from tests.support.person import Person
+from tests.support.stack import Page
 from zkbridge.lab import description
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]

@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 
-from tests.integration.commands import Command
-from tests.integration.ensemble import SCALE, wait_for
-from tests.integration.person import Person
-from tests.integration.stack import Page
+from tests.support.commands import Command
+from tests.support.ensemble import SCALE, wait_for
+from tests.support.person import Person
+from tests.support.stack import Page
 
 pytestmark = pytest.mark.timeout(240 * SCALE)
 
@@ -23,7 +23,7 @@ NODES = 1
 @contextmanager
 def client(address: str, kind: str) -> Iterator[None]:
     """Such a client in an election of its own, which starts again when its session has ended."""
-    command = [sys.executable, "-m", "tests.integration.students", kind, address, f"/own/{kind}", ""]
+    command = [sys.executable, "-m", "tests.support.students", kind, address, f"/own/{kind}", ""]
     with subprocess.Popen(command, stdout=subprocess.PIPE) as process:
         assert process.stdout is not None and process.stdout.readline() == b"joined\n"
         try:

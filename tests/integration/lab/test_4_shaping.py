@@ -11,10 +11,10 @@ from typing import Any
 import pytest
 
 from tests import claims
-from tests.integration.commands import Command
-from tests.integration.ensemble import SCALE, connected
-from tests.integration.person import Person
-from tests.integration.stack import Page
+from tests.support.commands import Command
+from tests.support.ensemble import SCALE, connected
+from tests.support.person import Person
+from tests.support.stack import Page
 from zkbridge.ensemble.restart_commands import AWAY
 from zkbridge.lab import description
 from zkbridge.zookeeper.srvr import mode_of

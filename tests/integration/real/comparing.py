@@ -8,8 +8,8 @@ import time
 from collections.abc import Callable
 from typing import NamedTuple
 
-from tests.integration.ensemble import SCALE
-from tests.integration.stack import Page
+from tests.support.ensemble import SCALE
+from tests.support.stack import Page
 
 
 class Told(NamedTuple):

@@ -15,7 +15,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from tests.integration.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble, wait_for
 
 
 def program(name: str, package: str) -> str:

@@ -10,11 +10,11 @@ from pathlib import Path
 import pytest
 
 from tests.benchmarks.curator import command
-from tests.integration.ensemble import RunningEnsemble, wait_for
-from tests.integration.lens import running
 from tests.integration.real.comparing import Told, agree
 from tests.integration.real.programs import Programs
-from tests.integration.stack import Page, Stack
+from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.lens import running
+from tests.support.stack import Page, Stack
 
 RECIPES = {
     "latch": "Curator LeaderLatch",

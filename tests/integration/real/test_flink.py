@@ -8,10 +8,10 @@ from collections.abc import Iterator
 import pytest
 import yaml
 
-from tests.integration.ensemble import RunningEnsemble
 from tests.integration.real.comparing import Told, agree, says, tells
 from tests.integration.real.programs import Programs, package
-from tests.integration.stack import Page, Stack
+from tests.support.ensemble import RunningEnsemble
+from tests.support.stack import Page, Stack
 from zkbridge.lab.java import find
 from zkbridge.launcher.readiness import free_ports
 

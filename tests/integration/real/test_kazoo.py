@@ -12,9 +12,9 @@ import pytest
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 
-from tests.integration.ensemble import RunningEnsemble
 from tests.integration.real.comparing import Told, agree, tells
-from tests.integration.stack import Page, Stack
+from tests.support.ensemble import RunningEnsemble
+from tests.support.stack import Page, Stack
 
 NAMES = ("ann", "bob")
 RECIPES = {

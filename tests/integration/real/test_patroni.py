@@ -11,10 +11,10 @@ import pytest
 import yaml
 
 from tests import postgres
-from tests.integration.ensemble import RunningEnsemble
 from tests.integration.real.comparing import Told, agree, says, tells
 from tests.integration.real.programs import Programs, program
-from tests.integration.stack import Page, Stack
+from tests.support.ensemble import RunningEnsemble
+from tests.support.stack import Page, Stack
 from zkbridge.launcher.readiness import free_ports
 
 PATH = "/service/orders-db"

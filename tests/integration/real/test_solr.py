@@ -15,9 +15,9 @@ from urllib.request import urlopen
 
 import pytest
 
-from tests.integration.ensemble import SCALE, RunningEnsemble, wait_for
 from tests.integration.real.programs import Programs, program
-from tests.integration.stack import ROOT, Page, Stack
+from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
+from tests.support.stack import ROOT, Page, Stack
 from zkbridge.launcher.readiness import free_ports
 
 CHROOT = "/solr"

@@ -10,10 +10,10 @@ from urllib.request import urlopen
 
 import pytest
 
-from tests.integration.ensemble import RunningEnsemble
 from tests.integration.real.comparing import Told, agree, says, tells
 from tests.integration.real.programs import Programs, package
-from tests.integration.stack import Page, Stack
+from tests.support.ensemble import RunningEnsemble
+from tests.support.stack import Page, Stack
 from zkbridge.launcher.readiness import free_ports
 
 PATH = "/spark"

@@ -1,0 +1,79 @@
+"""Writes and their reporting on servers with skipACL or local sessions."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+from kazoo.security import READ_ACL_UNSAFE, make_acl
+
+from tests.integration.conftest import Factory
+from tests.integration.znodes.test_write_safety import commands_on, session_id
+from tests.support.caller import Caller
+from tests.support.ensemble import LOCKED, SCALE, RunningEnsemble, connected, wait_for
+from tests.support.listening import Listening
+from tests.support.mirroring import mirroring
+from tests.support.stack import Page, Stack
+
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * SCALE)]
+
+
+@pytest.mark.parametrize("skip_acl", [True, False])
+async def test_edit_is_available_only_if_acls_are_skipped(
+    make_ensemble: Factory, ensemble: RunningEnsemble, skip_acl: bool
+) -> None:
+    servers = make_ensemble(1, skipACL="yes") if skip_acl else ensemble
+    with servers.client() as client:
+        client.create("/a", b"kept", acl=READ_ACL_UNSAFE)
+        async with commands_on(servers) as commands:
+            first, second = [await commands.call("znode.read", path="/a") for _ in range(2)]
+    assert (first.data_problem is None) == (first.acl_problem is None) == skip_acl
+    assert (second.data, second.stat, second.data_problem) == (b"kept", first.stat, first.data_problem)
+
+
+async def test_learner_logs_no_acl_change_when_a_znode_turns_out_readable(ensemble: RunningEnsemble) -> None:
+    listening = Listening(ensemble)
+    async with mirroring(ensemble.hosts, listening=listening) as mirrored, listening.running():
+        await mirrored.until("the mirror follows the leader", lambda: mirrored.mirror.facts.transactions)
+        with ensemble.client() as client:
+            client.create("/a", b"1", acl=[make_acl("ip", "127.0.0.1", all=True)])
+        await mirrored.until("the data is read", lambda: (znode := mirrored.tree.get("/a")) and znode.data == b"1")
+        assert [change.kind for change in mirrored.log.latest(under="/a")] == ["created"]
+
+
+@pytest.mark.thorough
+async def test_skip_acl_produces_no_phantom_acl_change(make_ensemble: Factory) -> None:
+    ensemble = make_ensemble(3, skipACL="yes")
+    stack = Stack(ensemble.hosts)
+    stack.environment |= {"ZOOSCOPE_LEARNER": "plain", "ZOOSCOPE_HISTORY_DIR": str(stack.folder / "history")}
+    with stack, ensemble.client(20) as client:
+        caller = Caller(stack)
+        async with Page(stack, "changes", "status", "summary", "znode?path=%2Fa") as page:
+            await page.until("the learner runs", lambda: page.values.get("status", {}).get("transactions"), 40)
+            wait_for("the history runs", lambda: "problem" not in caller.get("/api/history", path="/"))
+            client.create("/a", b"1", acl=LOCKED)
+            await page.until("the data is shown", lambda: page.values.get("znode?path=%2Fa", {}).get("data"))
+            assert "data_problem" not in caller.get("/api/acl", path="/a")
+            client.set("/a", b"2")
+
+            def kinds() -> list[str]:
+                return [row["kind"] for row in page.values["changes"]["changes"].values() if row["path"] == "/a"]
+
+            def recorded_kinds() -> list[str]:
+                return [row["kind"] for row in caller.get("/api/history", path="/a") if row["path"] == "/a"]
+
+            await page.until("the write is listed", lambda: "data" in kinds())
+            wait_for("the write is recorded", lambda: "data" in recorded_kinds())
+            assert sorted(kinds()) == sorted(recorded_kinds()) == ["created", "data"]
+
+
+@pytest.mark.thorough
+async def test_expire_ends_a_local_session_on_any_server(make_ensemble: Factory) -> None:
+    ensemble = make_ensemble(3, localSessionsEnabled="true", localSessionsUpgradingEnabled="true")
+    async with commands_on(ensemble) as commands:
+        for member in ensemble.plan.members:
+            with connected(member.address, 20) as client:
+                states: list[str] = []
+                client.add_listener(states.append)
+                await commands.call("session.expire", id=session_id(client))
+                await asyncio.to_thread(wait_for, f"{member.id} expires it", lambda seen=states: "LOST" in seen, 5)

@@ -1,0 +1,240 @@
+"""Real servers behind proxies, and connect strings that combine separate installations."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from collections import deque
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import AsyncExitStack, ExitStack, asynccontextmanager
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tests.support.ensemble import SCALE, RunningEnsemble, connected
+from tests.support.proxy import proxied
+from tests.support.stack import Page, Stack
+
+pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(240 * SCALE)]
+
+HOST = "127.0.0.1"
+
+
+class StockEnsemble(RunningEnsemble):
+    """Servers that allow only ``srvr`` and advertise no client address. A single one runs standalone."""
+
+    def launch(self, server: str) -> None:
+        file = self.home(server) / "zoo.cfg"
+        lines = [re.sub(r"^(server\.\d+=[^;]*);.*", r"\1", line) for line in file.read_text().splitlines()]
+        removed = ["reconfig", "4lw.", "admin.", "clientPort", "standalone"]
+        if len(self.plan.ports) == 1:
+            removed.append("server.")
+        lines = [line for line in lines if not line.startswith(tuple(removed))]
+        lines += [f"clientPort={self.ports[int(server) - 1]}", "admin.enableServer=false"]
+        file.write_text("\n".join(lines) + "\n")
+        super().launch(server)
+
+    def wait_until_serving(self, timeout: float = 40.0) -> None:
+        # With leaderServes=no, one server never serves.
+        with connected(self.hosts):
+            pass
+
+    @property
+    def ports(self) -> list[int]:
+        return [ports.client for ports in self.plan.ports]
+
+    def create(self, path: str, writes: int = 0) -> None:
+        with self.client() as client:
+            client.create(path)
+            for _ in range(writes):
+                client.set(path, b"")
+
+
+Start = Callable[..., StockEnsemble]
+
+
+@pytest.fixture
+def start(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Start]:
+    with ExitStack() as stack:
+
+        def start_ensemble(size: int, **settings: Any) -> StockEnsemble:
+            folder: Path = tmp_path_factory.mktemp("stock")
+            return stack.enter_context(StockEnsemble(folder, size, **settings))
+
+        yield start_ensemble
+
+
+class View(Page):
+    @property
+    def servers(self) -> dict[str, dict[str, Any]]:
+        return dict(self.values["ensemble"]["servers"])
+
+    @property
+    def roles(self) -> list[str]:
+        return sorted(server["role"] for server in self.servers.values())
+
+    @property
+    def alerts(self) -> dict[str, Any]:
+        return dict(self.values["alerts"].get("firing", {}))
+
+    async def until_headline(self, headline: str) -> None:
+        await self.until(headline, lambda: self.values["servers"]["quorum"]["headline"] == headline)
+
+    def assert_never_shown(self, *texts: str) -> None:
+        history = str(self.frames)
+        assert [text for text in texts if text in history] == []
+
+
+@asynccontextmanager
+async def watch(*ports: int) -> AsyncIterator[View]:
+    stack = Stack(",".join(f"{HOST}:{port}" for port in ports))
+    topics = ("status", "ensemble", "servers", "alerts", "summary", "children?path=/")
+    try:
+        # In a thread, because the proxies share this event loop.
+        await asyncio.to_thread(stack.start)
+        view = View(stack, *topics)
+        async with view:
+            await view.until("it is live", lambda: len(view.values) == len(topics) and is_live(view))
+            yield view
+    finally:
+        stack.stop()
+
+
+def is_live(view: View) -> bool:
+    return bool(view.values["status"]["state"] == "live")
+
+
+@pytest.mark.parametrize("is_balanced", [False, True])
+async def test_session_never_moves_between_standalone_servers(start: Start, is_balanced: bool) -> None:
+    servers = {f"only-on-{number}": start(1) for number in range(3)}
+    for name, server in servers.items():
+        server.create(f"/{name}")
+    ports = [server.ports[0] for server in servers.values()]
+    async with proxied(*ports) as balancer, watch(*([balancer.port] if is_balanced else ports)) as view:
+        await view.until("the alert fires", lambda: "separate-installations:" in view.alerts)
+        assert view.alerts["separate-installations:"]["severity"] == "critical"
+        assert len(view.values["ensemble"]["foreign"]) == (1 if is_balanced else 2)
+        (shown,) = [name for name in servers if name in str(view.values["children?path=/"])]
+        own = servers.pop(shown)
+        for server in servers.values():
+            # Otherwise their lower zxid alone would keep the session away.
+            server.create("/busy", writes=200)
+        own.kill("1")
+        await view.until("the stale alert fires", lambda: "stale:" in view.alerts, 30)
+        own.launch("1")
+        await view.until("it is live again", lambda: is_live(view), 60)
+        view.assert_never_shown(*servers, "can lose 1")
+
+
+async def test_aliases_of_one_standalone_server_are_one_installation(start: Start) -> None:
+    (port,) = start(1).ports
+    async with proxied(port) as first, proxied(port) as second, watch(first.port, second.port) as view:
+        await view.until_headline("1 of 1 up: can lose none")
+        used = first if view.values["status"]["server"].endswith(str(first.port)) else second
+        used.targets = deque([1])
+        used.reset()
+        await view.until(
+            "it fails over", lambda: is_live(view) and str(used.port) not in view.values["status"]["server"]
+        )
+        await view.until("the server is up", lambda: view.roles == ["standalone"])
+        view.assert_never_shown("'foreign'", "2 of 2 up")
+
+
+@pytest.mark.parametrize("other_size", [1, 2])
+async def test_ensemble_mixed_with_another_installation_is_reported(start: Start, other_size: int) -> None:
+    installations = [start(3), start(other_size)]
+    async with watch(*installations[0].ports, *installations[1].ports) as view:
+        await view.until("the alert fires", lambda: "separate-installations:" in view.alerts)
+        (other,) = [ensemble for ensemble in installations if view.values["status"]["server"] not in ensemble.hosts]
+        assert view.values["ensemble"]["foreign"] == other.hosts.split(",")
+        assert len(view.servers) == 3 + other_size - len(other.ports)
+        assert not {"down", "unknown"} & set(view.roles)
+
+
+@pytest.mark.parametrize("settings", [{}, {"localSessionsEnabled": "true"}])
+async def test_failure_behind_a_relay_that_accepts_and_closes_raises_alerts(
+    start: Start, settings: dict[str, str]
+) -> None:
+    ensemble = start(3, **settings)
+    async with AsyncExitStack() as stack:
+        relays = [await stack.enter_async_context(proxied(port)) for port in ensemble.ports]
+        view = await stack.enter_async_context(watch(*(relay.port for relay in relays)))
+        await view.until("all are identified", lambda: view.servers.keys() == {"1", "2", "3"})
+        await view.until_headline("3 of 3 up: can lose 1")
+        leader = ensemble.leader()
+        ensemble.kill(leader)
+        await view.until("the leader is down", lambda: f"server-down:{leader}" in view.alerts)
+        await view.until_headline("2 of 3 up: can lose none")
+        await view.until("only that alert remains", lambda: len(view.alerts) == 1)
+        ensemble.kill(ensemble.leader())
+        await view.until("the quorum is lost", lambda: "no-quorum:" in view.alerts)
+        since = {
+            view.values["status"]["since"],
+            view.values["servers"]["leaderless_since"],
+            view.alerts["no-quorum:"]["since"],
+        }
+        assert len(since) == 1
+        view.assert_never_shown("maxClientCnxns", "'foreign'", "is not ZooKeeper")
+
+
+async def test_running_server_that_never_rejoins_raises_an_alert(start: Start) -> None:
+    ensemble = start(3)
+    async with watch(*ensemble.ports) as view:
+        await view.until("all are identified", lambda: view.servers.keys() == {"1", "2", "3"})
+        await view.until_headline("3 of 3 up: can lose 1")
+        stuck = next(server for server in "123" if server != ensemble.leader())
+        ensemble.kill(stuck)
+        file = ensemble.home(stuck) / "zoo.cfg"
+        file.write_text(re.sub(rf"(server\.[^{stuck}]=)[^:]*", r"\g<1>127.0.0.9", file.read_text()))
+        ensemble.launch(stuck)
+        await view.until("the alert fires", lambda: f"outside-quorum:{stuck}" in view.alerts, 60)
+
+
+async def test_leader_that_serves_no_clients_is_shown_as_the_leader(start: Start) -> None:
+    ensemble = start(3, leaderServes="no")
+    async with watch(*ensemble.ports) as view:
+        await view.until("all are identified", lambda: view.servers.keys() == {"1", "2", "3"})
+        await view.until("there is a leader", lambda: view.roles == ["following", "following", "leading"])
+        leader = view.values["ensemble"]["leader"]
+        assert [server for server in "123" if not ensemble.mode(server)] == [leader]
+        ensemble.kill(leader)
+        await view.until("there is a new leader", lambda: view.roles == ["down", "following", "leading"])
+        assert view.values["ensemble"]["leader"] != leader
+
+
+async def test_port_forward_follows_the_server_behind_it(start: Start) -> None:
+    ensemble = start(3)
+    async with proxied(ensemble.ports[0]) as tunnel, watch(tunnel.port) as view:
+        for server, port in zip("123", ensemble.ports, strict=True):
+            tunnel.targets = deque([port])
+            tunnel.reset()
+
+            def is_only_known(server: str = server) -> bool:
+                return [server_id for server_id, value in view.servers.items() if value["role"] != "unknown"] == [
+                    server
+                ]
+
+            await view.until(f"server {server} is behind the tunnel", is_only_known)
+            await view.until_headline("Quorum holds: state of 2 of 3 voters unknown")
+        view.assert_never_shown("'down'", "of 3 up", "can lose none", "'firing'")
+
+
+async def test_load_balancer_leaves_every_server_unknown(start: Start) -> None:
+    async with proxied(*start(3).ports) as balancer, watch(balancer.port) as view:
+        await view.until_headline("Quorum holds: state of 3 of 3 voters unknown")
+        view.assert_never_shown("'down'", "of 3 up", "can lose none", "'firing'", "'foreign'")
+
+
+async def test_single_observer_shows_that_the_quorum_holds(tmp_path: Path) -> None:
+    class WithObserver(StockEnsemble):
+        def launch(self, server: str) -> None:
+            file = self.home(server) / "zoo.cfg"
+            file.write_text(re.sub(r"(server\.4=.*):participant", r"\1:observer", file.read_text()))
+            super().launch(server)
+
+    with WithObserver(tmp_path, 4) as ensemble:
+        async with watch(ensemble.ports[3]) as view:
+            await view.until("it is identified", lambda: view.roles == ["observing", "unknown", "unknown", "unknown"])
+            await view.until_headline("Quorum holds: state of 3 of 3 voters unknown")
+            view.assert_never_shown("'down'", "of 3 up", "can lose none", "'firing'")

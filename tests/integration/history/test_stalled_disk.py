@@ -1,0 +1,28 @@
+"""A real standalone server whose transaction log blocks."""
+
+from __future__ import annotations
+
+import os
+
+import pytest
+
+from tests.integration.conftest import Factory
+from tests.support.mirroring import clock
+from zkbridge.model.connect_string import parse
+from zkbridge.zookeeper.session import Session
+
+pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
+
+
+async def test_stalled_transaction_log_is_diagnosed(make_ensemble: Factory) -> None:
+    ensemble = make_ensemble(1, standaloneEnabled="true")
+    assert ensemble.mode("1") == "standalone"
+    # Opening a FIFO for writing blocks until it has a reader, so the first transaction is never logged.
+    os.mkfifo(ensemble.home("1") / "data" / "version-2" / "log.1")
+
+    session = Session(parse(ensemble.hosts), clock)
+    assert not await session.step()
+
+    assert session.problem is not None
+    assert session.problem.code == "stalled"
+    assert "disk" in session.problem.hint

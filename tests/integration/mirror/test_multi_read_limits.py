@@ -1,0 +1,122 @@
+"""MultiRead against a real server, behind a proxy that enforces the limits of ZooKeeper 3.9.7."""
+
+from __future__ import annotations
+
+import asyncio
+import struct
+
+import pytest
+
+from tests.support.ensemble import RunningEnsemble
+from tests.support.mirroring import clock, mirroring
+from tests.zookeeper.fakes import serving
+from zkbridge.model.hidden import Hidden
+from zkbridge.model.znode import unpack
+from zkbridge.protocol.status import Status
+from zkbridge.zookeeper.command_client import Answer, CommandClient
+from zkbridge.zookeeper.errors import BAD_ARGUMENTS
+from zkbridge.zookeeper.requests import NO_NODE, MultiRead, ReadStat
+
+pytestmark = pytest.mark.ensemble
+
+
+class LimitingProxy:
+    """Replace the reply to a MultiRead that exceeds a limit with BADARGUMENTS."""
+
+    def __init__(self, ensemble: RunningEnsemble, max_operations: int = 1_000, max_reply_bytes: int = 64 << 20) -> None:
+        self.rejections = 0
+        self._port = ensemble.plan.ports[0].client
+        self._max_operations = max_operations
+        self._max_reply_bytes = max_reply_bytes
+
+    async def __call__(self, client_reader: asyncio.StreamReader, client_writer: asyncio.StreamWriter) -> None:
+        server_reader, server_writer = await asyncio.open_connection("127.0.0.1", self._port)
+        operations_by_xid: dict[int, int] = {}
+
+        async def forward_requests() -> None:
+            while True:
+                frame = await read_frame(client_reader)
+                xid, opcode = struct.unpack_from("!ii", frame)
+                if opcode == MultiRead.type:
+                    operations_by_xid[xid] = count_operations(frame)
+                write_frame(server_writer, frame)
+
+        async def forward_replies() -> None:
+            while True:
+                frame = await read_frame(server_reader)
+                xid, zxid = struct.unpack_from("!iq", frame)
+                operations = operations_by_xid.pop(xid, 0)
+                if operations and (operations > self._max_operations or len(frame) > self._max_reply_bytes):
+                    self.rejections += 1
+                    frame = struct.pack("!iqi", xid, zxid, BAD_ARGUMENTS)
+                write_frame(client_writer, frame)
+
+        try:
+            await asyncio.gather(forward_requests(), forward_replies())
+        finally:
+            server_writer.close()
+
+
+async def read_frame(reader: asyncio.StreamReader) -> bytes:
+    return await reader.readexactly(int.from_bytes(await reader.readexactly(4)))
+
+
+def write_frame(writer: asyncio.StreamWriter, frame: bytes) -> None:
+    writer.write(len(frame).to_bytes(4) + frame)
+
+
+def count_operations(frame: bytes) -> int:
+    count = 0
+    offset = 8
+    # Each operation is a MultiHeader (type, done, err), a path and a watch flag.
+    while not frame[offset + 4]:
+        offset += 9 + 4 + int.from_bytes(frame[offset + 9 : offset + 13]) + 1
+        count += 1
+    return count
+
+
+@pytest.mark.parametrize("limits", [{"max_operations": 7}, {"max_reply_bytes": 2_000}])
+async def test_mirror_retries_rejected_reads_on_the_same_connection(
+    ensemble: RunningEnsemble, limits: dict[str, int]
+) -> None:
+    def create_children(parent: str) -> None:
+        transaction = client.transaction()
+        transaction.create(parent, b"v" * 5_000)
+        for number in range(200):
+            transaction.create(f"{parent}/child-{number:04}", str(number).encode())
+        transaction.commit()
+
+    proxy = LimitingProxy(ensemble, **limits)
+    with ensemble.client() as client:
+        create_children("/before")
+        async with serving(proxy) as port, mirroring(f"127.0.0.1:{port}") as mirror:
+            await mirror.live()
+            await asyncio.to_thread(create_children, "/after")
+            await mirror.equal(client)
+            assert proxy.rejections > 0
+            assert mirror.session.epoch == 1
+
+
+async def test_multi_read_is_sent_in_parts_of_1000_operations(ensemble: RunningEnsemble) -> None:
+    proxy = LimitingProxy(ensemble)
+    async with serving(proxy) as port, mirroring(f"127.0.0.1:{port}") as mirror:
+        await mirror.live()
+        results = await mirror.session.ask(MultiRead(["/missing"] * 2_500, ["/"]))
+    assert results == [*[NO_NODE] * 2_500, ["zookeeper"]]
+    assert proxy.rejections == 0
+
+
+async def test_retried_read_keeps_its_position_and_omits_hidden_znodes(ensemble: RunningEnsemble) -> None:
+    with ensemble.client() as client:
+        client.create("/app/secret", b"password", makepath=True)
+        client.create("/app/public", b"0123456789")
+    proxy = LimitingProxy(ensemble, max_reply_bytes=0)
+    async with serving(proxy) as port, mirroring(f"127.0.0.1:{port}", hidden=Hidden(("/app/secret",))) as mirror:
+        await mirror.live()
+        commands = CommandClient(mirror.session, lambda: Status("live", 0, "test", 1), clock)
+        read, stat = await commands.read(MultiRead(["/app/public", "/app/secret"], ["/app"], 4), ReadStat("/app"))
+    assert isinstance(read, Answer) and isinstance(stat, Answer)
+    public, secret, names = read.value
+    assert (unpack(public).data, unpack(public).data_length) == (b"0123", 10)
+    assert (secret, names) == (NO_NODE, ["public"])
+    assert unpack(stat.value).num_children == 1

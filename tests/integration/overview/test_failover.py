@@ -1,0 +1,83 @@
+"""A failover after kill -9 reports its detection time separately from its election time."""
+
+from __future__ import annotations
+
+import asyncio
+import subprocess
+import sys
+from typing import Any
+
+import pytest
+from kazoo.client import KazooClient
+
+from tests.support.ensemble import RunningEnsemble
+from tests.support.stack import Page, Stack
+
+pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
+
+# Patroni's layout.
+CLUSTER = "/failover/db"
+LOCK = f"{CLUSTER}/leader"
+TIMEOUT_SECONDS = 6
+LEADER_PROGRAM = f"""
+import sys
+from kazoo.client import KazooClient
+client = KazooClient(sys.argv[1], timeout={TIMEOUT_SECONDS})
+client.start()
+client.create("{CLUSTER}/members/pg1", b"{{}}", ephemeral=True)
+client.create("{LOCK}", b"pg1", ephemeral=True)
+sys.stdin.read()
+client.stop()
+"""
+
+
+@pytest.mark.parametrize("learner", ["", "plain"], ids=["connection lists", "learner"])
+async def test_crash_and_graceful_stop_are_distinguished(ensemble: RunningEnsemble, learner: str) -> None:
+    stack = Stack(ensemble.hosts)
+    stack.environment["ZOOSCOPE_HISTORY_DIR"] = str(stack.folder / "history")
+    if learner:
+        stack.environment["ZOOSCOPE_LEARNER"] = learner
+
+    async def fail_over(page: Page, successor: KazooClient, *, crash: bool) -> dict[str, Any]:
+        def get_last_term() -> dict[str, Any]:
+            terms = page.values.get("groups", {}).get("leader_history", {}).get(CLUSTER, [{}])
+            return dict(terms[-1])
+
+        command = [sys.executable, "-c", LEADER_PROGRAM, ensemble.hosts]
+        with await asyncio.to_thread(subprocess.Popen, command, stdin=subprocess.PIPE) as leader:
+            await page.until("pg1 leads", lambda: get_last_term().get("leader") == "pg1")
+            await page.until(
+                "its timeout is known",
+                lambda: any(
+                    row.get("name") == "pg1" and row.get("timeout")
+                    for row in page.values.get("sessions", {}).get("sessions", {}).values()
+                ),
+            )
+            await asyncio.sleep(1.5)  # One more round of probes, now that the session is known to lead.
+            if crash:
+                leader.kill()
+        await page.until("its znode is deleted", lambda: get_last_term().get("leader") == "")
+        await asyncio.to_thread(successor.create, LOCK, b"pg2", ephemeral=True)
+        await page.until(
+            "the reason is known",
+            lambda: get_last_term().get("leader") == "pg2" and get_last_term()["failover"]["reason"] != "unknown",
+        )
+        timing = dict(get_last_term()["failover"])
+        await asyncio.to_thread(successor.delete, LOCK)
+        return timing
+
+    stack.start()
+    try:
+        with ensemble.client() as successor:
+            successor.create(f"{CLUSTER}/initialize", b"7", makepath=True)
+            successor.create(f"{CLUSTER}/members/pg2", b"{}", ephemeral=True, makepath=True)
+            try:
+                async with Page(stack, "groups", "sessions") as page:
+                    graceful = await fail_over(page, successor, crash=False)
+                    crashed = await fail_over(page, successor, crash=True)
+            finally:
+                successor.delete("/failover", recursive=True)
+    finally:
+        stack.stop()
+    assert graceful.keys() == {"election_ms", "reason"} and graceful["reason"] == "released"
+    assert (crashed["reason"], crashed.get("session_timeout_ms")) == ("expired", TIMEOUT_SECONDS * 1000)

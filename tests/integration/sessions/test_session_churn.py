@@ -1,0 +1,70 @@
+"""Short-lived sessions on real servers are counted by each source."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any
+
+import pytest
+
+from tests.integration.conftest import Factory
+from tests.support.ensemble import SCALE, RunningEnsemble, connected
+from tests.support.stack import Page, Stack
+from zkbridge.zookeeper import mntr
+from zkbridge.zookeeper.four_letter_words import send
+from zkbridge.zookeeper.limits import takes
+
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]
+
+SESSION_COUNT = 120
+
+
+def open_and_close_sessions(hosts: str, count: int) -> None:
+    for _ in range(count):
+        with connected(hosts):
+            pass
+
+
+async def test_counters_count_sessions_but_not_probes(ensemble: RunningEnsemble) -> None:
+    (leader,) = [member for member in ensemble.plan.members if member.id == ensemble.leader()]
+
+    async def read_counters() -> tuple[int, int]:
+        reply = await send(leader.host, leader.port, b"mntr", 5 * SCALE, 1 << 20)
+        counters = mntr.details(leader.id, 0, "mntr", mntr.of_mntr(reply)).session_counters
+        assert counters is not None and counters.is_leader
+        return counters.opened, counters.closed
+
+    opened_before, closed_before = await read_counters()
+    assert await takes(leader.host, leader.port, 100, 5 * SCALE)
+    await asyncio.to_thread(open_and_close_sessions, leader.address, 5)
+    opened, closed = await read_counters()
+    assert opened - opened_before == 5
+    # Sessions that other tests left on the shared ensemble may expire meanwhile.
+    assert closed - closed_before >= 5
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("settings", "environment"),
+    [
+        pytest.param({}, {}, id="mntr"),
+        pytest.param({"localSessionsEnabled": "true"}, {}, id="local-sessions"),
+        pytest.param({"4lw.commands.whitelist": "srvr"}, {"ZOOSCOPE_LEARNER": "plain"}, id="learner"),
+    ],
+)
+async def test_sessions_topic_shows_churn(
+    make_ensemble: Factory, settings: dict[str, str], environment: dict[str, str]
+) -> None:
+    ensemble = make_ensemble(2, **settings)
+    stack = Stack(ensemble.hosts)
+    stack.environment |= environment
+    with stack:
+        async with Page(stack, "sessions") as page:
+
+            def churn() -> dict[str, Any]:
+                value: dict[str, Any] = page.values.get("sessions", {}).get("churn", {})
+                return value
+
+            await page.until("a source is available", churn)
+            await asyncio.to_thread(open_and_close_sessions, ensemble.hosts, SESSION_COUNT)
+            await page.until("every session is counted", lambda: churn().get("ended") == SESSION_COUNT)

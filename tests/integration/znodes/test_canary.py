@@ -1,0 +1,288 @@
+"""Marked names and values in hidden, redacted and protected znodes appear in no read path and in no file."""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import json
+import socket
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack
+from dataclasses import dataclass
+from pathlib import Path
+
+import pytest
+from kazoo.security import make_digest_acl
+
+from tests.support import canary
+from tests.support.ensemble import BOB, LOCKED, SCALE, RunningEnsemble, connected, wait_for
+from tests.support.person import Person
+from tests.support.stack import Stack
+from zkbridge.protocol.calls import PERMISSIONS
+
+
+@dataclass(frozen=True)
+class Area:
+    """A subtree with a marked name, a marked value, and an election whose members have a marked label."""
+
+    title: str
+
+    @property
+    def root(self) -> str:
+        return f"/{self.title}"
+
+    @property
+    def election(self) -> str:
+        return f"{self.root}/election"
+
+    @property
+    def child(self) -> str:
+        return f"{self.root}/{self.marker('name')}"
+
+    def marker(self, kind: str) -> str:
+        return f"{kind}{hashlib.sha256(f'{self.title} {kind}'.encode()).hexdigest()[:14]}"
+
+    def markers(self, *kinds: str) -> set[str]:
+        return set(map(self.marker, kinds))
+
+
+DATA = ("value", "label")
+EVERYTHING = ("name", *DATA)
+
+OPEN = Area("open")
+HIDDEN = Area("hidden")
+REDACTED = Area("redacted")
+PROTECTED = Area("protected")
+PROTECTED_AT_RUNTIME = Area("protected-at-runtime")
+HIDDEN_LATER = Area("hidden-later")
+REDACTED_LATER = Area("redacted-later")
+PROTECTED_LATER = Area("protected-later")
+LEAVES_PROTECTED_LATER = Area("leaves-protected-later")
+PROTECTED_THEN_DELETED = Area("protected-then-deleted")
+AREAS = (
+    *(OPEN, HIDDEN, REDACTED, PROTECTED, PROTECTED_AT_RUNTIME),
+    *(HIDDEN_LATER, REDACTED_LATER, PROTECTED_LATER, LEAVES_PROTECTED_LATER, PROTECTED_THEN_DELETED),
+)
+
+ACL_MARKER = PROTECTED.marker("acl")
+MARKED_ACL = [*LOCKED, make_digest_acl(ACL_MARKER, "password", all=True)]
+MARKER_TITLES = {area.marker(kind): f"{kind} in {area.root}" for area in AREAS for kind in (*EVERYTHING, "acl")}
+
+NEVER_SUCCEEDS = {"/api/phones", "/api/sessions/{id}", "/audit", "/", "/api/tokens"}
+"""Endpoints that need a lab or a browser session. Their error responses are still searched."""
+
+
+class Deployment:
+    """Zooscope with a history and a tracing proxy, and clients that connect through the proxy."""
+
+    def __init__(self, stack: Stack, proxy_address: str, history: Path, cleanup: ExitStack) -> None:
+        self.stack = stack
+        self.history = history
+        self.proxy_address = proxy_address
+        self.user = Person(stack.links["operator"])
+        stack.manage("users", "role", "operator", "admin")
+        scopes = [word for scope in PERMISSIONS for word in ("--scope", scope)]
+        self.token = stack.manage("users", "token", "operator", "--name", "canary", *scopes).strip()
+        self.clients = {area: cleanup.enter_context(connected(proxy_address)) for area in AREAS}
+        for client in self.clients.values():
+            client.add_auth("digest", BOB)
+        self.timestamps_ms: list[int] = []
+        self.job_ids: list[str] = []
+        self.audit_rows: list[int] = []
+
+    def start_bridge(self, hidden: list[Area], redacted: list[Area]) -> None:
+        stack = self.stack
+        for variable, areas in (("ZOOSCOPE_HIDDEN", hidden), ("ZOOSCOPE_REDACTED", redacted)):
+            stack.environment[variable] = ",".join(area.root for area in areas)
+        stack.process("web").kill()
+        stack.process("web").wait()
+        stack.launch_web()
+        stack.launch_bridge("", "--trace", self.proxy_address, str(stack.folder / "proxy.sock"))
+        wait_for("the web process answers", stack.answers)
+        self.wait_until_recorded()
+
+    def stop_bridge(self) -> None:
+        self.stack.process("bridge").terminate()
+        self.stack.process("bridge").wait()
+
+    def get(self, url: str) -> str:
+        return json.dumps(self.user.send("GET", url)[1])
+
+    def wait_until_recorded(self) -> None:
+        """Wait until the history and the playback recording cover the present."""
+        path = f"/public/{time.time_ns()}"
+        self.clients[OPEN].create(path, makepath=True)
+        wait_for("the history has the change", lambda: '"created"' in self.get(f"/api/history?path={path}"))
+        timestamp_ms = int(time.time() * 1000) + 1_500  # Topics are recorded once a second.
+        url = f"/api/recording?at={timestamp_ms}"
+        wait_for("the recording covers it", lambda: self.user.send("GET", url)[1].get("end", 0) > timestamp_ms)
+        self.timestamps_ms.append(timestamp_ms)
+
+    def plant(self, area: Area, *, protected: bool = False) -> None:
+        client = self.clients[area]
+        client.create(area.root, area.marker("value").encode(), acl=MARKED_ACL if protected else None)
+        client.create(area.child, area.marker("value").encode(), acl=MARKED_ACL if protected else None)
+        client.create(f"{area.child}/large", area.marker("value").encode() * 500)
+        label = area.marker("label").encode()
+        client.create(f"{area.election}/lock-", label, ephemeral=True, sequence=True, makepath=True)
+
+    def exercise(self, area: Area) -> None:
+        """Produce changes, watches, traced requests, and writes elsewhere that are attributed to the label."""
+        client = self.clients[area]
+        client.set(area.child, f"{area.marker('value')} again".encode())
+        client.create(f"{area.child}-deleted", area.marker("value").encode())
+        client.delete(f"{area.child}-deleted")
+        client.get(area.child, watch=lambda event: None)
+        client.create(f"/public/{area.title}-", ephemeral=True, sequence=True)
+
+    def notice_acls(self, *paths: str) -> None:
+        """Wait until Zooscope knows that these znodes are unreadable. No watch event reports that."""
+        for path in paths:
+            wait_for(f"{path} is unreadable", lambda: '"locked": 0' not in self.get(f"/api/subtree?path={path}"))  # noqa: B023
+
+    async def read_everything(self) -> canary.Outputs:
+        roots = [area.root for area in AREAS]
+        elections = [area.election for area in AREAS]
+        sessions = [hex(client.client_id[0]) for client in self.clients.values()]
+        topics = canary.list_topics(
+            {
+                "path": ["/", "/public", *roots],
+                "group": [None, *elections],
+                "id": sessions,
+                "q": ["e"],
+                "in": ["path", "data"],
+            }
+        )
+        arguments: canary.Arguments = {
+            "path": ["/", *roots],
+            "id": [*sessions, *self.job_ids],
+            "audit_id": self.audit_rows,
+            "q": ["e"],
+            "from": self.timestamps_ms[:1],
+            "to": self.timestamps_ms[-1:],
+            "at": self.timestamps_ms[1:],
+            "topic": [topic for topic in topics if topic.startswith(("children", "znode", "changes"))],
+            "recursive": ["true"],
+            "full_data": ["true"],
+            "limit": [200],
+        }
+        urls = canary.list_urls(arguments)
+        urls[canary.STREAM] = [f"{canary.STREAM}?path=/&recursive=true&after=0x1"]
+        urls["/api/export"] += [f"/api/export?path={root}&before=0x7fffffffffffffff" for root in ("/", *roots)]
+        urls["/api/history"] += ["/api/history?path=/&recursive=true&limit=1000"]
+        for endpoint in ("/api/history/sessions", "/api/watches", "/api/audit", "/api/audit.csv", "/api/audit.json"):
+            urls[endpoint].append(endpoint)
+        outputs, failed = await asyncio.to_thread(canary.read_endpoints, self.stack.origin, self.token, urls)
+        assert not failed - NEVER_SUCCEEDS, "these endpoints need other arguments, or they are not searched"
+        return outputs | await canary.read_topics(self.user, topics)
+
+
+@pytest.fixture(params=["watches", "learner"])
+def deployment(request: pytest.FixtureRequest, ensemble: RunningEnsemble, tmp_path: Path) -> Iterator[Deployment]:
+    with ExitStack() as cleanup:
+        stack = Stack(ensemble.hosts)
+        stack.environment["ZOOSCOPE_HISTORY_DIR"] = str(tmp_path / "history")
+        stack.environment["ZOOSCOPE_LEARNER"] = "plain" if request.param == "learner" else ""
+        cleanup.callback(stack.stop)
+        stack.start(bridge=False)
+        listener = cleanup.enter_context(socket.create_server(("127.0.0.1", 0)))
+        command = [sys.executable, "-m", "zkbridge.tracing.proxy", "--fd", str(listener.fileno())]
+        command += ["--zookeeper", ensemble.hosts, "--socket", str(stack.folder / "proxy.sock")]
+        proxy = cleanup.enter_context(subprocess.Popen(command, pass_fds=[listener.fileno()]))
+        cleanup.callback(proxy.terminate)
+        yield Deployment(stack, f"127.0.0.1:{listener.getsockname()[1]}", tmp_path / "history", cleanup)
+
+
+def assert_absent(markers: set[str], outputs: canary.Outputs) -> None:
+    leaks = [
+        f"{MARKER_TITLES[marker]}: {sorted({source.partition('?')[0] for source in sources})}, as in {sources[0]}"
+        for marker, sources in canary.find_markers(markers, outputs).items()
+    ]
+    assert not leaks, "\n".join(sorted(leaks))
+
+
+def assert_present(marker: str, outputs: canary.Outputs, *prefixes: str) -> None:
+    """The positive control: a search that finds nothing anywhere proves nothing."""
+    sources = {source.partition("?")[0] for source in canary.find_markers([marker], outputs).get(marker, [])}
+    assert sources >= set(prefixes), f"{MARKER_TITLES[marker]} is missing from {set(prefixes) - sources}"
+
+
+def assert_readable(area: Area, outputs: canary.Outputs) -> None:
+    name, value, label = map(area.marker, EVERYTHING)
+    assert_present(
+        name, outputs, "children", "search", "tracing", "/api/history", "/api/export", "/api/recording/topic"
+    )
+    assert_present(value, outputs, "znode", "search", "/api/history", "/api/export", "/api/data")
+    assert_present(label, outputs, "groups", "diagram", "/api/history/sessions", "/api/usage", "/api/recording")
+
+
+@pytest.mark.thorough
+@pytest.mark.ensemble
+@pytest.mark.timeout(300 * SCALE)
+async def test_restricted_markers_appear_nowhere(deployment: Deployment) -> None:
+    clients = deployment.clients
+    for area in AREAS:
+        if area is not PROTECTED_AT_RUNTIME:
+            deployment.plant(area, protected=area is PROTECTED)
+    deployment.start_bridge(hidden=[HIDDEN], redacted=[REDACTED])
+    deployment.plant(PROTECTED_AT_RUNTIME, protected=True)
+    for area in AREAS:
+        deployment.exercise(area)
+    clients[OPEN].create("/last-change")
+    edit = {"data": {"encoding": "text", "value": HIDDEN_LATER.marker("value")}, "version": 1}
+    status, response = deployment.user.send("PUT", f"/api/znodes?path={HIDDEN_LATER.child}", edit)
+    assert status == 200, response
+    deployment.audit_rows.append(json.loads(deployment.get("/api/audit"))["entries"][0]["id"])
+    for area in (OPEN, HIDDEN_LATER):
+        status, response = deployment.user.post("/api/jobs/diff", {"left": area.root, "right": "/public"})
+        assert status == 202, response
+        deployment.job_ids.append(response["job"]["id"])
+    rule = {"kind": "members", "path": HIDDEN_LATER.child, "below": 5, "for": 0}
+    status, response = deployment.user.send("PUT", "/api/alerts", {"rules": {"too few": rule}})
+    assert status == 200, response
+    deployment.wait_until_recorded()
+
+    restricted = {ACL_MARKER, *REDACTED.markers(*DATA)}
+    for area in (HIDDEN, PROTECTED, PROTECTED_AT_RUNTIME):
+        restricted |= area.markers(*EVERYTHING)
+    outputs = await deployment.read_everything()
+    assert_absent(restricted, outputs)
+    for area in (OPEN, HIDDEN_LATER, REDACTED_LATER, PROTECTED_LATER, LEAVES_PROTECTED_LATER, PROTECTED_THEN_DELETED):
+        assert_readable(area, outputs)
+    assert_present(HIDDEN_LATER.marker("name"), outputs, "alerts", "/api/alerts", "/api/audit")
+    assert_present(OPEN.marker("value"), outputs, "/api/recording/file")
+
+    # ACLs change while Zooscope runs.
+    leaves = LEAVES_PROTECTED_LATER
+    paths = [PROTECTED_LATER.root, PROTECTED_THEN_DELETED.root]
+    paths += [f"{leaves.election}/lock-0000000000"]
+    for path in paths:
+        clients[OPEN].set_acls(path, MARKED_ACL)
+    deployment.notice_acls(*paths)
+    deployment.exercise(PROTECTED_LATER)
+    clients[OPEN].delete(PROTECTED_THEN_DELETED.root, recursive=True)
+    clients[OPEN].create(PROTECTED_THEN_DELETED.root)  # Reusing the path must not lift the protection.
+    deployment.wait_until_recorded()
+
+    restricted |= PROTECTED_LATER.markers(*EVERYTHING) | PROTECTED_THEN_DELETED.markers(*EVERYTHING)
+    restricted |= leaves.markers("label")
+    outputs = await deployment.read_everything()
+    assert_absent(restricted, outputs)
+    assert_present(OPEN.marker("label"), outputs, "groups", "/api/history/sessions", "/api/recording")
+
+    # The configuration changes, which needs a restart.
+    deployment.stop_bridge()
+    purged = HIDDEN_LATER.markers(*EVERYTHING) | REDACTED_LATER.markers(*DATA)
+    assert canary.find_markers(purged, canary.read_files(deployment.history)).keys() == purged
+    deployment.start_bridge(hidden=[HIDDEN, HIDDEN_LATER], redacted=[REDACTED, REDACTED_LATER])
+
+    outputs = await deployment.read_everything()
+    assert_absent(restricted | purged, outputs)
+    assert_present(OPEN.marker("label"), outputs, "groups", "/api/history/sessions")
+    assert_present(REDACTED_LATER.marker("name"), outputs, "children", "/api/history")
+    files = canary.read_files(deployment.history)
+    assert_absent(purged | HIDDEN.markers(*EVERYTHING) | REDACTED.markers(*DATA), files)
+    assert canary.find_markers(OPEN.markers(*EVERYTHING), files).keys() == OPEN.markers(*EVERYTHING)

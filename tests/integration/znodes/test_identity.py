@@ -1,0 +1,122 @@
+"""A znode as another identity sees it, on real servers."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+
+import pytest
+import pytest_asyncio
+from kazoo.client import KazooClient
+from kazoo.security import ACL, make_acl, make_digest_acl
+
+from tests.support.ensemble import BOB, RunningEnsemble
+from tests.support.mirroring import clock, mirroring
+from zkbridge.model.hidden import Hidden
+from zkbridge.protocol.editing import Ace, Child, Seen, digest_of
+from zkbridge.protocol.status import Status
+from zkbridge.znodes.impersonation import MOST_CHILDREN, IdentityCommand, judge
+from zkbridge.zookeeper.command_client import CommandClient
+
+pytestmark = pytest.mark.ensemble
+
+EVE = digest_of("eve", "secret")
+Look = Callable[..., Awaitable[Seen]]
+
+
+@pytest_asyncio.fixture
+async def look(ensemble: RunningEnsemble) -> AsyncIterator[Look]:
+    async with mirroring(ensemble.hosts) as found:
+        await found.live()
+
+        def standing() -> Status:
+            facts = found.mirror.facts
+            return Status(facts.state, 0, "tested", facts.epoch, server=facts.server)
+
+        command = IdentityCommand(CommandClient(found.session, standing, clock), Hidden(["/app/hush"], ["/keys"]))
+
+        async def use(path: str, user: str = "eve", password: str = "secret") -> Seen:  # noqa: S107
+            seen = await command.use({"path": path, "user": user, "password": password})
+            assert isinstance(seen, Seen)
+            return seen
+
+        yield use
+
+
+@pytest.fixture
+def client(ensemble: RunningEnsemble) -> Iterator[KazooClient]:
+    with ensemble.client() as client:
+        yield client
+
+
+def only(*entries: ACL) -> list[ACL]:
+    """These, and who clears the tree after the test."""
+    return [*entries, make_digest_acl(*BOB.split(":"), all=True)]
+
+
+def eve(**perms: bool) -> ACL:
+    return make_digest_acl("eve", "secret", **perms)
+
+
+async def test_what_an_identity_may_do(look: Look, client: KazooClient) -> None:
+    client.create("/app", b"all", acl=only(make_acl("world", "anyone", read=True), eve(write=True, create=True)))
+    client.create("/own", b"mine", acl=only(eve(all=True)))
+    client.create("/shut", b"shut", acl=only())
+    seen = await look("/app")
+    assert (seen.znode.data, seen.permissions, seen.unverified_permissions, seen.password) == (b"all", "r", "cw", "")
+    seen = await look("/own")
+    assert (seen.znode.data, seen.permissions, seen.unverified_permissions, seen.no_acl_entry) == (
+        b"mine",
+        "cdrwa",
+        "",
+        False,
+    )
+    assert seen.password == "right"  # noqa: S105
+    wrong = await look("/own", "eve", "wrong")
+    assert (wrong.znode.locked, wrong.znode.data, wrong.permissions, wrong.children) == (True, b"", "", None)
+    seen = await look("/")
+    assert seen.children is not None
+    assert [one for one in seen.children if one.name != "zookeeper"] == [
+        Child("app"),
+        Child("own"),
+        Child("shut", locked=True),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("entries", "reads", "judged"),
+    [
+        ([Ace("digest", EVE, "w")], False, "right"),
+        ([Ace("digest", "eve:another", "cdrwa")], False, "wrong"),
+        ([Ace("digest", "bob:another", "cdrwa"), Ace("world", "anyone", "r")], True, ""),
+        ([Ace("digest", "eve:x", "rw"), Ace("digest", "bob:x", "r")], True, "right"),
+        ([Ace("digest", "eve:x", "rw"), Ace("digest", "bob:x", "r")], False, ""),
+        ([Ace("digest", "eve:x", "rw"), Ace("ip", "10.0.0.1", "r")], True, ""),
+        ([Ace("digest", "eve:x", "w"), Ace("digest", "bob:x", "r")], True, ""),
+    ],
+)
+def test_an_acl_shows_whether_a_password_is_right(entries: list[Ace], reads: bool, judged: str) -> None:
+    assert judge(entries, EVE, [("digest", EVE)], reads) == judged
+
+
+async def test_what_is_hidden_stays_hidden(look: Look, client: KazooClient) -> None:
+    """Even if the identity could read it."""
+    client.create("/app", b"")
+    client.create("/app/hush", b"quiet", acl=only(eve(all=True)))
+    client.create("/keys", b"quiet", acl=only(eve(all=True)))
+    assert (await look("/app")).children == []
+    assert not (await look("/app/hush")).znode.exists
+    seen = await look("/keys")
+    assert seen.znode.redacted and seen.znode.data == b""
+
+
+async def test_each_look_ends_its_session(look: Look, client: KazooClient, ensemble: RunningEnsemble) -> None:
+    def sessions() -> int:
+        return ensemble.ask("cons").count("sid=")
+
+    for number in range(MOST_CHILDREN + 3):
+        client.create(f"/many/{number:04d}", makepath=True)
+    before = sessions()
+    found = await asyncio.gather(*(look("/many") for _ in range(12)))
+    assert {(len(seen.children or []), seen.omitted_count) for seen in found} == {(MOST_CHILDREN, 3)}
+    assert sessions() <= before

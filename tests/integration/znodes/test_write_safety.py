@@ -1,0 +1,197 @@
+"""Zooscope must not send a write that a server accepts but cannot read back."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import ExitStack, asynccontextmanager
+from typing import Any
+
+import msgspec
+import pytest
+from kazoo.client import KazooClient
+
+from tests.integration.conftest import Factory
+from tests.support.ensemble import BOB, LOCKED, SCALE, RunningEnsemble
+from tests.support.mirroring import clock, mirroring
+from zkbridge.cluster_state import ClusterState
+from zkbridge.mirror.change_log import ChangeLog
+from zkbridge.model.observations import hexadecimal
+from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES, close_session_bytes
+from zkbridge.protocol.base import Problem, Refused
+from zkbridge.protocol.editing import Ace, Op
+from zkbridge.protocol.status import Status
+from zkbridge.protocol.topics import MAX_DEPTH
+from zkbridge.sessions.commands import Expiring
+from zkbridge.znodes.batch_writes import SubtreeStepCommand
+from zkbridge.znodes.commands import Znodes
+from zkbridge.zookeeper.command_client import CommandClient
+from zkbridge.zookeeper.requests import USUAL_REQUEST, Authenticate
+
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * SCALE)]
+
+
+class Commands:
+    """The bridge's write commands on a live mirror, without a web process."""
+
+    def __init__(self, mirrored: Any, ensemble: RunningEnsemble) -> None:
+        self.session = mirrored.session
+        self._mirrored = mirrored
+        client = CommandClient(self.session, lambda: Status("live", 0, "tested", 1), clock)
+        state = ClusterState(mirrored.tree, ChangeLog(), "tested", None, clock(), chroot=self.session.hosts.chroot)
+        self._sessions = state.session_topics
+        expiring = Expiring(
+            client,
+            self._sessions,
+            mirrored.tree,
+            lambda record: None,
+            mirrored.mirror.catch_up,
+            lambda: ensemble.plan.members,
+        )
+        self._calls = {**Znodes(client, allow_changes=True).calls, **SubtreeStepCommand(client).calls, **expiring.calls}
+
+    async def call(self, method: str, **params: Any) -> Any:
+        await self._mirrored.mirror.catch_up()
+        self._sessions.changed()
+        self._sessions.tick(clock())
+        return await self._calls[method](msgspec.to_builtins(params))
+
+    async def refusal(self, method: str, **params: Any) -> Problem:
+        with pytest.raises(Refused) as caught:
+            await self.call(method, **params)
+        return caught.value.problem
+
+
+@asynccontextmanager
+async def commands_on(ensemble: RunningEnsemble, chroot: str = "") -> AsyncIterator[Commands]:
+    async with mirroring(ensemble.hosts + chroot, session=20.0) as mirrored:
+        await mirrored.live()
+        yield Commands(mirrored, ensemble)
+
+
+def create_ephemerals(client: KazooClient, parent: str, total_bytes: int) -> list[str]:
+    """Use two-byte characters, so that counting characters would underestimate the size."""
+    paths = [f"{parent}/{number:04}{'é' * 4_998}" for number in range(total_bytes // 10_000)]
+    for result in [client.create_async(path, ephemeral=True) for path in paths]:
+        result.get(20 * SCALE)
+    return paths
+
+
+def delete_all(client: KazooClient, paths: list[str]) -> None:
+    for result in [client.delete_async(path) for path in paths]:
+        result.get(20 * SCALE)
+
+
+def session_id(client: KazooClient) -> str:
+    return hexadecimal(client.client_id[0])
+
+
+def restart(ensemble: RunningEnsemble) -> None:
+    ensemble.kill("1")
+    ensemble.launch("1")
+    ensemble.wait_until_serving()
+
+
+# The sessions on the shared ensemble stay below the servers' real limit of 2 MiB, so a failure cannot destroy it.
+
+
+async def test_expire_refuses_large_session_until_its_ephemerals_are_deleted(ensemble: RunningEnsemble) -> None:
+    with ensemble.client(20) as owner:
+        owner.create("/app")
+        paths = create_ephemerals(owner, "/app", 1_200_000)
+        session = session_id(owner)
+        async with commands_on(ensemble, "/app") as commands:
+            preview = await commands.call("session.preview", id=session)
+            assert preview.close_bytes == close_session_bytes(paths) and preview.close_bytes_is_lower_bound
+            assert f"at least {preview.close_bytes:,} bytes" in preview.refusal.message
+            assert await commands.refusal("session.expire", id=session) == preview.refusal
+            delete_all(owner, paths[2:])
+            assert (await commands.call("session.expire", id=session)).owned == 2
+
+
+@pytest.mark.parametrize("chroot", ["/app", ""], ids=["outside the chroot", "unreadable"])
+async def test_expire_counts_ephemerals_that_are_not_visible(ensemble: RunningEnsemble, chroot: str) -> None:
+    with ensemble.client(20) as owner:
+        owner.add_auth("digest", BOB)
+        owner.create("/app/visible", ephemeral=True, makepath=True)
+        owner.create("/private", acl=LOCKED)
+        paths = ["/app/visible", *create_ephemerals(owner, "/private", 1_200_000)]
+        session = session_id(owner)
+        async with commands_on(ensemble, chroot) as commands:
+            preview = await commands.call("session.preview", id=session)
+            assert preview.refusal is None and preview.close_bytes_is_lower_bound
+            problem = await commands.refusal("session.expire", id=session)
+            assert problem.code == "too-large" and f"have {close_session_bytes(paths):,} bytes" in problem.message
+            assert (await commands.call("znode.read", path="/visible" if chroot else "/app/visible")).exists
+
+
+async def test_own_ephemerals_are_capped_under_concurrent_requests(ensemble: RunningEnsemble) -> None:
+    async with commands_on(ensemble) as commands:
+        creates = [commands.call("znode.create", path=f"/{n}{'x' * 15_000}", kind="ephemeral") for n in range(8)]
+        results = await asyncio.gather(*creates, return_exceptions=True)
+    assert [result.problem.code for result in results if isinstance(result, Refused)] == ["too-large"] * 4
+
+
+async def test_size_check_includes_expanded_auth_entries(ensemble: RunningEnsemble) -> None:
+    acl = [Ace("auth", str(number), "cdrwa") for number in range(600)]
+    async with commands_on(ensemble) as commands:
+        await commands.session.ask(Authenticate("digest", "u" * 2_000 + ":password"))
+        assert (await commands.refusal("znode.create", path="/a", acl=acl)).code == "too-large"
+        await commands.call("znode.create", path="/a", acl=acl[:1])
+        assert (await commands.refusal("znode.acl", path="/a", acl=acl, aversion=0)).code == "too-large"
+        ops = [Op("create", "/a" + "/b" * depth, acl=acl[:60]) for depth in range(1, 11)]
+        assert (await commands.call("subtree.apply", ops=ops)).failed[0].problem.code == "too-large"
+        assert (await commands.call("subtree.apply", ops=ops, atomic=False)).done == len(ops)
+        assert not (await commands.call("subtree.apply", ops=[Op("delete", op.path) for op in ops[::-1]])).failed
+        await commands.call("znode.delete", path="/a", version=-1)
+
+
+async def test_create_refuses_very_deep_paths(ensemble: RunningEnsemble) -> None:
+    path = "/a" * (MAX_DEPTH + 1)
+    async with commands_on(ensemble) as commands:
+        assert "501 levels" in (await commands.refusal("znode.create", path=path)).message
+        assert "501 levels" in (await commands.refusal("subtree.apply", ops=[Op("create", path)])).message
+
+
+async def test_quota_znodes_are_protected_under_a_chroot(ensemble: RunningEnsemble) -> None:
+    async with commands_on(ensemble, "/zookeeper") as commands:
+        assert (
+            await commands.refusal("znode.create", path="/quota/a/zookeeper_stats", parents=True)
+        ).code == "protected"
+        assert (await commands.refusal("subtree.apply", ops=[Op("set", "/quota", b"junk")])).code == "protected"
+
+
+@pytest.mark.thorough
+async def test_server_restarts_after_the_largest_allowed_writes(
+    make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("JDK_JAVA_OPTIONS", "-Dzookeeper.jute.maxbuffer.extrasize=1024 -Xss256k")
+    ensemble = make_ensemble(1)
+    # On a single server, a client that reconnects at once displaces the connection that is closing its session.
+    owner = KazooClient(ensemble.hosts, timeout=20, connection_retry={"delay": 10, "max_tries": -1})
+    with ExitStack() as cleanup:
+        owner.start()
+        cleanup.callback(owner.close)
+        cleanup.callback(owner.stop)
+        paths = create_ephemerals(owner, "", 1_040_000)
+        owner.create("/" + "x" * (MAX_CLOSE_SESSION_BYTES - close_session_bytes([*paths, "/"])), ephemeral=True)
+        async with commands_on(ensemble) as commands:
+            preview = await commands.call("session.preview", id=session_id(owner))
+            assert preview.close_bytes == MAX_CLOSE_SESSION_BYTES and not preview.close_bytes_is_lower_bound
+            await commands.call("session.expire", id=session_id(owner))
+            await commands.call("znode.create", path="/big", data=bytes(USUAL_REQUEST - 51), sequential=True)
+            await commands.call("subtree.apply", ops=[Op("create", f"/{n}", bytes(790)) for n in range(1_000)])
+            await commands.call("subtree.apply", ops=[Op("create", "/a" * n) for n in range(1, MAX_DEPTH + 1)])
+    restart(ensemble)
+    with ensemble.client() as client:
+        assert client.exists("/a" * MAX_DEPTH) and client.exists("/999")
+
+
+@pytest.mark.thorough
+async def test_expire_respects_a_lowered_limit(make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("JDK_JAVA_OPTIONS", "-Djute.maxbuffer=100000")
+    ensemble = make_ensemble(1)
+    with ensemble.client(20) as owner:
+        create_ephemerals(owner, "", 300_000)
+        async with commands_on(ensemble) as commands:
+            assert (await commands.refusal("session.expire", id=session_id(owner))).code == "too-large"

@@ -1,0 +1,178 @@
+"""Search everything that Zooscope serves or stores for marked strings.
+
+Endpoints come from the OpenAPI schema and topics from the protocol, so a new read path is covered automatically.
+"""
+
+from __future__ import annotations
+
+import base64
+import binascii
+import contextlib
+import gzip
+import itertools
+import json
+import re
+import shutil
+import sqlite3
+import tempfile
+import time
+import zlib
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from pathlib import Path
+from urllib.error import HTTPError
+from urllib.parse import urlencode
+from urllib.request import Request, urlopen
+
+import duckdb
+
+from dashboard.api import api
+from tests.support.ensemble import SCALE
+from tests.support.person import Person
+from tests.support.stack import Page
+from zkbridge.protocol.topics import PARAMETERS, spell
+
+Outputs = dict[str, bytes]
+"""What was received, by URL, topic or file name."""
+
+Arguments = Mapping[str, Sequence[object]]
+"""The values to try, by parameter name. None omits the parameter."""
+
+PAGES_OUTSIDE_THE_SCHEMA = ("/metrics", "/healthz", "/audit", "/")
+STREAM = "/api/history/stream"
+TOPICS_PER_CONNECTION = 20
+
+_GZIP_IN_BASE64 = re.compile(rb"H4sI[A-Za-z0-9+/]+=*")
+
+
+def find_markers(markers: Iterable[str], outputs: Outputs) -> dict[str, list[str]]:
+    """Return where each marker occurs, in any encoding. Markers that occur nowhere are omitted."""
+    contents = {source: _decompress(content) for source, content in outputs.items()}
+    matches = {
+        marker: [source for source, content in contents.items() if any(form in content for form in _encodings(marker))]
+        for marker in markers
+    }
+    return {marker: sources for marker, sources in matches.items() if sources}
+
+
+def _encodings(marker: str) -> list[bytes]:
+    raw = marker.encode()
+    # Base64 has three alignments, and the characters at both ends depend on the neighboring bytes.
+    aligned = [base64.b64encode(bytes(offset) + raw)[4:-4] for offset in range(3)]
+    percent_encoded = "".join(f"%{byte:02X}" for byte in raw)
+    return [raw, *aligned, *(text.encode() for text in (raw.hex(), raw.hex().upper(), raw.hex(" "), percent_encoded))]
+
+
+def _decompress(content: bytes) -> bytes:
+    parts = [content]
+    for match in _GZIP_IN_BASE64.findall(content):
+        with contextlib.suppress(binascii.Error, EOFError, OSError, zlib.error):
+            parts.append(_decompress(gzip.decompress(base64.b64decode(match))))
+    return b"\n".join(parts)
+
+
+def _combinations(names: Iterable[str], arguments: Arguments) -> Iterator[dict[str, str]]:
+    supplied = [name for name in names if name in arguments]
+    for values in itertools.product(*(arguments[name] for name in supplied)):
+        yield {name: str(value) for name, value in zip(supplied, values, strict=True) if value is not None}
+
+
+def list_topics(arguments: Arguments) -> list[str]:
+    """Return every topic with every combination of the arguments that it takes."""
+    return [
+        spell(name, **values)
+        for name, parameters in PARAMETERS.items()
+        for values in _combinations(sorted(parameters), arguments)
+    ]
+
+
+def list_urls(arguments: Arguments) -> dict[str, list[str]]:
+    """Return URLs for every GET endpoint, with every combination of the arguments that it takes."""
+    urls = {page: [page] for page in PAGES_OUTSIDE_THE_SCHEMA}
+    for endpoint, operations in json.loads(api.text(""))["paths"].items():
+        if "get" not in operations:
+            continue
+        parameters = operations["get"].get("parameters", ())
+        missing = {parameter["name"] for parameter in parameters if parameter.get("required")} - arguments.keys()
+        assert not missing, f"{endpoint} needs values for {missing}"
+        urls[endpoint] = []
+        for values in _combinations((parameter["name"] for parameter in parameters), arguments):
+            query = {name: value for name, value in values.items() if f"{{{name}}}" not in endpoint}
+            urls[endpoint].append(f"{endpoint.format(**values)}?{urlencode(query)}")
+    return urls
+
+
+def read_endpoints(origin: str, token: str, urls: Mapping[str, Sequence[str]]) -> tuple[Outputs, set[str]]:
+    """Return the responses, and the endpoints that never succeeded."""
+    outputs: Outputs = {}
+    failed = set(urls)
+    for endpoint, variants in urls.items():
+        for url in variants:
+            status, outputs[url] = _get(origin + url, token)
+            if status == 200:
+                failed.discard(endpoint)
+    return outputs, failed
+
+
+def _get(url: str, token: str) -> tuple[int, bytes]:
+    while True:
+        try:
+            with urlopen(Request(url, headers={"Authorization": f"Bearer {token}"}), timeout=30 * SCALE) as response:
+                return response.status, _read_backlog(response) if STREAM in url else response.read()
+        except HTTPError as error:
+            with error:
+                if error.code != 429:
+                    return error.code, error.read()
+                time.sleep(float(error.headers.get("Retry-After", 1)))
+
+
+def _read_backlog(stream: Iterable[bytes]) -> bytes:
+    """Read the endless stream of changes up to the last one that the test has made."""
+    lines = []
+    for line in stream:
+        lines.append(line)
+        if b"/last-change" in line:
+            break
+    return b"".join(lines)
+
+
+async def read_topics(user: Person, topics: Sequence[str]) -> Outputs:
+    """Return every frame of these topics."""
+    outputs: Outputs = {}
+    for start in range(0, len(topics), TOPICS_PER_CONNECTION):
+        outputs |= await _read_batch(user, topics[start : start + TOPICS_PER_CONNECTION])
+    return outputs
+
+
+async def _read_batch(user: Person, topics: Sequence[str]) -> Outputs:
+    async with Page(user, *topics) as page:  # type: ignore[arg-type]
+
+        def is_complete(topic: str) -> bool:
+            return topic in page.values and (not topic.startswith("search") or page.values[topic].get("done"))
+
+        await page.until("every topic has a value", lambda: all(map(is_complete, topics)))
+        return {
+            topic: json.dumps([frame for frame in page.frames if frame.get("topic") == topic]).encode()
+            for topic in topics
+        }
+
+
+def read_files(directory: Path) -> Outputs:
+    """Return the raw bytes of every file, and the rows of every database, because compression can hide a marker."""
+    outputs: Outputs = {}
+    with tempfile.TemporaryDirectory() as scratch:
+        copy = shutil.copytree(directory, Path(scratch) / "copy")
+        files = [file for file in copy.rglob("*") if file.is_file()]
+        outputs |= {str(file.relative_to(copy)): file.read_bytes() for file in files}
+        for file in files:
+            if file.suffix in (".duckdb", ".sqlite"):
+                outputs[f"rows of {file.relative_to(copy)}"] = b"\n".join(_dump_cells(file))
+    return outputs
+
+
+def _dump_cells(file: Path) -> Iterator[bytes]:
+    connection = duckdb.connect(str(file)) if file.suffix == ".duckdb" else sqlite3.connect(file)
+    with contextlib.closing(connection) as database:
+        for (table,) in database.execute("SELECT name FROM sqlite_master WHERE type = 'table'").fetchall():
+            for cell in itertools.chain.from_iterable(database.execute(f'SELECT * FROM "{table}"').fetchall()):
+                content = cell if isinstance(cell, bytes) else str(cell).encode()
+                yield gzip.decompress(content) if content.startswith(b"\x1f\x8b\x08") else content

@@ -1,0 +1,47 @@
+"""A node with a faulty worker. It writes results first, and deletes their assignments later instead of in the same
+transaction.
+
+    python -m tests.support.careless …    (as zkbridge.lab.node)
+"""
+
+from __future__ import annotations
+
+import os
+import time
+
+from kazoo.exceptions import NodeExistsError
+
+from zkbridge.lab import node
+from zkbridge.lab.workload import worker
+from zkbridge.lab.workload.worker import Sent, Worker
+from zkbridge.model.workload import STATUS, Result, write
+from zkbridge.model.znode import join, name_of
+
+BETWEEN = 1.0 * float(os.environ.get("ZOOSCOPE_TIMEOUT_SCALE", "1"))
+"""Seconds between the first results and the deletion of their assignments. A test can kill the node meanwhile."""
+
+
+class Careless(Worker):
+    _pauses = True
+
+    def _commit(self, tasks: list[str]) -> Sent:
+        result = write(Result(self._node, name_of(self._entry)))
+        for task in tasks:
+            try:
+                self._client.create(join(STATUS, task), result)
+            except NodeExistsError:
+                self._client.set(join(STATUS, task), result)
+        self._note("done", tasks)
+        if self._pauses:
+            self._pauses = False
+            time.sleep(BETWEEN)
+        return Sent(self._client, [("delete", join(self._place, task), -1) for task in tasks])
+
+    def _end(self, flight: Sent, tasks: list[str]) -> bool:
+        flight.settle()
+        return True
+
+
+if __name__ == "__main__":
+    worker.Worker = Careless  # type: ignore[misc]
+    node.main()
