@@ -56,7 +56,7 @@ from zkbridge.runtime.dispatcher import Commands, Dependencies, Dispatcher
 from zkbridge.runtime.server import StreamServer
 from zkbridge.runtime.subscriptions import Values
 from zkbridge.tracing import feed
-from zkbridge.znodes.acl_recheck import AccessCheck
+from zkbridge.znodes.acl_recheck import AclRecheck
 from zkbridge.znodes.search import Look, Searches
 from zkbridge.znodes.znode_topic import Previews, Redacted
 from zkbridge.zookeeper.auth import Identity
@@ -240,7 +240,7 @@ class Bridge:
         self._previews = Previews(source, lambda path: self._want(path, self._previews.arrived))
         self._searches = Searches(self._previews, self._tree, preview, self._sought.set)
         self._looked_at = asyncio.Event()
-        self._access_check = AccessCheck(self._searches, self._shown, self._looked_at.set)
+        self._access_check = AclRecheck(self._searches, self._shown, self._looked_at.set)
         election = (
             Election(monitoring.election, self._session, self._mirror, self._tree, clock)
             if monitoring.election
@@ -491,13 +491,13 @@ class Bridge:
                 async with asyncio.timeout(LOOKED):  # before Python 3.12 wait_for can swallow a cancellation
                     await self._looked_at.wait()
             self._looked_at.clear()
-            due, found = self._access_check.due(clock()), self._searches.unread
+            due, found = self._access_check.due_paths(clock()), self._searches.unread
             if due or found:
                 read = False
                 with contextlib.suppress(TimeoutError):  # a tree that is read anew may take long
                     async with asyncio.timeout(HELD):
                         read = await self._mirror.check(due | {path for path in found if path in self._tree})
-                self._access_check.answered(due, read=read)
+                self._access_check.finish_check(due, succeeded=read)
                 if read:
                     self._searches.read(found)
                 self._server.wake()

@@ -244,7 +244,7 @@ class ClusterState:
         if self._lab is None:
             self._finder.locate(self._sessions.host)
         ensemble = self._ensemble_state.value(now)
-        if self.restart_plan.look(ensemble, now) and (restart := self.restart_plan.value) is not None:
+        if self.restart_plan.update(ensemble, now) and (restart := self.restart_plan.value) is not None:
             restarted = [ident for ident, server in restart.servers.items() if server.state == "restarted"]
             self._chronicle.restarted(restarted, restart.user, now)
         touched = self.alert_monitor.probed(ensemble, now)

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from zkbridge.ensemble.reconfig import ImpossibleChange, JoiningServer, MembershipChange, change, preview
+from zkbridge.ensemble.reconfig import InvalidChangeError, JoiningServer, MembershipChange, plan_change, preview_change
 from zkbridge.model.dynamic_config import Configuration, read, spell, told, tolerance, with_role
 from zkbridge.protocol.ensemble import Ensemble, Quorum, Reconfigure, Server, ServerSpec
 
@@ -41,8 +41,8 @@ UP = ensemble(s1="following", s2="leading", s3="following")
 
 
 def refused(now: Configuration, **wanted: Any) -> tuple[str, str]:
-    with pytest.raises(ImpossibleChange) as impossible:
-        change(now, Reconfigure(**wanted))
+    with pytest.raises(InvalidChangeError) as impossible:
+        plan_change(now, Reconfigure(**wanted))
     assert impossible.value.problem.hint
     return impossible.value.problem.code, impossible.value.problem.message
 
@@ -86,7 +86,7 @@ def test_an_even_number_tolerates_what_the_odd_one_below_does(voters: int) -> No
 
 
 def test_what_the_request_has() -> None:
-    found = change(THREE, Reconfigure(THREE.hex, add=[spec(4)], remove=["2"], roles={"3": "observer"}))
+    found = plan_change(THREE, Reconfigure(THREE.hex, add=[spec(4)], remove=["2"], roles={"3": "observer"}))
     assert found.joining == (
         "server.3=10.0.0.1:3003:4003:observer;2003",
         "server.4=10.0.0.1:3004:4004:participant;2004",
@@ -132,14 +132,14 @@ def test_ensembles_that_do_not_take_it() -> None:
 
 
 def test_nothing_wanted_tells_how_things_are() -> None:
-    found = preview(change(THREE, Reconfigure()), ensemble(s1="down", s2="down", s3="looking"), {})
+    found = preview_change(plan_change(THREE, Reconfigure()), ensemble(s1="down", s2="down", s3="looking"), {})
     assert found.refused is None and found.before == found.after
     assert found.quorum_before.message == "needs 2 of 3, has none"
     assert found.answers["1"].message == "is down" and found.notes == []
 
 
 def test_who_counts_for_the_new_quorum() -> None:
-    found = preview(change(THREE, Reconfigure(add=[spec(4)])), UP, {"4": IN_SYNC})
+    found = preview_change(plan_change(THREE, Reconfigure(add=[spec(4)])), UP, {"4": IN_SYNC})
     assert found.refused is None and found.quorum_after.message == "needs 3 of 4, can lose 1"
     assert found.quorum_before.message == "needs 2 of 3, can lose 1"
     assert found.answers["4"].message == "is a follower, in sync" and found.answers["2"].message == "is the leader"
@@ -156,24 +156,29 @@ def test_who_counts_for_the_new_quorum() -> None:
     ],
 )
 def test_one_that_does_not_follow_is_refused_unless_one_insists(heard: JoiningServer, words: str) -> None:
-    changed = change(THREE, Reconfigure(add=[spec(4)]))
-    found = preview(changed, UP, {"4": heard})
+    changed = plan_change(THREE, Reconfigure(add=[spec(4)]))
+    found = preview_change(changed, UP, {"4": heard})
     assert found.refused is not None and found.refused.code == "invalid-state" and words in found.answers["4"].message
-    assert preview(changed, UP, {"4": heard}, force=True).refused is None
+    assert preview_change(changed, UP, {"4": heard}, force=True).refused is None
     two = ensemble(s1="down", s2="leading", s3="following")
-    assert preview(changed, two, {"4": heard}, force=True).refused.code == "would-lose-quorum"  # type: ignore[union-attr]
+    assert preview_change(changed, two, {"4": heard}, force=True).refused.code == "would-lose-quorum"  # type: ignore[union-attr]
 
 
 def test_an_observer_counts_only_once_it_votes() -> None:
     now = configuration("participant", "observer")
-    found = preview(change(now, Reconfigure(roles={"2": "participant"})), ensemble(s1="leading", s2="observing"), {})
+    found = preview_change(
+        plan_change(now, Reconfigure(roles={"2": "participant"})), ensemble(s1="leading", s2="observing"), {}
+    )
     assert found.refused is not None and "does not count until" in found.refused.message
 
 
 def test_the_leader_that_leaves_and_processes_that_stay_are_told() -> None:
-    notes = preview(change(THREE, Reconfigure(remove=["2"])), UP, {}).notes
+    notes = preview_change(plan_change(THREE, Reconfigure(remove=["2"])), UP, {}).notes
     assert "triggers a leader election" in notes[0] and "does not stop its process" in notes[1]
-    assert "Making it an observer" in preview(change(THREE, Reconfigure(roles={"2": "observer"})), UP, {}).notes[0]
+    assert (
+        "Making it an observer"
+        in preview_change(plan_change(THREE, Reconfigure(roles={"2": "observer"})), UP, {}).notes[0]
+    )
 
 
 roles = st.lists(st.sampled_from(["participant", "observer"]), min_size=1, max_size=7)
@@ -195,13 +200,13 @@ def test_no_quorum_is_ever_lost(kinds: list[str], data: st.DataObject) -> None:
     if now.voters:
         up[f"s{now.voters[0]}"] = "leading"
     try:
-        changed: MembershipChange = change(now, wanted)
-    except ImpossibleChange:
+        changed: MembershipChange = plan_change(now, wanted)
+    except InvalidChangeError:
         return
     heard = {
         one.id: data.draw(st.sampled_from([IN_SYNC, JoiningServer(), JoiningServer("looking")])) for one in wanted.add
     }
-    found = preview(changed, ensemble(**up), heard, wanted.force)
+    found = preview_change(changed, ensemble(**up), heard, wanted.force)
     serve = {ident for ident in changed.voters if up.get(f"s{ident}") in ("leading", "following")}
     serve |= {ident for ident in changed.voters if heard.get(ident) == IN_SYNC}
     if found.refused is None and (changed.joining or changed.leaving):

@@ -7,7 +7,7 @@ import time
 from contextlib import AsyncExitStack
 
 from tests.zookeeper.fakes import SRVR, Handler, saying, serving, silent
-from zkbridge.ensemble.reconfig import SILENCE, ReconfigCommands
+from zkbridge.ensemble.reconfig import FAILED_PROBE_DELAY_SECONDS, ReconfigCommands
 from zkbridge.launcher.readiness import free_ports
 from zkbridge.model.connect_string import parse
 from zkbridge.model.dynamic_config import Configuration, read
@@ -24,7 +24,7 @@ class Members(ReconfigCommands):
         asker = CommandClient(Session(parse("host"), lambda: 0.0), lambda: Status("live", 0, "tested", 1), lambda: 0.0)
         super().__init__(asker, lambda: Ensemble({}, Quorum(0, 0, 0, 0, False, ""), ""))
 
-    async def configuration(self) -> Configuration:
+    async def read_configuration(self) -> Configuration:
         return read("server.1=10.0.0.1:1:2:participant;3\nversion=100000000")
 
     async def told(self, port: int) -> tuple[str, float]:
@@ -58,7 +58,7 @@ async def test_a_preview_does_not_tell_open_from_closed_ports() -> None:
         ports["closed"] = free_ports(1)[0]
         told = dict(zip(ports, await asyncio.gather(*map(members.told, ports.values())), strict=True))
     assert len({words for words, _ in told.values()}) == 1, told
-    assert min(duration for _, duration in told.values()) >= SILENCE, "the time would tell it"
+    assert min(duration for _, duration in told.values()) >= FAILED_PROBE_DELAY_SECONDS, "the time would tell it"
 
 
 async def test_a_zookeeper_server_is_told_as_it_is() -> None:

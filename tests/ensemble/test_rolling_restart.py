@@ -11,7 +11,7 @@ from zkbridge.protocol.ensemble import RollingRestart
 
 def begun(world: World, *, force: bool = False) -> World:
     world.probe()
-    world.cluster_state.restart_plan.begin(world.ensemble, "ann", world.now, force=force)
+    world.cluster_state.restart_plan.start(world.ensemble, "ann", world.now, force=force)
     return world
 
 
@@ -39,14 +39,14 @@ def test_followers_come_first_and_the_leader_last_each_once_it_is_safe() -> None
 
 def test_it_waits_while_another_server_is_missing_or_behind() -> None:
     world = begun(World(lab=False))
-    world.cluster_state.restart_plan.leave_out("1", world.ensemble, world.now)
+    world.cluster_state.restart_plan.skip("1", world.ensemble, world.now)
     assert told(world).next == "3"
     world.wait(2_000).probe(s1="mute")
     assert told(world).message == "Server 1 is not serving. Restarting server 3 now would lose the quorum."
     world.wait(2_000).probe(s1="follower")
     assert told(world).safe
     with pytest.raises(Refused, match="is not pending"):
-        world.cluster_state.restart_plan.leave_out("1", world.ensemble, world.now)
+        world.cluster_state.restart_plan.skip("1", world.ensemble, world.now)
     world.cluster_state.restart_plan.end(world.now)
     assert told(world).ended_at == world.now
 

@@ -20,9 +20,9 @@ from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import Problem, Refused
 from zkbridge.protocol.sessions import ExpiryPreview, GroupImpact, Session, Tells
 from zkbridge.sessions import commands as ensemble_state
-from zkbridge.sessions.commands import Expiring, session_of
+from zkbridge.sessions.commands import SessionExpiryCommands, parse_session_id
 from zkbridge.sessions.registry import WatchCounts, mark
-from zkbridge.sessions.watches_query import EACH, MOST, WatchCommands
+from zkbridge.sessions.watches_query import MAX_ENTRIES, MAX_ITEMS_PER_ENTRY, WatchCommands
 from zkbridge.zookeeper.close_session import Closed, Gone, NotEnded, Unsure
 from zkbridge.zookeeper.session import ZooKeeperError
 from zkbridge.zookeeper.watches import Round, ServerWatches
@@ -66,7 +66,7 @@ class ClusterState:
         self.tells: Tells = "all"
 
     def parting(self, ident: str) -> ExpiryPreview:
-        session = session_of(ident)
+        session = parse_session_id(ident)
         if session not in self.there:
             return ExpiryPreview(ident, False)
         refusal = Problem("invalid-state", "This is Zooscope's own session.") if session == OWN else None
@@ -109,7 +109,7 @@ class Bench:
             return tuple(Member(str(number), host, number) for number, host in enumerate("abc", 1))
 
         monkeypatch.setattr(ensemble_state, "end", end)
-        self.expiring = Expiring(
+        self.expiring = SessionExpiryCommands(
             self.asker, self.cluster_state, self.tree, self.note, caught_up, members, hidden=hidden
         )  # type: ignore[arg-type]
 
@@ -351,9 +351,9 @@ async def test_an_answer_is_bounded_and_holds_up_nobody() -> None:
     other = asyncio.create_task(beside())
     found = await reading(many).read({})
     other.cancel()
-    assert found.znodes == 1_200 and found.watches == 300_000 and len(found.paths) <= MOST
-    assert all(len(watchers.sessions) == EACH < watchers.count for watchers in found.paths.values())
+    assert found.znodes == 1_200 and found.watches == 300_000 and len(found.paths) <= MAX_ENTRIES
+    assert all(len(watchers.sessions) == MAX_ITEMS_PER_ENTRY < watchers.count for watchers in found.paths.values())
     (last,) = {watching.count for watching in found.sessions.values()}
-    assert last == 1_200 and all(len(watching.paths) <= EACH for watching in found.sessions.values())
+    assert last == 1_200 and all(len(watching.paths) <= MAX_ITEMS_PER_ENTRY for watching in found.sessions.values())
     assert len(msgspec.json.encode(found)) < 1_500_000
     assert max(waits) < 0.2, "all else that the bridge does waits as long"

@@ -18,7 +18,7 @@ from zkbridge.events.names import Names
 from zkbridge.model.observations import Member, Probe, SessionFacts, SessionSeen, hexadecimal
 from zkbridge.protocol.sessions import ExpiryPreview, Sessions
 from zkbridge.protocol.topics import BadTopic, parse
-from zkbridge.sessions.expiry_impact import places
+from zkbridge.sessions.expiry_impact import roles_by_session
 from zkbridge.sessions.registry import FRESH, SHOWN, Known, Rate, SessionRegistry, WatchCounts, since
 
 A, B, C = 0x100000000000001, 0x200000000000002, 0x300000000000003
@@ -240,7 +240,7 @@ def test_several_znodes_in_one_group_are_one_place() -> None:
     finder = Finder(world.tree)
     finder.rescan()
     finder.refresh(world.now)
-    found = places(finder.all())
+    found = roles_by_session(finder.all())
     assert [(place.group, place.path, place.znodes) for place in found[A]] == [("/locks", "/locks/n0", 4)]
 
 

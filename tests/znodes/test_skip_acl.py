@@ -11,7 +11,7 @@ from zkbridge.model.connect_string import parse
 from zkbridge.model.znode import Znode, pack
 from zkbridge.protocol.editing import Ace
 from zkbridge.protocol.status import Status
-from zkbridge.znodes.commands import Znodes
+from zkbridge.znodes.commands import ZnodeCommands
 from zkbridge.zookeeper.command_client import Answer, CommandClient
 from zkbridge.zookeeper.errors import BAD_VERSION
 from zkbridge.zookeeper.requests import Sent
@@ -37,7 +37,7 @@ class SkipAclClient(CommandClient):
 @pytest.mark.parametrize("allow_changes", [True, False])
 async def test_concurrent_reads_send_one_probe_and_none_in_read_only_mode(allow_changes: bool) -> None:
     client = SkipAclClient(Session(parse("host"), float), lambda: Status("live", 0, "tested", 1), float)
-    znodes = Znodes(client, allow_changes=allow_changes)
+    znodes = ZnodeCommands(client, allow_changes=allow_changes)
     results = await asyncio.gather(*(znodes.read({"path": "/a"}) for _ in range(10)))
     assert client.write_count == int(allow_changes)
     assert {result.data_problem is None for result in results} == {allow_changes}

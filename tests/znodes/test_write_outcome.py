@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 from zkbridge.model.observations import hexadecimal
 from zkbridge.model.znode import Znode, parent_of, told
 from zkbridge.protocol.editing import OPEN, Ace, Create, Delete, Mark, SetAcl, SetData
-from zkbridge.znodes.write_outcome import Evidence, candidates, judge
+from zkbridge.znodes.write_outcome import CurrentState, candidate_paths, determine_outcome
 from zkbridge.zookeeper.error_messages import Change
 
 OURS, THEIRS = 0x10, 0x20
@@ -91,12 +91,14 @@ class Ensemble:
             hexadecimal(self.zxid), hexadecimal(OURS), 6_000, 0.0, told(own) if own else None, above, told(parent)
         )
 
-    def evidence(self, change: Change, mark: Mark) -> Evidence:
+    def evidence(self, change: Change, mark: Mark) -> CurrentState:
         parent, above = self.stat(parent_of(change.path)), self.stat(mark.above)
         if isinstance(change, Create) and change.sequential:
-            paths = candidates(change, mark, parent) or []
-            return Evidence(parent=parent, above=above, numbered={path: self.stat(path) for path in paths})
-        return Evidence(self.stat(change.path), self.acls.get(change.path), parent, above)
+            paths = candidate_paths(change, mark, parent) or []
+            return CurrentState(
+                parent=parent, ancestor=above, sequential_znodes={path: self.stat(path) for path in paths}
+            )
+        return CurrentState(self.stat(change.path), self.acls.get(change.path), parent, above)
 
 
 X = "/p/x"
@@ -141,7 +143,7 @@ def test_no_verdict_is_wrong(
     applied = delivered and ensemble.do(ours, OURS)
     for theirs in after:
         ensemble.do(theirs)
-    verdict = judge(ours, mark, ensemble.evidence(ours, mark))
+    verdict = determine_outcome(ours, mark, ensemble.evidence(ours, mark))
     if verdict.verdict == "not-applied":
         assert not applied, verdict
     elif verdict.verdict == "applied" and not any(same(ours, theirs) for theirs in (*meanwhile, *after)):
@@ -158,7 +160,7 @@ def test_where_nobody_else_does_anything_it_is_always_told(ours: Change, before:
     mark = ensemble.mark(ours)
     had = ensemble.stat(ours.path)
     applied = delivered and ensemble.do(ours, OURS)
-    verdict = judge(ours, mark, ensemble.evidence(ours, mark))
+    verdict = determine_outcome(ours, mark, ensemble.evidence(ours, mark))
     incomparable = isinstance(ours, SetAcl) and any(ace.scheme == "auth" for ace in ours.acl)
     if applied and (incomparable or isinstance(ours, Delete) and had is not None and had.owner):
         assert verdict.verdict == "undetermined"
@@ -174,7 +176,7 @@ def story(ours: Change, *steps: Any, before: tuple[Change, ...] = ()) -> str:
     mark = ensemble.mark(ours)
     for step in steps:
         assert ensemble.do(ours, OURS) if step == "ours" else ensemble.do(step)
-    return judge(ours, mark, ensemble.evidence(ours, mark)).verdict
+    return determine_outcome(ours, mark, ensemble.evidence(ours, mark)).verdict
 
 
 MADE = Create(X, b"a")
@@ -249,12 +251,12 @@ def test_what_may_not_be_read_is_not_compared() -> None:
     now = ensemble.evidence(SET, mark)
     assert now.znode is not None
     locked = msgspec.structs.replace(now, znode=msgspec.structs.replace(now.znode, locked=True, data=b""))
-    assert judge(SET, mark, locked).verdict == "undetermined"
+    assert determine_outcome(SET, mark, locked).verdict == "undetermined"
     acl = SetAcl(X, READERS, 0)
     mark = ensemble.mark(acl)
     ensemble.do(acl)
     unseen = msgspec.structs.replace(ensemble.evidence(acl, mark), acl=None)
-    assert judge(acl, mark, unseen).verdict == "undetermined"
+    assert determine_outcome(acl, mark, unseen).verdict == "undetermined"
 
 
 def test_too_many_to_look_through() -> None:
@@ -262,5 +264,5 @@ def test_too_many_to_look_through() -> None:
     mark = ensemble.mark(NUMBERED)
     for _ in range(201):
         ensemble.do(NUMBERED)
-    assert candidates(NUMBERED, mark, ensemble.stat("/p")) is None
-    assert judge(NUMBERED, mark, ensemble.evidence(NUMBERED, mark)).verdict == "undetermined"
+    assert candidate_paths(NUMBERED, mark, ensemble.stat("/p")) is None
+    assert determine_outcome(NUMBERED, mark, ensemble.evidence(NUMBERED, mark)).verdict == "undetermined"

@@ -1,5 +1,4 @@
-"""Changes the members of the ensemble: the preview, what is refused, the change, and the result of a change whose
-answer was lost."""
+"""Dynamic reconfiguration: validate, preview and apply membership changes, and resolve those whose reply was lost."""
 
 from __future__ import annotations
 
@@ -36,30 +35,44 @@ from zkbridge.zookeeper.session import ZooKeeperError
 from zkbridge.zookeeper.srvr import ask
 from zkbridge.zookeeper.tls import TlsContext
 
-HIGHEST = 255
-"""The highest id of a server, because it is the first byte of its sessions' ids."""
+logger = logging.getLogger(__name__)
 
-MOST = 50
-"""Servers that can be added or removed at once."""
+MAX_SERVER_ID = 255  # A server's ID is the top byte of the session IDs that it assigns.
+MAX_SERVERS_PER_CHANGE = 50
+MAX_SYNC_LAG_TXNS = 1_000  # A server at most this far behind the leader counts as in sync.
 
-LAG = 1_000
-"""A server counts as in sync if it is at most this many transactions behind the leader."""
+# A lost reply often means a leader election, so allow time to reconnect before reporting an unknown outcome.
+RECONCILE_TIMEOUT_SECONDS = 10.0
+RECONCILE_INTERVAL_SECONDS = 0.1
 
-_ID = re.compile(r"[1-9]\d{0,2}", re.ASCII)
-_VOTES = ("leading", "following", "standalone")
-_NAME = re.compile(r"(?=.{1,253}$)[A-Za-z0-9_](?:[A-Za-z0-9_-]{0,62})(?:\.[A-Za-z0-9_][A-Za-z0-9_-]{0,62})*\.?")
+# After this time, a requested change has either left the bridge or never will.
+MAX_SEND_DELAY_MS = 25_000.0
+
+# No configuration has this version, so ZooKeeper rejects any request that expects it.
+IMPOSSIBLE_VERSION = -2
+
+PROBE_TIMEOUT_SECONDS = 1.0
+FAILED_PROBE_DELAY_SECONDS = 1.2
+
+_WILDCARD_HOSTS = ("", "0.0.0.0", "::")
+
+_SERVER_ID_PATTERN = re.compile(r"[1-9]\d{0,2}", re.ASCII)
+_VOTING_ROLES = ("leading", "following", "standalone")
+_HOSTNAME_PATTERN = re.compile(
+    r"(?=.{1,253}$)[A-Za-z0-9_](?:[A-Za-z0-9_-]{0,62})(?:\.[A-Za-z0-9_][A-Za-z0-9_-]{0,62})*\.?"
+)
 
 
-class ImpossibleChange(Exception):
-    """Raised for a change that is not possible, or that would lose the quorum."""
+class InvalidChangeError(Exception):
+    """The change is invalid, or would lose the quorum."""
 
-    def __init__(self, code: str, text: str, hint: str = "") -> None:
-        super().__init__(text)
-        self.problem = Problem(code, text, hint)
+    def __init__(self, code: str, message: str, hint: str = "") -> None:
+        super().__init__(message)
+        self.problem = Problem(code, message, hint)
 
 
 class JoiningServer(msgspec.Struct, frozen=True):
-    """The answer of a new server to ``srvr``. If there was none, ``mode`` is '' and ``reason`` says why."""
+    """A joining server's response to ``srvr``. If it did not respond, ``mode`` is '' and ``reason`` explains why."""
 
     mode: str = ""
     zxid: int | None = None
@@ -67,7 +80,7 @@ class JoiningServer(msgspec.Struct, frozen=True):
 
 
 class MembershipChange(msgspec.Struct, frozen=True):
-    """``joining`` and ``leaving`` are written as in the request to ZooKeeper."""
+    """A validated change. ``joining`` and ``leaving`` use the format of ZooKeeper's reconfig request."""
 
     before: Configuration
     after: dict[str, ServerSpec]
@@ -76,140 +89,151 @@ class MembershipChange(msgspec.Struct, frozen=True):
 
     @property
     def voters(self) -> list[str]:
-        return [ident for ident, spec in self.after.items() if spec.role == "participant"]
+        return [server_id for server_id, spec in self.after.items() if spec.role == "participant"]
 
 
-def change(now: Configuration, wanted: Reconfigure) -> MembershipChange:
-    """Apply ``wanted``, which may be empty, to the configuration. Raise `ImpossibleChange` if no ensemble could do
-    this."""
-    if now.grouped:
-        raise ImpossibleChange(
+def plan_change(config: Configuration, request: Reconfigure) -> MembershipChange:
+    """Compute the effect of ``request``, which may be empty. Raise `InvalidChangeError` if it is invalid."""
+    if config.grouped:
+        raise InvalidChangeError(
             "unsupported",
             "This ensemble uses a hierarchical quorum (groups or weights), for which ZooKeeper does not support "
             "incremental reconfiguration.",
             "Apply a complete configuration with reconfig -file, or edit the configuration files and restart the "
             "servers.",
         )
-    if not now.specs:
-        raise ImpossibleChange(
+    if not config.specs:
+        raise InvalidChangeError(
             "unsupported",
             "/zookeeper/config lists no servers. This server runs in standalone mode (standaloneEnabled), which does "
             "not support reconfiguration.",
             "Restart it with standaloneEnabled=false and a server.N=… line that includes the client port.",
         )
-    if wanted.version and wanted.version != now.hex:
-        raise ImpossibleChange(
+    if request.version and request.version != config.hex:
+        raise InvalidChangeError(
             "wrong-version",
-            f"The configuration has changed since the preview, from version {wanted.version} to {now.hex}. Nothing "
+            f"The configuration has changed since the preview, from version {request.version} to {config.hex}. Nothing "
             "was changed.",
             "Check the current configuration, then try again.",
         )
-    _check_wanted(now, wanted)
-    after = {ident: spec for ident, spec in now.specs.items() if ident not in wanted.remove}
+    _validate_request(config, request)
+    after = {server_id: spec for server_id, spec in config.specs.items() if server_id not in request.remove}
     joining = []
-    for ident, role in wanted.roles.items():
-        after[ident] = msgspec.structs.replace(after[ident], role=role)
-        joining.append(f"server.{ident}={with_role(now.texts[ident], role)}")
-    for spec in wanted.add:
-        _check_spec(spec, after)
+    for server_id, role in request.roles.items():
+        after[server_id] = msgspec.structs.replace(after[server_id], role=role)
+        joining.append(f"server.{server_id}={with_role(config.texts[server_id], role)}")
+    for spec in request.add:
+        _validate_spec(spec, after)
         after[spec.id] = spec
         joining.append(f"server.{spec.id}={spell(spec)}")
-    in_order = dict(sorted(after.items(), key=lambda item: int(item[0])))
-    changed = MembershipChange(now, in_order, tuple(joining), tuple(wanted.remove))
-    if not changed.voters:
-        what = "the last server" if not after else "the last participant"
-        raise ImpossibleChange(
+    sorted_specs = dict(sorted(after.items(), key=lambda item: int(item[0])))
+    change = MembershipChange(config, sorted_specs, tuple(joining), tuple(request.remove))
+    if not change.voters:
+        subject = "the last server" if not after else "the last participant"
+        raise InvalidChangeError(
             "would-lose-quorum",
-            f"This would remove {what}, leaving the ensemble unable to form a quorum.",
+            f"This would remove {subject}, leaving the ensemble unable to form a quorum.",
             "Keep at least one participant.",
         )
-    return changed
+    return change
 
 
-def preview(
-    change: MembershipChange, ensemble: Ensemble, heard: Mapping[str, JoiningServer], force: bool = False
+def preview_change(
+    change: MembershipChange, ensemble: Ensemble, joining_servers: Mapping[str, JoiningServer], force: bool = False
 ) -> Preview:
-    """What the change would do to the quorum now. ``heard``: the answers of new servers."""
-    before, after = change.before.voters, change.voters
-    answers = {ident: _answering(ident, spec, ensemble, heard) for ident, spec in change.after.items()}
-    up = [ident for ident in before if _role(ident, ensemble) in _VOTES]
-    counts = [ident for ident in after if answers[ident].counts]
-    led = bool(ensemble.leader)
-    found = Preview(
+    """Describe how the change would affect the quorum, given the current state of members and joining servers."""
+    before = change.before.voters
+    after = change.voters
+    statuses = {
+        server_id: _member_status(server_id, spec, ensemble, joining_servers)
+        for server_id, spec in change.after.items()
+    }
+    voters_up = [server_id for server_id in before if _server_role(server_id, ensemble) in _VOTING_ROLES]
+    synced_voters = [server_id for server_id in after if statuses[server_id].counts]
+    has_leader = bool(ensemble.leader)
+    preview = Preview(
         change.before.hex,
         list(change.before.specs.values()),
         list(change.after.values()),
-        _quorum(len(before), len(up), led),
-        _quorum(len(after), len(counts), led),
+        _summarize_quorum(len(before), len(voters_up), has_leader),
+        _summarize_quorum(len(after), len(synced_voters), has_leader),
         told(len(before), len(after)),
-        answers,
-        list(_notes(change, ensemble)),
+        statuses,
+        list(_warnings(change, ensemble)),
     )
     if not (change.joining or change.leaving):
-        return found
+        return preview
     try:
-        _check_quorum(change, ensemble, answers, counts)
+        _check_quorum(change, ensemble, statuses, synced_voters)
         if not force:
-            _check_joining(change, heard, answers)
-    except ImpossibleChange as impossible:
-        return msgspec.structs.replace(found, refused=impossible.problem)
-    return found
+            _check_joining(change, joining_servers, statuses)
+    except InvalidChangeError as error:
+        return msgspec.structs.replace(preview, refused=error.problem)
+    return preview
 
 
-def _check_wanted(now: Configuration, wanted: Reconfigure) -> None:
-    if max(len(wanted.add), len(wanted.remove), len(wanted.roles)) > MOST:
-        raise ImpossibleChange(
+def _validate_request(config: Configuration, request: Reconfigure) -> None:
+    if max(len(request.add), len(request.remove), len(request.roles)) > MAX_SERVERS_PER_CHANGE:
+        raise InvalidChangeError(
             "too-many",
-            f"At most {MOST} servers can be changed at once.",
+            f"At most {MAX_SERVERS_PER_CHANGE} servers can be changed at once.",
             "Change fewer servers at a time.",
         )
-    named = [*wanted.remove, *wanted.roles, *(spec.id for spec in wanted.add)]
-    twice = next((ident for ident in named if named.count(ident) > 1), None)
-    if twice is not None:
-        raise ImpossibleChange("bad-request", f"Server {twice[:20]} is listed twice.", "List each server only once.")
-    for ident in (*wanted.remove, *wanted.roles):
-        if ident not in now.specs:
-            known = ", ".join(now.specs)
-            raise ImpossibleChange(
-                "no-such-server", f"The configuration has no server {ident[:20]!r}.", f"Current members: {known}."
+    server_ids = [*request.remove, *request.roles, *(spec.id for spec in request.add)]
+    duplicate = next((server_id for server_id in server_ids if server_ids.count(server_id) > 1), None)
+    if duplicate is not None:
+        raise InvalidChangeError(
+            "bad-request", f"Server {duplicate[:20]} is listed twice.", "List each server only once."
+        )
+    for server_id in (*request.remove, *request.roles):
+        if server_id not in config.specs:
+            members = ", ".join(config.specs)
+            raise InvalidChangeError(
+                "no-such-server", f"The configuration has no server {server_id[:20]!r}.", f"Current members: {members}."
             )
-    for ident, role in wanted.roles.items():
-        if now.specs[ident].role == role:
-            raise ImpossibleChange("invalid-state", f"Server {ident} is already {_a(role)}.", "There is nothing to do.")
-        if not now.specs[ident].client:
-            raise ImpossibleChange(
+    for server_id, role in request.roles.items():
+        if config.specs[server_id].role == role:
+            raise InvalidChangeError(
+                "invalid-state", f"Server {server_id} is already {_with_article(role)}.", "There is nothing to do."
+            )
+        if not config.specs[server_id].client:
+            raise InvalidChangeError(
                 "unsupported",
-                f"The configuration has no client port for server {ident}, which ZooKeeper requires to change a "
+                f"The configuration has no client port for server {server_id}, which ZooKeeper requires to change a "
                 "member.",
                 "Append ;PORT to its server.N=… line in the configuration file of every server.",
             )
 
 
-def _check_spec(spec: ServerSpec, others: Mapping[str, ServerSpec]) -> None:
-    if not _ID.fullmatch(spec.id) or int(spec.id) > HIGHEST:
-        raise ImpossibleChange(
-            "bad-request", f"{spec.id[:20]!r} is not a valid server ID.", f"Server IDs are numbers from 1 to {HIGHEST}."
+def _validate_spec(spec: ServerSpec, others: Mapping[str, ServerSpec]) -> None:
+    if not _SERVER_ID_PATTERN.fullmatch(spec.id) or int(spec.id) > MAX_SERVER_ID:
+        raise InvalidChangeError(
+            "bad-request",
+            f"{spec.id[:20]!r} is not a valid server ID.",
+            f"Server IDs are numbers from 1 to {MAX_SERVER_ID}.",
         )
     if spec.id in others:
-        raise ImpossibleChange("exists", f"Server {spec.id} already exists.", "Choose another ID.")
+        raise InvalidChangeError("exists", f"Server {spec.id} already exists.", "Choose another ID.")
     for host in filter(None, (spec.host, spec.client_host)) if spec.host else ("",):
         if not _is_host(host):
-            raise ImpossibleChange(
+            raise InvalidChangeError(
                 "bad-request", f"{host[:80]!r} is not a valid host.", "A host is a name or an IP address."
             )
     ports = {"quorum port": spec.quorum, "election port": spec.election, "client port": spec.client}
-    for what, port in ports.items():
+    for label, port in ports.items():
         if not 0 < port < 65_536:
-            raise ImpossibleChange("bad-request", f"The {what} cannot be {port}.", "Ports are numbers from 1 to 65535.")
+            raise InvalidChangeError(
+                "bad-request", f"The {label} cannot be {port}.", "Ports are numbers from 1 to 65535."
+            )
     if len(set(ports.values())) < len(ports):
-        raise ImpossibleChange(
+        raise InvalidChangeError(
             "bad-request", f"Server {spec.id} cannot use one port for two purposes.", "Give it three different ports."
         )
-    own = set(_addresses(spec))
+    addresses = set(_addresses(spec))
     for other in others.values():
-        shared = sorted(own & set(_addresses(other)))
+        shared = sorted(addresses & set(_addresses(other)))
         if shared:
-            raise ImpossibleChange(
+            raise InvalidChangeError(
                 "exists",
                 f"Server {other.id} already uses the address {spell_address(*shared[0])}.",
                 "ZooKeeper would accept this, and then both servers would fail. Choose other ports.",
@@ -217,53 +241,62 @@ def _check_spec(spec: ServerSpec, others: Mapping[str, ServerSpec]) -> None:
 
 
 def _check_quorum(
-    change: MembershipChange, ensemble: Ensemble, answers: Mapping[str, MemberStatus], counts: Collection[str]
+    change: MembershipChange, ensemble: Ensemble, statuses: Mapping[str, MemberStatus], synced_voters: Collection[str]
 ) -> None:
-    size, needs = len(change.voters), len(change.voters) // 2 + 1
-    if len(counts) >= needs:
+    size = len(change.voters)
+    quorum_size = size // 2 + 1
+    if len(synced_voters) >= quorum_size:
         return
-    missing = [f"server {ident} {answers[ident].message}" for ident in change.voters if ident not in counts]
-    raise ImpossibleChange(
+    missing = [
+        f"server {server_id} {statuses[server_id].message}"
+        for server_id in change.voters
+        if server_id not in synced_voters
+    ]
+    raise InvalidChangeError(
         "would-lose-quorum",
-        f"The new configuration needs {needs} of {size} participants for a quorum, but {_of_them(len(counts))} "
-        f"connected and in sync: {'; '.join(missing[:5])}.",
+        f"The new configuration needs {quorum_size} of {size} participants for a quorum, but "
+        f"{_format_synced_count(len(synced_voters))} connected and in sync: {'; '.join(missing[:5])}.",
         "ZooKeeper would reject it too. Start the other servers first, or change fewer at a time.",
     )
 
 
 def _check_joining(
-    change: MembershipChange, heard: Mapping[str, JoiningServer], answers: Mapping[str, MemberStatus]
+    change: MembershipChange, joining_servers: Mapping[str, JoiningServer], statuses: Mapping[str, MemberStatus]
 ) -> None:
-    for ident, found in heard.items():
-        if found.mode in ("leader", "standalone"):
-            raise ImpossibleChange(
+    for server_id, probe in joining_servers.items():
+        if probe.mode in ("leader", "standalone"):
+            raise InvalidChangeError(
                 "invalid-state",
-                f"Server {ident} is the leader of a separate ensemble, so it would not join this one.",
+                f"Server {server_id} is the leader of a separate ensemble, so it would not join this one.",
                 "Start it with an empty data directory, and list this ensemble's members in its configuration file.",
             )
-        if found.mode not in ("follower", "observer") or not answers[ident].in_sync:
-            raise ImpossibleChange(
+        if probe.mode not in ("follower", "observer") or not statuses[server_id].in_sync:
+            raise InvalidChangeError(
                 "invalid-state",
-                f"Server {ident} {answers[ident].message}, so nothing was changed.",
+                f"Server {server_id} {statuses[server_id].message}, so nothing was changed.",
                 "Start the server with a configuration that lists the current members and the server itself, and "
                 "wait until it is in sync. If you force the change, the ensemble counts it as a server that is down.",
             )
 
 
-def _answering(ident: str, spec: ServerSpec, ensemble: Ensemble, heard: Mapping[str, JoiningServer]) -> MemberStatus:
-    found = heard.get(ident)
-    if found is not None:
-        return _joiner(spec, ensemble, found)
-    server = ensemble.servers.get(ident)
+def _member_status(
+    server_id: str, spec: ServerSpec, ensemble: Ensemble, joining_servers: Mapping[str, JoiningServer]
+) -> MemberStatus:
+    probe = joining_servers.get(server_id)
+    if probe is not None:
+        return _joining_status(spec, ensemble, probe)
+    server = ensemble.servers.get(server_id)
     if server is None:
         return MemberStatus("has not responded yet")
     if server.role == "observing" and spec.role == "participant":
         return MemberStatus("is an observer and does not count until it becomes a participant")
     if server.role in ("following", "observing"):
-        late = server.behind is not None and server.behind > LAG
-        words = {"following": "is a follower", "observing": "is an observer"}[server.role]
-        behind = f"{server.behind:,} transactions behind" if late else "in sync"
-        return MemberStatus(f"{words}, {behind}", server.role == "following" and not late, in_sync=not late)
+        is_lagging = server.behind is not None and server.behind > MAX_SYNC_LAG_TXNS
+        description = {"following": "is a follower", "observing": "is an observer"}[server.role]
+        behind = f"{server.behind:,} transactions behind" if is_lagging else "in sync"
+        return MemberStatus(
+            f"{description}, {behind}", server.role == "following" and not is_lagging, in_sync=not is_lagging
+        )
     if server.role in ("leading", "standalone"):
         return MemberStatus("is the leader", True)
     if server.role == "unknown":
@@ -271,25 +304,27 @@ def _answering(ident: str, spec: ServerSpec, ensemble: Ensemble, heard: Mapping[
     return MemberStatus(f"is {server.role}{f': {server.reason}' if server.reason else ''}")
 
 
-def _joiner(spec: ServerSpec, ensemble: Ensemble, found: JoiningServer) -> MemberStatus:
-    if found.mode in ("leader", "standalone"):
+def _joining_status(spec: ServerSpec, ensemble: Ensemble, probe: JoiningServer) -> MemberStatus:
+    if probe.mode in ("leader", "standalone"):
         return MemberStatus("is the leader of a separate ensemble")
-    if found.mode == "looking":
+    if probe.mode == "looking":
         return MemberStatus("responds but has no leader")
-    if found.mode not in ("follower", "observer"):
-        return MemberStatus(f"does not respond: {found.reason or 'reason unknown'}")
-    words = "is a follower" if found.mode == "follower" else "is an observer"
+    if probe.mode not in ("follower", "observer"):
+        return MemberStatus(f"does not respond: {probe.reason or 'reason unknown'}")
+    description = "is a follower" if probe.mode == "follower" else "is an observer"
     leader = ensemble.servers.get(ensemble.leader)
     zxid = int(leader.zxid, 16) if leader is not None and leader.zxid else None
-    if zxid is not None and found.zxid is not None:
-        if zxid >> 32 > found.zxid >> 32 and zxid & 0xFFFFFFFF:
-            return MemberStatus(f"{words}, but has no transaction of the current epoch")
-        if zxid >> 32 == found.zxid >> 32 and zxid - found.zxid > LAG:
-            return MemberStatus(f"{words}, {zxid - found.zxid:,} transactions behind")
-    return MemberStatus(f"{words}, in sync", found.mode == "follower" and spec.role == "participant", in_sync=True)
+    if zxid is not None and probe.zxid is not None:
+        if zxid >> 32 > probe.zxid >> 32 and zxid & 0xFFFFFFFF:
+            return MemberStatus(f"{description}, but has no transaction of the current epoch")
+        if zxid >> 32 == probe.zxid >> 32 and zxid - probe.zxid > MAX_SYNC_LAG_TXNS:
+            return MemberStatus(f"{description}, {zxid - probe.zxid:,} transactions behind")
+    return MemberStatus(
+        f"{description}, in sync", probe.mode == "follower" and spec.role == "participant", in_sync=True
+    )
 
 
-def _notes(change: MembershipChange, ensemble: Ensemble) -> Iterator[str]:
+def _warnings(change: MembershipChange, ensemble: Ensemble) -> Iterator[str]:
     leader = ensemble.leader
     if leader in change.leaving:
         yield (
@@ -299,11 +334,11 @@ def _notes(change: MembershipChange, ensemble: Ensemble) -> Iterator[str]:
     elif leader in change.after and leader in change.before.voters and leader not in change.voters:
         yield f"Server {leader} is the leader. Making it an observer triggers a leader election."
     if change.leaving:
-        one = len(change.leaving) == 1
-        yield (
-            f"Removing {'a server does not stop its process' if one else 'servers does not stop their processes'}. "
-            "Clients stay connected to a removed server until you stop it."
-        )
+        if len(change.leaving) == 1:
+            warning = "Removing a server does not stop its process."
+        else:
+            warning = "Removing servers does not stop their processes."
+        yield f"{warning} Clients stay connected to a removed server until you stop it."
     voters = len(change.voters)
     if voters % 2 == 0 and voters > len(change.before.voters):
         yield f"An even number of voters adds no fault tolerance: {voters} tolerate no more failures than {voters - 1}."
@@ -311,30 +346,32 @@ def _notes(change: MembershipChange, ensemble: Ensemble) -> Iterator[str]:
         yield "A single voter is a single point of failure."
 
 
-def _quorum(size: int, up: int, led: bool) -> Quorum:
-    needs = size // 2 + 1
-    held = led and up >= needs
-    spare = max(0, up - needs) if held else 0
-    words = f"needs {needs} of {size}, " + (f"can lose {spare or 'none'}" if held else f"has {up or 'none'}")
-    return Quorum(size, needs, up, spare, held, words)
+def _summarize_quorum(size: int, up: int, has_leader: bool) -> Quorum:
+    quorum_size = size // 2 + 1
+    has_quorum = has_leader and up >= quorum_size
+    spare = max(0, up - quorum_size) if has_quorum else 0
+    description = f"needs {quorum_size} of {size}, " + (
+        f"can lose {spare or 'none'}" if has_quorum else f"has {up or 'none'}"
+    )
+    return Quorum(size, quorum_size, up, spare, has_quorum, description)
 
 
-def _role(ident: str, ensemble: Ensemble) -> str:
-    server = ensemble.servers.get(ident)
+def _server_role(server_id: str, ensemble: Ensemble) -> str:
+    server = ensemble.servers.get(server_id)
     return server.role if server is not None else ""
 
 
 def _addresses(spec: ServerSpec) -> Iterator[tuple[str, int]]:
-    """Where it listens, as far as names tell."""
+    """Yield the addresses that a server listens on, without resolving hostnames."""
     yield spec.host.lower(), spec.quorum
     yield spec.host.lower(), spec.election
     if spec.client:
-        everywhere = spec.client_host in ("", "0.0.0.0", "::")
-        yield (spec.host if everywhere else spec.client_host).lower(), spec.client
+        is_wildcard = spec.client_host in _WILDCARD_HOSTS
+        yield (spec.host if is_wildcard else spec.client_host).lower(), spec.client
 
 
 def _is_host(host: str) -> bool:
-    if _NAME.fullmatch(host):
+    if _HOSTNAME_PATTERN.fullmatch(host):
         return True
     try:
         ipaddress.ip_address(host)
@@ -343,275 +380,279 @@ def _is_host(host: str) -> bool:
     return "%" not in host
 
 
-def _of_them(count: int) -> str:
-    return "none of them is" if not count else "only 1 of them is" if count == 1 else f"only {count} of them are"
+def _format_synced_count(count: int) -> str:
+    if count == 0:
+        return "none of them is"
+    return "only 1 of them is" if count == 1 else f"only {count} of them are"
 
 
-def _a(role: str) -> str:
+def _with_article(role: str) -> str:
     return f"{'an' if role[0] in 'aeiou' else 'a'} {role}"
 
 
-AGAIN = 10.0
-"""Seconds to wait for a new connection when an answer was lost. Often the reason is the election of a new leader."""
-
-IN_FLIGHT = 25_000.0
-"""ms after which a requested change has left the bridge, or never will."""
-
-PAUSE = 0.1
-
-NEVER = -2
-"""A version that no configuration has. ZooKeeper refuses every request with it, so the request changes nothing."""
-
-ASKING = 1.0
-"""Seconds that a new server may take to answer."""
-
-SILENCE = 1.2
-"""Seconds after which Zooscope says that no server answers."""
-
-logger = logging.getLogger(__name__)
-
-
 class ReconfigCommands:
-    """``calls`` has its methods. ``ensemble`` gives the state of the servers, as pages show it."""
+    """Handle the reconfiguration commands. ``ensemble`` returns the current value of the ensemble topic."""
 
-    def __init__(self, asker: CommandClient, ensemble: Callable[[], Ensemble], tls: TlsContext | None = None) -> None:
-        self._asker, self._ensemble, self._tls = asker, ensemble, tls
-        self._off: dict[int, bool] = {}
-        """Of the present session: whether the switch was found to be off."""
+    def __init__(self, client: CommandClient, ensemble: Callable[[], Ensemble], tls: TlsContext | None = None) -> None:
+        self._client = client
+        self._ensemble = ensemble
+        self._tls = tls
+        self._disabled_by_session: dict[int, bool] = {}  # Holds only the current session.
         self.calls: dict[str, Handler] = {
             "ensemble.preview": lambda params: self.preview(read_params(params, Reconfigure)),
             "ensemble.reconfig": lambda params: self.reconfig(read_params(params, Reconfigure)),
             "ensemble.verdict": self.verdict,
         }
 
-    async def configuration(self) -> Configuration:
-        """The current configuration, read from a server that is up to date. Raise `Refused`."""
-        self._asker.need_live()
-        _, found = await self._asker.read(Sync(CONFIG), ReadConfig())
-        if isinstance(found, ZooKeeperError):
+    async def read_configuration(self) -> Configuration:
+        """Read the current configuration after a sync with the leader. Raise `Refused` if that fails."""
+        self._client.need_live()
+        _, reply = await self._client.read(Sync(CONFIG), ReadConfig())
+        if isinstance(reply, ZooKeeperError):
             raise Refused(
                 "unsupported",
-                f"Zooscope cannot read {CONFIG}: {errors.name_of(found.code)}.",
+                f"Zooscope cannot read {CONFIG}: {errors.name_of(reply.code)}.",
                 "The znode exists since ZooKeeper 3.5, and its ACL must allow Zooscope to read it.",
             )
-        return read(unpack(found.value).data.decode(errors="replace"))
+        return read(unpack(reply.value).data.decode(errors="replace"))
 
-    async def preview(self, wanted: Reconfigure) -> Preview:
-        """Preview a change. If the request changes nothing, describe the current state. Raise `Refused`."""
-        changed, found = await self._look(wanted)
-        off = await self._is_off(changed.before)
-        denied = _disabled("Nothing can be changed.") if off else await self._denied()
-        return found if denied is None else msgspec.structs.replace(found, refused=denied.problem)
+    async def preview(self, request: Reconfigure) -> Preview:
+        """Preview a change, or describe the current state if the request is empty. Raise `Refused` if it is invalid."""
+        change, preview = await self._plan_and_preview(request)
+        is_disabled = await self._is_disabled(change.before)
+        refusal = _disabled_error("Nothing can be changed.") if is_disabled else await self._check_acl()
+        return preview if refusal is None else msgspec.structs.replace(preview, refused=refusal.problem)
 
-    async def reconfig(self, wanted: Reconfigure) -> Reconfigured:
-        """Make the change, once. Raise `Refused`; with the code 'unknown' the change may have happened."""
-        if not (wanted.add or wanted.remove or wanted.roles):
+    async def reconfig(self, request: Reconfigure) -> Reconfigured:
+        """Apply a change without retrying.
+
+        Raises:
+            Refused: The change failed. If the code is 'unknown', it may still have been applied.
+        """
+        if not (request.add or request.remove or request.roles):
             raise Refused(
                 "bad-request",
                 "The request changes nothing.",
                 "Specify servers to add or remove, or new roles.",
             )
-        changed, found = await self._look(wanted)
-        if found.refused is not None:
-            raise Refused(found.refused.code, found.refused.message, found.refused.hint)
-        request = Reconfig(changed.joining, changed.leaving, changed.before.version)
+        change, preview = await self._plan_and_preview(request)
+        if preview.refused is not None:
+            raise Refused(preview.refused.code, preview.refused.message, preview.refused.hint)
+        reconfig_request = Reconfig(change.joining, change.leaving, change.before.version)
         try:
-            answer = await self._asker.change(request)
-        except ZooKeeperError as refusal:
-            raise _explain(refusal.code, changed, await self._identities()) from None
-        except Refused as refused:
-            if refused.problem.code != "unknown":
+            reply = await self._client.change(reconfig_request)
+        except ZooKeeperError as zk_error:
+            raise _translate_error(zk_error.code, change, await self._identities()) from None
+        except Refused as error:
+            if error.problem.code != "unknown":
                 raise
-            return await self._reconcile(changed, refused)
-        return _done(changed, read(answer.value))
+            return await self._reconcile(change, error)
+        return _build_result(change, read(reply.value))
 
     async def verdict(self, params: Params) -> Verdict:
-        """The result of a change whose answer was lost."""
-        asked = read_params(params, JudgeMembers)
-        now = await self.configuration()
-        if _is_as_wanted(now, asked.wanted):
-            return Verdict("applied", f"The requested configuration is active, at version {now.hex}.")
-        if now.hex != asked.wanted.version:
+        """Determine the outcome of a change whose reply was lost."""
+        query = read_params(params, JudgeMembers)
+        config = await self.read_configuration()
+        if _matches_request(config, query.wanted):
+            return Verdict("applied", f"The requested configuration is active, at version {config.hex}.")
+        if config.hex != query.wanted.version:
             return Verdict(
                 "undetermined",
-                f"The configuration is now at version {now.hex}, but differs from the requested one.",
+                f"The configuration is now at version {config.hex}, but differs from the requested one.",
             )
-        left = asked.at + IN_FLIGHT + 2 * self._asker.session.timeout - self._asker.clock()
-        if left > 0:
-            raise Refused("invalid-state", "The change may still take effect.", f"Try again in {left / 1000:.0f} s.")
-        return Verdict("not-applied", f"The configuration is still at version {now.hex}.")
+        remaining_ms = query.at + MAX_SEND_DELAY_MS + 2 * self._client.session.timeout - self._client.clock()
+        if remaining_ms > 0:
+            raise Refused(
+                "invalid-state", "The change may still take effect.", f"Try again in {remaining_ms / 1000:.0f} s."
+            )
+        return Verdict("not-applied", f"The configuration is still at version {config.hex}.")
 
-    async def _look(self, wanted: Reconfigure) -> tuple[MembershipChange, Preview]:
-        now = await self.configuration()
+    async def _plan_and_preview(self, request: Reconfigure) -> tuple[MembershipChange, Preview]:
+        config = await self.read_configuration()
         try:
-            changed = change(now, wanted)
-        except ImpossibleChange as impossible:
-            problem = impossible.problem
+            change = plan_change(config, request)
+        except InvalidChangeError as error:
+            problem = error.problem
             raise Refused(problem.code, problem.message, problem.hint) from None
-        answers = await asyncio.gather(*map(self._hear_for_person, wanted.add))
-        heard = dict(zip((spec.id for spec in wanted.add), answers, strict=True))
-        return changed, preview(changed, self._ensemble(), heard, wanted.force)
+        probes = await asyncio.gather(*map(self._probe_untrusted, request.add))
+        joining_servers = dict(zip((spec.id for spec in request.add), probes, strict=True))
+        return change, preview_change(change, self._ensemble(), joining_servers, request.force)
 
-    async def hear(self, spec: ServerSpec) -> JoiningServer:
-        """Ask a new server at its client address. Its other ports need not be open yet. It opens them when it has
-        joined."""
-        host = spec.host if spec.client_host in ("", "0.0.0.0", "::") else spec.client_host
+    async def probe(self, spec: ServerSpec) -> JoiningServer:
+        """Send ``srvr`` to a joining server's client port. Its other ports may stay closed until it has joined."""
+        host = spec.host if spec.client_host in _WILDCARD_HOSTS else spec.client_host
         try:
-            found = await ask(host, spec.client, ASKING, tls=self._tls)
+            status = await ask(host, spec.client, PROBE_TIMEOUT_SECONDS, tls=self._tls)
         except NoAnswer as error:
             return JoiningServer(reason=f"{error} at its client port {spec.client}")
-        return JoiningServer(found.mode, found.zxid, f"it is {found.mode}")
+        return JoiningServer(status.mode, status.zxid, f"it is {status.mode}")
 
-    async def _hear_for_person(self, spec: ServerSpec) -> JoiningServer:
-        """The same where a person names the address, which may be any. Only of ZooKeeper servers it is told what is
-        there. All else gets the same words after the same time, so that nobody can look for open ports from here."""
+    async def _probe_untrusted(self, spec: ServerSpec) -> JoiningServer:
+        """Probe an address supplied by a user.
+
+        Anything but a ZooKeeper server yields the same message after the same delay, so that this cannot be used as a
+        port scanner.
+        """
         loop = asyncio.get_running_loop()
-        told_at = loop.time() + SILENCE
-        found = await self.hear(spec)
-        if found.mode:
-            return found
-        logger.info("Joining server %s does not respond at %s: %s", spec.id, spec.host, found.reason)
-        await asyncio.sleep(told_at - loop.time())
+        respond_at = loop.time() + FAILED_PROBE_DELAY_SECONDS
+        status = await self.probe(spec)
+        if status.mode:
+            return status
+        logger.info("Joining server %s does not respond at %s: %s", spec.id, spec.host, status.reason)
+        await asyncio.sleep(respond_at - loop.time())
         return JoiningServer(reason=f"no ZooKeeper server on client port {spec.client}; see Zooscope's log for details")
 
-    async def _is_off(self, now: Configuration) -> bool:
-        """Whether reconfigEnabled is false. Where it is true, the first leader gives the configuration a version; where
-        it has none the ensemble is asked, once over each session, for what it cannot do in any case."""
-        session = self._asker.session.id
-        if now.version or session in self._off:
-            return not now.version and self._off[session]
+    async def _is_disabled(self, config: Configuration) -> bool:
+        """Return whether reconfigEnabled is false.
+
+        If it is true, the first leader assigns a version to the configuration. Without a version, send a request that
+        always fails
+        and inspect the error, once per session.
+        """
+        session = self._client.session.id
+        if config.version or session in self._disabled_by_session:
+            return not config.version and self._disabled_by_session[session]
         try:
-            await self._asker.change(Reconfig(version=NEVER))
-        except ZooKeeperError as refusal:
-            self._off = {session: refusal.code == errors.RECONFIG_DISABLED}
+            await self._client.change(Reconfig(version=IMPOSSIBLE_VERSION))
+        except ZooKeeperError as error:
+            self._disabled_by_session = {session: error.code == errors.RECONFIG_DISABLED}
         except Refused:
             return False
-        return self._off.get(session, False)
+        return self._disabled_by_session.get(session, False)
 
-    async def _denied(self) -> Refused | None:
-        """Why the bridge may not change it, where its ACL tells so beforehand."""
+    async def _check_acl(self) -> Refused | None:
+        """Return an error if the ACL of the configuration znode certainly denies writes to the bridge."""
         try:
-            acl, who = await self._asker.read(ReadAcl(CONFIG), WhoAmI(), deadline=AFTER)
+            acl, whoami = await self._client.read(ReadAcl(CONFIG), WhoAmI(), deadline=AFTER)
         except Refused:
             return None
-        identities = who.value if isinstance(who, Answer) else None
+        identities = whoami.value if isinstance(whoami, Answer) else None
         if not isinstance(acl, Answer) or any("w" in ace.perms for ace in acl.value[0]):
             return None
         if may_be_super(identities):
             return None
-        return _no_right(identities)
+        return _acl_denied_error(identities)
 
     async def _identities(self) -> Identities:
         try:
-            (who,) = await self._asker.read(WhoAmI(), deadline=AFTER)
+            (whoami,) = await self._client.read(WhoAmI(), deadline=AFTER)
         except Refused:
             return None
-        return who.value if isinstance(who, Answer) else None
+        return whoami.value if isinstance(whoami, Answer) else None
 
-    async def _reconcile(self, changed: MembershipChange, refused: Refused) -> Reconfigured:
-        """The answer was lost, as it often is where the leader itself is removed: read what there is now."""
-        session = self._asker.session.id
+    async def _reconcile(self, change: MembershipChange, unknown_outcome: Refused) -> Reconfigured:
+        """Poll the configuration to resolve a change whose reply was lost, which is common when removing the leader."""
+        session = self._client.session.id
         loop = asyncio.get_running_loop()
-        give_up = loop.time() + AGAIN
-        while loop.time() < give_up:
-            await asyncio.sleep(PAUSE)
+        deadline = loop.time() + RECONCILE_TIMEOUT_SECONDS
+        while loop.time() < deadline:
+            await asyncio.sleep(RECONCILE_INTERVAL_SECONDS)
             try:
-                now = await self.configuration()
+                config = await self.read_configuration()
             except Refused:
                 continue
-            if _is(now, changed):
-                return _done(changed, now, reconciled=True)
-            if now.version != changed.before.version:
+            if _matches_change(config, change):
+                return _build_result(change, config, reconciled=True)
+            if config.version != change.before.version:
                 break
-            if self._asker.session.id == session:
-                # What is asked over the same session comes after it.
+            if self._client.session.id == session:
+                # Requests of one session are ordered, so the change cannot arrive after this read.
                 raise Refused(
                     "failed",
                     "The connection was lost before anything was sent. The configuration was not changed.",
                     "Try again.",
                 )
-        raise refused
+        raise unknown_outcome
 
 
-def _done(changed: MembershipChange, now: Configuration, reconciled: bool = False) -> Reconfigured:
-    words = told(len(changed.before.voters), len(now.voters))
-    return Reconfigured(now.hex, list(now.specs.values()), words, reconciled)
+def _build_result(change: MembershipChange, config: Configuration, reconciled: bool = False) -> Reconfigured:
+    description = told(len(change.before.voters), len(config.voters))
+    return Reconfigured(config.hex, list(config.specs.values()), description, reconciled)
 
 
-def _is(now: Configuration, changed: MembershipChange) -> bool:
-    """Whether ``now`` is what the change made: nobody else's change came between."""
-    wanted = {ident: _place(spec) for ident, spec in changed.after.items()}
-    return now.version > changed.before.version and _places(now) == wanted
+def _matches_change(config: Configuration, change: MembershipChange) -> bool:
+    """Return whether ``config`` is the result of ``change``, rather than of another client's change."""
+    expected = {server_id: _normalize_spec(spec) for server_id, spec in change.after.items()}
+    return config.version > change.before.version and _normalized_specs(config) == expected
 
 
-def _is_as_wanted(now: Configuration, wanted: Reconfigure) -> bool:
-    specs = _places(now)
+def _matches_request(config: Configuration, request: Reconfigure) -> bool:
+    specs = _normalized_specs(config)
     return (
-        now.hex != wanted.version
-        and all(specs.get(spec.id) == _place(spec) for spec in wanted.add)
-        and not any(ident in specs for ident in wanted.remove)
-        and all(ident in specs and now.specs[ident].role == role for ident, role in wanted.roles.items())
+        config.hex != request.version
+        and all(specs.get(spec.id) == _normalize_spec(spec) for spec in request.add)
+        and not any(server_id in specs for server_id in request.remove)
+        and all(
+            server_id in specs and config.specs[server_id].role == role for server_id, role in request.roles.items()
+        )
     )
 
 
-def _places(now: Configuration) -> dict[str, ServerSpec]:
-    return {ident: _place(spec) for ident, spec in now.specs.items()}
+def _normalized_specs(config: Configuration) -> dict[str, ServerSpec]:
+    return {server_id: _normalize_spec(spec) for server_id, spec in config.specs.items()}
 
 
-def _place(spec: ServerSpec) -> ServerSpec:
-    """``spec`` with its hosts in normal form, so that two spellings of one host are equal. Ports alone do not tell
-    servers apart: two people who add different servers with the same id usually name the same ports."""
-    everywhere = spec.client_host in ("", "0.0.0.0", "::")
-    client_host = "" if everywhere else _plain(spec.client_host)
-    return msgspec.structs.replace(spec, host=_plain(spec.host), client_host=client_host)
+def _normalize_spec(spec: ServerSpec) -> ServerSpec:
+    """Normalize the hosts of ``spec``, so that different spellings of one host compare equal.
+
+    Comparing only ports is not enough: two users who add different servers with the same ID usually choose the same
+    ports.
+    """
+    is_wildcard = spec.client_host in _WILDCARD_HOSTS
+    client_host = "" if is_wildcard else _normalize_host(spec.client_host)
+    return msgspec.structs.replace(spec, host=_normalize_host(spec.host), client_host=client_host)
 
 
-def _plain(host: str) -> str:
-    """``host`` in normal form. ZooKeeper keeps names as they are, but writes IPv6 addresses in full."""
+def _normalize_host(host: str) -> str:
+    """Normalize a hostname or IP address. ZooKeeper keeps names unchanged, but expands IPv6 addresses."""
     try:
         return ipaddress.ip_address(host).compressed
     except ValueError:
         return host.lower().rstrip(".")
 
 
-def _explain(error: int, changed: MembershipChange, identities: Identities) -> Refused:
-    if error == errors.RECONFIG_DISABLED:
-        return _disabled("Nothing was changed.")
-    if error == NO_AUTH:
-        return _no_right(identities)
-    if error == errors.NEW_CONFIG_NO_QUORUM:
+def _translate_error(code: int, change: MembershipChange, identities: Identities) -> Refused:
+    if code == errors.RECONFIG_DISABLED:
+        return _disabled_error("Nothing was changed.")
+    if code == NO_AUTH:
+        return _acl_denied_error(identities)
+    if code == errors.NEW_CONFIG_NO_QUORUM:
         return Refused(
             "would-lose-quorum",
             "The ensemble rejected the change because no quorum of the new configuration is connected to the leader "
             "and in sync. Nothing was changed.",
             "Start the new members first and wait until they are in sync, or change fewer at a time.",
         )
-    if error == errors.RECONFIG_IN_PROGRESS:
+    if code == errors.RECONFIG_IN_PROGRESS:
         return Refused(
             "invalid-state",
             "Another reconfiguration is in progress. Nothing was changed.",
             "Try again in a few seconds.",
         )
-    if error == errors.BAD_VERSION:
-        text = f"Another client has changed the configuration since version {changed.before.hex}. Nothing was changed."
-        return Refused("wrong-version", text, "Check the current configuration, then try again.")
-    if error == UNIMPLEMENTED:
+    if code == errors.BAD_VERSION:
+        message = (
+            f"Another client has changed the configuration since version {change.before.hex}. Nothing was changed."
+        )
+        return Refused("wrong-version", message, "Check the current configuration, then try again.")
+    if code == UNIMPLEMENTED:
         return Refused(
             "unsupported",
             "This server does not support reconfiguration: it runs in standalone mode or is older than ZooKeeper 3.5.",
             "Start it with standaloneEnabled=false.",
         )
-    if error == errors.BAD_ARGUMENTS:
-        few = len(changed.voters) < 2
-        why = (
-            "With standaloneEnabled=true (the default), an ensemble must keep at least two participants." if few else ""
+    if code == errors.BAD_ARGUMENTS:
+        has_too_few_voters = len(change.voters) < 2
+        reason = (
+            "With standaloneEnabled=true (the default), an ensemble must keep at least two participants."
+            if has_too_few_voters
+            else ""
         )
         return Refused(
             "bad-request",
-            f"The ensemble rejected this configuration. {why}".rstrip(),
+            f"The ensemble rejected this configuration. {reason}".rstrip(),
             "See the leader's log for details.",
         )
-    if error in UNSURE:
+    if code in UNSURE:
         return Refused(
             "unknown",
             "The connection was lost. The change may or may not have been applied.",
@@ -619,25 +660,25 @@ def _explain(error: int, changed: MembershipChange, identities: Identities) -> R
         )
     return Refused(
         "failed",
-        f"The ensemble rejected the change: {errors.name_of(error)}. Nothing was changed.",
+        f"The ensemble rejected the change: {errors.name_of(code)}. Nothing was changed.",
         "See the server logs for details.",
     )
 
 
-def _disabled(outcome: str) -> Refused:
-    text = f"Reconfiguration is disabled because reconfigEnabled is false (the default). {outcome}"
+def _disabled_error(outcome: str) -> Refused:
+    message = f"Reconfiguration is disabled because reconfigEnabled is false (the default). {outcome}"
     hint = "Set reconfigEnabled=true in zoo.cfg on every server, then perform a rolling restart."
-    return Refused("unsupported", text, hint)
+    return Refused("unsupported", message, hint)
 
 
-def _no_right(identities: Identities) -> Refused:
-    text = (
+def _acl_denied_error(identities: Identities) -> Refused:
+    message = (
         f"The ACL of {CONFIG} does not let Zooscope write it, so Zooscope cannot reconfigure the "
         f"ensemble. {identity(identities)}"
     )
     return Refused(
         "acl-denied",
-        text,
+        message,
         "As the ZooKeeper superuser, run: setAcl /zookeeper/config world:anyone:r,digest:USER:HASH:rw. See "
         "docs/guide/reconfiguration.md.",
     )

@@ -1,4 +1,4 @@
-"""Guides people through a restart of all servers, one after the other. In a lab it restarts them itself."""
+"""Guide a user through a rolling restart. In the lab, also stop and start the servers."""
 
 from __future__ import annotations
 
@@ -12,60 +12,65 @@ from zkbridge.protocol.ensemble import Ensemble, RestartServers, RollingRestart
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.znodes.commands import Handler, read_params
 
-PAUSE = 0.25
-"""Seconds between two looks whether a server of the lab can be restarted."""
+POLL_INTERVAL_SECONDS = 0.25
 
-AWAY = 30.0
-"""Seconds after which the lab starts a server itself, because this process may have ended meanwhile."""
+# The lab starts a stopped server after this time, in case the bridge exits in the middle of a restart.
+AUTO_START_AFTER_SECONDS = 30.0
 
 
 class RestartCommands:
-    """``answer`` carries out a call as if a person had made it."""
+    """Handle ``ensemble.restart``. ``dispatch`` executes a command as if a user had sent it."""
 
     def __init__(
         self,
         plan: RestartPlan,
         ensemble: Callable[[], Ensemble],
-        answer: Callable[[Call], Awaitable[Result]],
+        dispatch: Callable[[Call], Awaitable[Result]],
         clock: Callable[[], Ms],
     ) -> None:
-        self._plan, self._ensemble, self._answer, self._clock = plan, ensemble, answer, clock
+        self._plan = plan
+        self._ensemble = ensemble
+        self._dispatch = dispatch
+        self._clock = clock
         self.calls: dict[str, Handler] = {"ensemble.restart": self.restart}
 
     async def restart(self, params: dict[str, Any]) -> Message:
-        asked, ensemble, now = read_params(params, RestartServers), self._ensemble(), self._clock()
-        if asked.action == "start":
-            self._plan.begin(ensemble, asked.by, now, force=asked.force)
-        elif asked.action == "skip":
-            self._plan.leave_out(asked.id, ensemble, now)
+        request = read_params(params, RestartServers)
+        ensemble = self._ensemble()
+        now = self._clock()
+        if request.action == "start":
+            self._plan.start(ensemble, request.by, now, force=request.force)
+        elif request.action == "skip":
+            self._plan.skip(request.id, ensemble, now)
         else:
             self._plan.end(now)
         assert self._plan.value is not None
         return self._plan.value
 
     async def run(self) -> None:
-        """Restart the servers of the lab whenever a restart is under way."""
-        stopped = ""
+        """Stop and start the lab's servers whenever a rolling restart is in progress."""
+        stopped_id = ""
         while True:
-            await asyncio.sleep(PAUSE)
-            known = self._plan.value
-            if known is None:
+            await asyncio.sleep(POLL_INTERVAL_SECONDS)
+            progress = self._plan.value
+            if progress is None:
                 continue
             try:
-                # Nobody would know of its restart if it came back before it was missed.
-                if stopped and (known.ended_at is not None or known.servers[stopped].state != "pending"):
-                    ident, stopped = stopped, ""
-                    await self._do("server.start", ident, known)
-                elif not stopped and known.ended_at is None and known.safe:
-                    await self._do("server.stop", known.next, known)
-                    stopped = known.next
-            except Refused as refused:
-                if self._plan.under_way:
-                    self._plan.end(self._clock(), refused.problem.message)
+                # Wait until the plan has seen the server down. Otherwise, it would not notice the restart.
+                if stopped_id and (progress.ended_at is not None or progress.servers[stopped_id].state != "pending"):
+                    server_id = stopped_id
+                    stopped_id = ""
+                    await self._call_lab("server.start", server_id, progress)
+                elif not stopped_id and progress.ended_at is None and progress.safe:
+                    await self._call_lab("server.stop", progress.next, progress)
+                    stopped_id = progress.next
+            except Refused as error:
+                if self._plan.in_progress:
+                    self._plan.end(self._clock(), error.problem.message)
 
-    async def _do(self, method: str, ident: str, known: RollingRestart) -> None:
-        """Raise `Refused`."""
-        how = {"force": known.forced, "seconds": AWAY} if method == "server.stop" else {}
-        problem = (await self._answer(Call(0, method, {"id": ident, **how}, known.user))).problem
+    async def _call_lab(self, method: str, server_id: str, progress: RollingRestart) -> None:
+        """Execute a lab command on behalf of the user who started the restart. Raise `Refused` if it fails."""
+        options = {"force": progress.forced, "seconds": AUTO_START_AFTER_SECONDS} if method == "server.stop" else {}
+        problem = (await self._dispatch(Call(0, method, {"id": server_id, **options}, progress.user))).problem
         if problem is not None:
             raise Refused(problem.code, problem.message, problem.hint)

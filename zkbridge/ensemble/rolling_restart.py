@@ -1,7 +1,7 @@
-"""Servers that are restarted one after the other: which one is next, and whether it is safe now. Pure.
+"""Track a rolling restart: which server is next, and whether it is safe to restart it now.
 
-Whether a server was restarted is read off its answers: it did not answer for a while, and serves again. So this holds
-for any ensemble, whoever restarts its servers.
+A restart is inferred from polling: the server stops responding and later serves again. This works for any ensemble,
+regardless of who restarts the servers. This module performs no I/O.
 """
 
 from __future__ import annotations
@@ -15,135 +15,155 @@ from zkbridge.model.text import count, listing
 from zkbridge.protocol.base import Ms, Refused
 from zkbridge.protocol.ensemble import SERVING, VOTING, Ensemble, RestartedServer, RollingRestart
 
-LAG = 500
-"""Transactions that a server may be behind and still count as in sync: the leader has as many in memory."""
-
-
-EXPECTED = 120_000.0
-"""ms that the restart of a server may take."""
+# A server this close to the leader counts as in sync, because the leader keeps as many transactions in memory.
+MAX_SYNC_LAG_TXNS = 500
+ALERT_SUPPRESSION_MS = 120_000.0
 
 
 class RestartPlan:
-    """``lab``: Zooscope restarts the servers itself."""
+    """The state of a rolling restart. With ``lab``, Zooscope restarts the servers instead of prompting the user.
+
+    Attributes:
+        value: The current or most recent rolling restart, or None if there has been none.
+        restarting: The servers whose alerts are suppressed because they went down less than `ALERT_SUPPRESSION_MS` ago.
+    """
 
     def __init__(self, *, lab: bool) -> None:
         self._lab = lab
         self.value: RollingRestart | None = None
-        """The last one; None until somebody begins."""
         self.restarting = set[str]()
-        """Servers that are away for less than `EXPECTED`, so that nobody needs an alert."""
 
     @property
-    def under_way(self) -> bool:
+    def in_progress(self) -> bool:
         return self.value is not None and self.value.ended_at is None
 
-    def begin(self, ensemble: Ensemble, by: str, now: Ms, *, force: bool) -> None:
-        """Raise `Refused` if a server does not serve, or if the quorum needs all of them and ``force`` is not given."""
-        if self.under_way:
+    def start(self, ensemble: Ensemble, user: str, now: Ms, *, force: bool) -> None:
+        """Start a rolling restart.
+
+        Raises:
+            Refused: A server is not serving, or the quorum needs every voter and ``force`` is not set.
+        """
+        if self.in_progress:
             raise Refused("invalid-state", "A rolling restart is already in progress.")
-        away = [ident for ident, server in ensemble.servers.items() if server.role not in SERVING]
-        if away or not ensemble.quorum.has_quorum:
-            words = f"{_servers(away, 'is not serving', 'are not serving')}." if away else "There is no quorum."
-            raise Refused("invalid-state", words, "Start the rolling restart when all servers are serving.")
-        voters = [ident for ident, server in ensemble.servers.items() if server.voter]
+        not_serving = [server_id for server_id, server in ensemble.servers.items() if server.role not in SERVING]
+        if not_serving or not ensemble.quorum.has_quorum:
+            message = (
+                f"{_format_servers(not_serving, 'is not serving', 'are not serving')}."
+                if not_serving
+                else "There is no quorum."
+            )
+            raise Refused("invalid-state", message, "Start the rolling restart when all servers are serving.")
+        voters = [server_id for server_id, server in ensemble.servers.items() if server.voter]
         if not force and not Rule.of(ensemble.servers.values()).spare(voters):
-            words = f"The quorum needs all {count(len(voters), 'voter')}."
+            message = f"The quorum needs all {count(len(voters), 'voter')}."
             if len(voters) == 1:
-                words = "There is only one voter."
-            raise Refused("would-lose-quorum", f"{words} The ensemble is unavailable while a voter restarts.")
-        servers = {ident: RestartedServer() for ident in ensemble.servers}
-        self.value = self._judged(RollingRestart(by, now, servers, "", forced=force), ensemble, now)
+                message = "There is only one voter."
+            raise Refused("would-lose-quorum", f"{message} The ensemble is unavailable while a voter restarts.")
+        servers = {server_id: RestartedServer() for server_id in ensemble.servers}
+        self.value = self._advance(RollingRestart(user, now, servers, "", forced=force), ensemble, now)
 
-    def leave_out(self, ident: str, ensemble: Ensemble, now: Ms) -> None:
-        """Go on without this server. Raise `Refused` if it does not wait for a restart."""
-        known = self._running()
-        if ident not in known.servers or known.servers[ident].state != "pending":
-            raise Refused("invalid-state", f"Server {ident[:20]} is not pending a restart.")
-        self.value = self._judged(_with(known, ident, RestartedServer("skipped")), ensemble, now)
+    def skip(self, server_id: str, ensemble: Ensemble, now: Ms) -> None:
+        """Continue without restarting this server. Raise `Refused` if it is not pending."""
+        progress = self._require_in_progress()
+        if server_id not in progress.servers or progress.servers[server_id].state != "pending":
+            raise Refused("invalid-state", f"Server {server_id[:20]} is not pending a restart.")
+        self.value = self._advance(_with_server(progress, server_id, RestartedServer("skipped")), ensemble, now)
 
-    def end(self, now: Ms, words: str = "Canceled before all servers were restarted.") -> None:
-        """``words`` say why. Raise `Refused` if none is under way."""
-        self.value = msgspec.structs.replace(self._running(), ended_at=now, next="", safe=False, message=words)
+    def end(self, now: Ms, message: str = "Canceled before all servers were restarted.") -> None:
+        """End the rolling restart with ``message`` as the reason. Raise `Refused` if none is in progress."""
+        self.value = msgspec.structs.replace(
+            self._require_in_progress(), ended_at=now, next="", safe=False, message=message
+        )
 
-    def look(self, ensemble: Ensemble, now: Ms) -> bool:
-        """Take in how the servers are ``now``. True if the last one has just come back."""
+    def update(self, ensemble: Ensemble, now: Ms) -> bool:
+        """Apply the current server states, and return True if the rolling restart has just completed."""
         self.restarting.clear()
-        known = self.value
-        if known is None or known.ended_at is not None:
+        progress = self.value
+        if progress is None or progress.ended_at is not None:
             return False
-        for ident, server in ensemble.servers.items():
-            one = known.servers.get(ident)
-            if one is None:
+        for server_id, server in ensemble.servers.items():
+            entry = progress.servers.get(server_id)
+            if entry is None:
                 continue
-            if server.role == "down" and one.state in ("pending", "skipped"):
-                known = _with(known, ident, RestartedServer("restarting", server.since))
-            elif server.role in SERVING and one.state == "restarting":
-                known = _with(known, ident, RestartedServer("restarted", one.down_at, server.since))
-            elif one.state == "restarting" and one.down_at is not None and now - one.down_at < EXPECTED:
-                self.restarting.add(ident)
-        self.value = self._judged(known, ensemble, now)
+            if server.role == "down" and entry.state in ("pending", "skipped"):
+                progress = _with_server(progress, server_id, RestartedServer("restarting", server.since))
+            elif server.role in SERVING and entry.state == "restarting":
+                progress = _with_server(progress, server_id, RestartedServer("restarted", entry.down_at, server.since))
+            elif (
+                entry.state == "restarting" and entry.down_at is not None and now - entry.down_at < ALERT_SUPPRESSION_MS
+            ):
+                self.restarting.add(server_id)
+        self.value = self._advance(progress, ensemble, now)
         return self.value.ended_at is not None
 
-    def _running(self) -> RollingRestart:
+    def _require_in_progress(self) -> RollingRestart:
         if self.value is None or self.value.ended_at is not None:
             raise Refused("invalid-state", "No rolling restart is in progress.")
         return self.value
 
-    def _judged(self, known: RollingRestart, ensemble: Ensemble, now: Ms) -> RollingRestart:
-        """With the server that is next, and whether it is safe."""
-        waiting = [
-            ident for ident, one in known.servers.items() if one.state == "pending" and ident in ensemble.servers
+    def _advance(self, progress: RollingRestart, ensemble: Ensemble, now: Ms) -> RollingRestart:
+        """Return ``progress`` updated with the next server and whether it is safe to restart."""
+        pending = [
+            server_id
+            for server_id, entry in progress.servers.items()
+            if entry.state == "pending" and server_id in ensemble.servers
         ]
-        away = [
-            ident for ident, one in known.servers.items() if one.state == "restarting" and ident in ensemble.servers
+        restarting = [
+            server_id
+            for server_id, entry in progress.servers.items()
+            if entry.state == "restarting" and server_id in ensemble.servers
         ]
         # Observers first, and the leader last, so that there is only one election.
-        waiting.sort(key=lambda ident: (ident == ensemble.leader, ensemble.servers[ident].voter))
-        following = waiting[0] if waiting else ""
-        if away:
-            words = f"Waiting for {'server' if len(away) == 1 else 'servers'} {listing(away)} to rejoin."
+        pending.sort(key=lambda server_id: (server_id == ensemble.leader, ensemble.servers[server_id].voter))
+        next_id = pending[0] if pending else ""
+        if restarting:
+            message = f"Waiting for {'server' if len(restarting) == 1 else 'servers'} {listing(restarting)} to rejoin."
             if self._lab:
-                words = f"{_servers(away, 'is', 'are')} restarting."
-        elif not following:
-            back = [ident for ident, one in known.servers.items() if one.state == "restarted"]
-            words = f"{_servers(back, 'was', 'were')} restarted." if back else "No server was restarted."
-            return msgspec.structs.replace(known, next="", safe=False, message=words, ended_at=now)
-        elif hindrance := _hindrance(following, ensemble, forced=known.forced):
-            words = hindrance
+                message = f"{_format_servers(restarting, 'is', 'are')} restarting."
+        elif not next_id:
+            restarted = [server_id for server_id, entry in progress.servers.items() if entry.state == "restarted"]
+            message = (
+                f"{_format_servers(restarted, 'was', 'were')} restarted." if restarted else "No server was restarted."
+            )
+            return msgspec.structs.replace(progress, next="", safe=False, message=message, ended_at=now)
+        elif blocker := _find_blocker(next_id, ensemble, forced=progress.forced):
+            message = blocker
         else:
-            return msgspec.structs.replace(known, next=following, safe=True, message=self._asked(following, ensemble))
-        return msgspec.structs.replace(known, next=following, safe=False, message=words)
+            return msgspec.structs.replace(
+                progress, next=next_id, safe=True, message=self._instruction(next_id, ensemble)
+            )
+        return msgspec.structs.replace(progress, next=next_id, safe=False, message=message)
 
-    def _asked(self, ident: str, ensemble: Ensemble) -> str:
+    def _instruction(self, server_id: str, ensemble: Ensemble) -> str:
         if self._lab:
-            return f"Server {ident} is being restarted."
-        if ident != ensemble.leader or len(ensemble.servers) == 1:
-            return f"Restart server {ident} now."
+            return f"Server {server_id} is being restarted."
+        if server_id != ensemble.leader or len(ensemble.servers) == 1:
+            return f"Restart server {server_id} now."
         return (
-            f"Restart server {ident} now. It is the leader, so this triggers an election. Clients are briefly "
+            f"Restart server {server_id} now. It is the leader, so this triggers an election. Clients are briefly "
             "disconnected but keep their sessions."
         )
 
 
-def _hindrance(following: str, ensemble: Ensemble, *, forced: bool) -> str:
-    """Why this server should not be restarted now; '' if it can."""
+def _find_blocker(next_id: str, ensemble: Ensemble, *, forced: bool) -> str:
+    """Return the reason why the next server should not be restarted yet, or '' if it is safe."""
     servers = ensemble.servers
-    serving = [ident for ident, server in servers.items() if server.voter and server.role in VOTING]
+    serving = [server_id for server_id, server in servers.items() if server.voter and server.role in VOTING]
     if not ensemble.quorum.has_quorum or not ensemble.leader:
         return "Waiting for a leader to be elected."
-    if not forced and not Rule.of(servers.values()).holds([ident for ident in serving if ident != following]):
-        missing = [ident for ident, server in servers.items() if server.voter and ident not in serving]
-        absent = _servers(missing, "is not serving", "are not serving")
-        return f"{absent}. Restarting server {following} now would lose the quorum."
-    behind = [ident for ident, server in servers.items() if (server.behind or 0) > LAG]
-    return f"{_servers(behind, 'is', 'are')} still catching up with the leader." if behind else ""
+    if not forced and not Rule.of(servers.values()).holds([server_id for server_id in serving if server_id != next_id]):
+        missing = [server_id for server_id, server in servers.items() if server.voter and server_id not in serving]
+        missing_text = _format_servers(missing, "is not serving", "are not serving")
+        return f"{missing_text}. Restarting server {next_id} now would lose the quorum."
+    lagging = [server_id for server_id, server in servers.items() if (server.behind or 0) > MAX_SYNC_LAG_TXNS]
+    return f"{_format_servers(lagging, 'is', 'are')} still catching up with the leader." if lagging else ""
 
 
-def _with(known: RollingRestart, ident: str, one: RestartedServer) -> RollingRestart:
-    return msgspec.structs.replace(known, servers={**known.servers, ident: one})
+def _with_server(progress: RollingRestart, server_id: str, entry: RestartedServer) -> RollingRestart:
+    return msgspec.structs.replace(progress, servers={**progress.servers, server_id: entry})
 
 
-def _servers(idents: Iterable[str], one: str, many: str) -> str:
-    """'Server 2 is', 'Servers 2 and 3 are'."""
-    names = sorted(idents, key=lambda ident: (len(ident), ident))
-    return f"Server {names[0]} {one}" if len(names) == 1 else f"Servers {listing(names)} {many}"
+def _format_servers(server_ids: Iterable[str], singular: str, plural: str) -> str:
+    """Format a subject and its verb, such as 'Server 2 is' or 'Servers 2 and 3 are'."""
+    names = sorted(server_ids, key=lambda server_id: (len(server_id), server_id))
+    return f"Server {names[0]} {singular}" if len(names) == 1 else f"Servers {listing(names)} {plural}"

@@ -29,8 +29,8 @@ from zkbridge.protocol.history import (
     ReadHistory,
 )
 from zkbridge.protocol.znodes import MissingValue, Unseen
-from zkbridge.sessions.commands import session_of
-from zkbridge.znodes.commands import Handler, Params, check, read_params
+from zkbridge.sessions.commands import parse_session_id
+from zkbridge.znodes.commands import Handler, Params, read_params, validate_path
 
 CHECK = 1.5
 """Seconds to check the ACLs."""
@@ -83,7 +83,7 @@ class HistoryCommand:
 
     async def read(self, params: Params) -> History:
         wanted = read_params(params, ReadHistory)
-        check(wanted.path)
+        validate_path(wanted.path)
         if not 1 <= wanted.limit <= MOST:
             raise Refused("bad-request", f"The limit must be from 1 to {MOST:,}.")
         after, before = _place(wanted.after, END), _place(wanted.before, 0)
@@ -100,7 +100,7 @@ class HistoryCommand:
             wanted.limit,
             wanted.latest,
             wanted.gaps,
-            session_of(wanted.session) if wanted.session else 0,
+            parse_session_id(wanted.session) if wanted.session else 0,
             wanted.data,
         )
         found = await self._recorder.read(question)
@@ -119,7 +119,7 @@ class HistoryCommand:
 
     async def subtree(self, params: Params) -> PastPaged:
         wanted = read_params(params, PastPage)
-        check(wanted.path)
+        validate_path(wanted.path)
         before = _place(wanted.before, 0)
         if before is None:
             raise Refused("bad-request", "'before' must be the id or zxid of a change.")
@@ -131,7 +131,7 @@ class HistoryCommand:
 
     async def differences(self, params: Params) -> Differences:
         wanted = read_params(params, protocol.ReadDifferences)
-        check(wanted.path)
+        validate_path(wanted.path)
         if not 0 <= wanted.since <= wanted.until <= 1e15:
             raise Refused("bad-request", "The start time must be before the end time.")
         question = ReadDifferences(wanted.path, int(wanted.since), int(wanted.until), wanted.after)

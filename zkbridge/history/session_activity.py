@@ -18,9 +18,9 @@ from zkbridge.protocol.usage import (
     SessionActivityList,
     SubtreeUsage,
 )
-from zkbridge.sessions.commands import session_of
+from zkbridge.sessions.commands import parse_session_id
 from zkbridge.sessions.registry import SessionTopics
-from zkbridge.znodes.commands import Handler, Params, check, read_params
+from zkbridge.znodes.commands import Handler, Params, read_params, validate_path
 
 WENT = 200
 """Znodes that are listed of those that went with a session."""
@@ -33,13 +33,13 @@ class LifeCommands:
 
     async def lives(self, params: Params) -> SessionActivityList:
         wanted = read_params(params, ReadLives)
-        check(wanted.path)
+        validate_path(wanted.path)
         if not 1 <= wanted.limit <= MOST:
             raise Refused("bad-request", f"The limit must be from 1 to {MOST:,}.")
         first, last = (int(min(max(ms, 0.0), 1e15)) for ms in (wanted.since, wanted.until))
         session, text = 0, wanted.text.strip()
         if text.startswith("0x"):
-            session, text = session_of(text), ""
+            session, text = parse_session_id(text), ""
         found = await self._recorder.read_sessions(
             ReadSessions(first, last, wanted.path, session, text, limit=wanted.limit)
         )
@@ -48,7 +48,7 @@ class LifeCommands:
         return SessionActivityList(float(found.since), found.writes, found.unknown, lives)
 
     async def life(self, params: Params) -> SessionActivityDetail:
-        session = session_of(read_params(params, ReadLife).id)
+        session = parse_session_id(read_params(params, ReadLife).id)
         found = await self._recorder.read_sessions(ReadSessions(session=session))
         known = self._shown.known_sessions({session}).get(session)
         if not found.sessions and known is None:

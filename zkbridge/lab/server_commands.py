@@ -120,7 +120,7 @@ class LabServerCommands:
         give_up = loop.time() + COMING_BACK
         while True:
             try:
-                return await self._members.configuration()
+                return await self._members.read_configuration()
             except Refused as refused:
                 if refused.problem.code != "not-live" or loop.time() > give_up:
                     raise
@@ -131,7 +131,7 @@ class LabServerCommands:
         give_up = loop.time() + STARTING
         found = JoiningServer(reason="it has not been probed")
         while loop.time() < give_up:
-            found = await self._members.hear(spec)
+            found = await self._members.probe(spec)
             if found.mode in (*FOLLOWS, "leader"):
                 return
             if self._ensemble().processes.get(name.removeprefix("server-")) in ("stopped", "killed", "exited"):

@@ -35,15 +35,15 @@ from zkbridge.protocol.base import Hex, Message, Ms, Problem, Refused, Sources
 from zkbridge.protocol.calls import ACCEPT, ALLOWED, BY, METHODS, PATIENCE
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.frames import Call, Result
-from zkbridge.sessions.commands import Expiring
+from zkbridge.sessions.commands import SessionExpiryCommands
 from zkbridge.sessions.registry import SessionTopics
 from zkbridge.sessions.watches_query import WatchCommands
-from zkbridge.znodes.batch_writes import SubtreeStepCommand
-from zkbridge.znodes.commands import Handler, Znodes
-from zkbridge.znodes.impersonation import IdentityCommand
+from zkbridge.znodes.batch_writes import BatchWriteCommands
+from zkbridge.znodes.commands import Handler, ZnodeCommands
+from zkbridge.znodes.impersonation import ImpersonationCommand
 from zkbridge.znodes.search_query import SearchCommand
-from zkbridge.znodes.subtree_reader import Subtrees
-from zkbridge.znodes.write_outcome import OutcomeCommand
+from zkbridge.znodes.subtree_reader import SubtreeReadCommands
+from zkbridge.znodes.write_outcome import WriteOutcomeCommand
 from zkbridge.zookeeper.auth import Identity
 from zkbridge.zookeeper.command_client import ASKER, CommandClient
 from zkbridge.zookeeper.tls import TlsContext
@@ -105,7 +105,7 @@ class Commands:
         asker, hidden, catch_up = dependencies.asker, dependencies.hidden, dependencies.catch_up
         self.members = ReconfigCommands(asker, dependencies.ensemble, dependencies.tls)
         self.ordering = WorkloadCommands(asker, dependencies.lab, dependencies.guarded, hidden)
-        ending = Expiring(
+        ending = SessionExpiryCommands(
             asker,
             dependencies.shown,
             dependencies.tree,
@@ -121,14 +121,14 @@ class Commands:
         history = VisibleHistory(
             dependencies.recorder, dependencies.tree, visibility, dependencies.look, dependencies.called
         )
-        subtrees = Subtrees(asker, dependencies.tree, catch_up, hidden)
+        subtrees = SubtreeReadCommands(asker, dependencies.tree, catch_up, hidden)
         self.calls = {
-            **Znodes(asker, hidden, allow_changes=dependencies.allow_changes).calls,
-            **IdentityCommand(asker, hidden, dependencies.tls).calls,
-            **OutcomeCommand(asker).calls,
+            **ZnodeCommands(asker, hidden, allow_changes=dependencies.allow_changes).calls,
+            **ImpersonationCommand(asker, hidden, dependencies.tls).calls,
+            **WriteOutcomeCommand(asker).calls,
             **subtrees.calls,
             **SearchCommand(asker, dependencies.tree, dependencies.preview, subtrees.catch_up).calls,
-            **SubtreeStepCommand(asker).calls,
+            **BatchWriteCommands(asker).calls,
             **self.members.calls,
             **self.ordering.calls,
             **ending.calls,

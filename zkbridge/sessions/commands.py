@@ -1,7 +1,6 @@
-"""The calls ``session.preview``, ``session.expire`` and ``session.verdict``.
+"""Handle ``session.preview``, ``session.expire`` and ``session.verdict``.
 
-A session is ended once, on one server. Another server is tried only if it is certain that the first one has not ended
-it.
+A session is closed at most once. A second server is tried only if the first one certainly did not close it.
 """
 
 from __future__ import annotations
@@ -27,26 +26,27 @@ from zkbridge.zookeeper.command_client import PREPARE, CommandClient
 from zkbridge.zookeeper.session import ZooKeeperError
 from zkbridge.zookeeper.tls import TlsContext
 
-SETTLED = 10_000.0
-"""ms after which a close that was sent can no longer take effect."""
+CLOSE_SETTLE_MS = 10_000.0  # After this time, a closeSession request that was sent can no longer take effect.
+MAX_SERVERS_TRIED = 3
 
-LOOKS = 20
-"""How often to check, every 0.1 s, whether a session is gone when its end was not confirmed."""
-
-MOST_SERVERS = 3
-"""Servers that are tried for one session."""
+# Polling for the disappearance of a session whose close was not acknowledged.
+MAX_EXPIRY_POLLS = 20
+EXPIRY_POLL_INTERVAL_SECONDS = 0.1
 
 
-class Expiring:
-    """``note`` records what is about to be done. If it raises, nothing is done. If something is ``hidden``, no session
-    is ended, because it might own hidden znodes."""
+class SessionExpiryCommands:
+    """Expire the sessions of other clients.
+
+    ``record_action`` is called just before a session is closed, and aborts the command if it raises. If any znodes are
+    ``hidden``, no session can be expired, because it might own some of them.
+    """
 
     def __init__(
         self,
-        asker: CommandClient,
-        shown: SessionTopics,
+        client: CommandClient,
+        registry: SessionTopics,
         tree: TreeReader,
-        note: Callable[[Record], None],
+        record_action: Callable[[Record], None],
         catch_up: CatchUp,
         members: Callable[[], tuple[Member, ...]],
         *,
@@ -54,9 +54,16 @@ class Expiring:
         tls: TlsContext | None = None,
         identity: Identity | None = None,
     ) -> None:
-        self._asker, self._shown, self._tree, self._note, self._hidden = asker, shown, tree, note, hidden
-        self._catch_up, self._members, self._tls, self._identity = catch_up, members, tls, identity
-        self._under_way: set[int] = set()
+        self._client = client
+        self._registry = registry
+        self._tree = tree
+        self._record_action = record_action
+        self._hidden = hidden
+        self._catch_up = catch_up
+        self._members = members
+        self._tls = tls
+        self._identity = identity
+        self._expiring: set[int] = set()
         self.calls: dict[str, Callable[[Params], Awaitable[Message]]] = {
             "session.preview": self.preview,
             "session.expire": self.expire,
@@ -64,52 +71,54 @@ class Expiring:
         }
 
     async def preview(self, params: Params) -> ExpiryPreview:
-        return self._shown.parting(hexadecimal(session_of(read_params(params, Preview).id)))
+        return self._registry.parting(hexadecimal(parse_session_id(read_params(params, Preview).id)))
 
     async def expire(self, params: Params) -> ExpiredSession:
-        wanted = read_params(params, Expire)
-        session = session_of(wanted.id)
+        request = read_params(params, Expire)
+        session = parse_session_id(request.id)
         if self._hidden.hidden:
             raise Refused(
                 "not-permitted",
                 "The session was not expired because it may own znodes that are hidden on this cluster.",
                 "Expire it from a cluster entry that hides no znodes. See docs/operations/clusters.md.",
             )
-        self._asker.need_live()
-        await self._caught_up("so the session was not expired")  # what it has just made counts too
-        parting = self._shown.parting(hexadecimal(session))
-        self._check(wanted, session, parting)
-        owned = len(self._tree.owners.get(session, ()))
-        self._under_way.add(session)
+        self._client.need_live()
+        await self._sync_mirror("so the session was not expired")  # Include ephemeral znodes that it has just created.
+        preview = self._registry.parting(hexadecimal(session))
+        self._validate_expiry(request, session, preview)
+        ephemeral_count = len(self._tree.owners.get(session, ()))
+        self._expiring.add(session)
         try:
             # Attaching disconnects the client, so reject what is already known to be too large before that.
-            await self._check_close_size(parting.close_bytes, is_lower_bound=parting.close_bytes_is_lower_bound)
-            known = parting.session or Session(wanted.id)
-            closed = await self._end(session, known.server, known.timeout, wanted.by)
+            await self._check_close_size(preview.close_bytes, is_lower_bound=preview.close_bytes_is_lower_bound)
+            details = preview.session or Session(request.id)
+            closed = await self._close_session(session, details.server, details.timeout, request.by)
         finally:
-            self._under_way.discard(session)
-        return ExpiredSession(hexadecimal(session), closed.server, closed.took, owned, known.name)
+            self._expiring.discard(session)
+        return ExpiredSession(hexadecimal(session), closed.server, closed.took, ephemeral_count, details.name)
 
     async def verdict(self, params: Params) -> Verdict:
-        """Whether a session is gone whose end was not confirmed."""
-        asked = read_params(params, Lost)
-        session = session_of(asked.id)
-        self._asker.need_live()
-        await self._caught_up("so the result is not known yet")
-        there, tells, settled = self._is_there(session), self._shown.tells, self._asker.clock() - asked.at >= SETTLED
-        if not there and (asked.owned or tells == "all"):
+        """Determine the outcome of an expiry that was not acknowledged."""
+        request = read_params(params, Lost)
+        session = parse_session_id(request.id)
+        self._client.need_live()
+        await self._sync_mirror("so the result is not known yet")
+        exists = self._exists(session)
+        coverage = self._registry.tells
+        is_settled = self._client.clock() - request.at >= CLOSE_SETTLE_MS
+        if not exists and (request.owned or coverage == "all"):
             return Verdict(
                 "applied", "The session no longer exists. Either this request expired it, or it ended independently."
             )
-        if not settled:
+        if not is_settled:
             raise Refused(
                 "invalid-state",
                 "The session may still exist, and the request may still take effect.",
                 "Try again in a few seconds.",
             )
-        if there:
+        if exists:
             return Verdict("not-applied", "The session still exists.")
-        if tells == "connected":
+        if coverage == "connected":
             return Verdict("applied", "The session is no longer connected to any server.")
         return Verdict(
             "undetermined",
@@ -117,53 +126,55 @@ class Expiring:
             "ephemeral znodes.",
         )
 
-    def _is_there(self, session: int) -> bool:
-        return self._shown.parting(hexadecimal(session)).exists or session in self._tree.owners
+    def _exists(self, session: int) -> bool:
+        return self._registry.parting(hexadecimal(session)).exists or session in self._tree.owners
 
-    async def _goes(self, session: int, owned: bool) -> bool:
-        """Whether it is seen to be gone soon. A server may close the connection before its acknowledgement is sent."""
-        if not owned and self._shown.tells != "all":
+    async def _wait_until_gone(self, session: int, had_ephemerals: bool) -> bool:
+        """Return whether the session disappears shortly. A server may disconnect before it acknowledges the close."""
+        if not had_ephemerals and self._registry.tells != "all":
             return False
-        for _ in range(LOOKS):
-            if not self._is_there(session):
+        for _ in range(MAX_EXPIRY_POLLS):
+            if not self._exists(session):
                 return True
-            await asyncio.sleep(0.1)
+            await asyncio.sleep(EXPIRY_POLL_INTERVAL_SECONDS)
         return False
 
-    async def _caught_up(self, so: str) -> None:
+    async def _sync_mirror(self, consequence: str) -> None:
         try:
             async with asyncio.timeout(PREPARE):
                 await self._catch_up()
         except (ZooKeeperError, TimeoutError):
-            text = f"The ensemble is not responding, {so}."
-            raise Refused("invalid-state", text, "Try again in a few seconds.") from None
+            message = f"The ensemble is not responding, {consequence}."
+            raise Refused("invalid-state", message, "Try again in a few seconds.") from None
 
-    def _check(self, wanted: Expire, session: int, parting: ExpiryPreview) -> None:
-        refusal = OWN_SESSION if session == self._asker.session.id else parting.refusal
+    def _validate_expiry(self, request: Expire, session: int, preview: ExpiryPreview) -> None:
+        refusal = OWN_SESSION if session == self._client.session.id else preview.refusal
         if refusal is not None:
             raise Refused(refusal.code, refusal.message, refusal.hint)
-        if session in self._under_way:
+        if session in self._expiring:
             raise Refused(
                 "invalid-state", "Another request is already expiring this session.", "Check whether it still exists."
             )
-        owned = self._tree.owners.get(session, ())
-        spared = next((path for path in owned if prefixes.at(wanted.spared, path)), "")
-        if spared:
+        ephemeral_paths = self._tree.owners.get(session, ())
+        protected_path = next((path for path in ephemeral_paths if prefixes.at(request.spared, path)), "")
+        if protected_path:
             raise Refused(
                 "protected",
-                f"This session owns {spared}, which is protected and would be deleted with the session.",
+                f"This session owns {protected_path}, which is protected and would be deleted with the session.",
                 "Use ZooKeeper's own tools.",
             )
-        changed = since(wanted.mark, parting.mark) if wanted.mark and parting.exists else ""
-        if changed:
+        change_description = since(request.mark, preview.mark) if request.mark and preview.exists else ""
+        if change_description:
             raise Refused(
-                "wrong-version", f"{changed}. The session was not expired.", "Review the session and try again."
+                "wrong-version",
+                f"{change_description}. The session was not expired.",
+                "Review the session and try again.",
             )
-        if wanted.owned is not None and len(owned) > wanted.owned:
+        if request.owned is not None and len(ephemeral_paths) > request.owned:
             raise Refused(
                 "invalid-state",
-                f"The session now owns {len(owned):,} ephemeral znodes, up from {wanted.owned:,} in the preview. It "
-                "was not expired.",
+                f"The session now owns {len(ephemeral_paths):,} ephemeral znodes, up from {request.owned:,} in the "
+                "preview. It was not expired.",
                 "Review the session and try again.",
             )
 
@@ -173,48 +184,50 @@ class Expiring:
         if size_bytes > MAX_CLOSE_SESSION_BYTES:
             raise refusal
         try:
-            await self._asker.check_size(size_bytes)  # jute.maxbuffer may be below its default.
+            await self._client.check_size(size_bytes)  # jute.maxbuffer may be below its default.
         except Refused as error:
             raise (refusal if error.problem.code == "too-large" else error) from None
 
-    async def _end(self, session: int, on: str, lasts: int, by: str) -> Closed:
-        async def before(ephemeral_paths: list[str]) -> None:
+    async def _close_session(self, session: int, server_id: str, timeout_ms: int, user: str) -> Closed:
+        async def before_close(ephemeral_paths: list[str]) -> None:
             # Unlike the mirror, the server's list includes unreadable znodes and those outside the chroot.
             await self._check_close_size(close_session_bytes(ephemeral_paths))
             record = Record(
-                self._asker.clock(), "lab", "asked", action="session.expire", by=by, session=hexadecimal(session)
+                self._client.clock(), "lab", "asked", action="session.expire", by=user, session=hexadecimal(session)
             )
             try:
-                self._note(record)
+                self._record_action(record)
             except OSError as error:
-                why = f"The session was not expired because the action cannot be recorded: {error.strerror}."
-                raise Refused("failed", why) from error
+                message = f"The session was not expired because the action cannot be recorded: {error.strerror}."
+                raise Refused("failed", message) from error
 
         problems: list[str] = []
-        owned = session in self._tree.owners
-        began = self._asker.clock()
+        had_ephemerals = session in self._tree.owners
+        started_ms = self._client.clock()
         is_unknown_somewhere = False
-        unchecked_home_servers = self._home_servers(session, on)
-        for host, port in dict.fromkeys([*self._servers(session, on), *unchecked_home_servers]):
+        unchecked_home_servers = self._home_servers(session, server_id)
+        for host, port in dict.fromkeys([*self._servers_to_try(session, server_id), *unchecked_home_servers]):
             if is_unknown_somewhere and (host, port) not in unchecked_home_servers:
                 continue
             try:
-                return await end(session, host, port, lasts, self._asker.clock, before, self._tls, self._identity)
+                return await end(
+                    session, host, port, timeout_ms, self._client.clock, before_close, self._tls, self._identity
+                )
             except Gone:
                 # A global session has ended. A local one (localSessionsEnabled) is known only to its own server.
                 is_unknown_somewhere = True
                 unchecked_home_servers = [server for server in unchecked_home_servers if server != (host, port)]
             except NotEnded as error:
                 problems.append(f"{spell_address(host, port)}: {error}")
-            except Unsure as unsure:
-                if await self._goes(session, owned):
-                    return Closed(spell_address(host, port), round(self._asker.clock() - began, 1))
+            except Unsure as error:
+                if await self._wait_until_gone(session, had_ephemerals):
+                    return Closed(spell_address(host, port), round(self._client.clock() - started_ms, 1))
                 raise Refused(
                     "unknown",
-                    f"{spell_address(host, port)}: {unsure}. The session may or may not have been expired.",
+                    f"{spell_address(host, port)}: {error}. The session may or may not have been expired.",
                     "Check whether it still exists.",
                 ) from None
-        if is_unknown_somewhere and unchecked_home_servers and self._is_there(session):
+        if is_unknown_somewhere and unchecked_home_servers and self._exists(session):
             raise Refused(
                 "not-live",
                 "The session is still listed, but the servers that responded do not know it, so it was not expired. "
@@ -237,29 +250,30 @@ class Expiring:
         """Return the server that would hold ``session`` if it is local, or all servers if it is not known."""
         server_id = server_id or str(session >> 56 & 0xFF)
         home = [(member.host, member.port) for member in self._members() if member.id == server_id]
-        return home or list(self._asker.session.hosts.servers)
+        return home or list(self._client.session.hosts.servers)
 
-    def _servers(self, session: int, on: str) -> list[tuple[str, int]]:
-        """Where the bridge is first, for that one serves; last the one that the client is on, ``on`` (an id).
+    def _servers_to_try(self, session: int, server_id: str) -> list[tuple[str, int]]:
+        """Order the servers: first the bridge's own, which is known to be serving, and last the target client's.
 
-        There its own connection would be closed for ours, and it might come back, and have ours closed, before the end
-        is acknowledged.
+        On the client's server, attaching to the session closes the client's connection. The client could then reconnect
+        and
+        displace our connection before the close is acknowledged.
         """
-        on = on or str(session >> 56 & 0xFF)  # the one that made it
-        avoided = {member.address for member in self._members() if member.id == on}
-        bridge = self._asker.session
+        server_id = server_id or str(session >> 56 & 0xFF)  # The top byte identifies the server that created it.
+        client_server_addresses = {member.address for member in self._members() if member.id == server_id}
+        bridge_session = self._client.session
 
         def rank(server: tuple[str, int]) -> tuple[bool, bool]:
-            return spell_address(*server) in avoided, spell_address(*server) != bridge.server
+            return spell_address(*server) in client_server_addresses, spell_address(*server) != bridge_session.server
 
-        return sorted(bridge.hosts.servers, key=rank)[:MOST_SERVERS]
+        return sorted(bridge_session.hosts.servers, key=rank)[:MAX_SERVERS_TRIED]
 
 
-def session_of(ident: str) -> int:
-    """ZooKeeper's signed number; raise `Refused` for what is no id."""
-    session = signed(ident)
+def parse_session_id(hex_id: str) -> int:
+    """Parse a hexadecimal session ID into ZooKeeper's signed form. Raise `Refused` if it is invalid."""
+    session = signed(hex_id)
     if not session:
         raise Refused(
-            "bad-request", f"{ident[:40]!r} is not a valid session ID.", "A session ID looks like 0x100a2b3c4d50001."
+            "bad-request", f"{hex_id[:40]!r} is not a valid session ID.", "A session ID looks like 0x100a2b3c4d50001."
         )
     return session

@@ -1,4 +1,4 @@
-"""What a session stands for in groups, and what its end does to each of them. Pure."""
+"""Describe a session's roles in groups, such as elections and locks, and the impact of expiring it."""
 
 from __future__ import annotations
 
@@ -14,102 +14,126 @@ from zkbridge.protocol.base import Hex, Path
 from zkbridge.protocol.groups import Group, Member
 from zkbridge.protocol.sessions import GroupImpact, GroupRole
 
-LISTED = 20
-"""Members of one group that are listed of what goes."""
+MAX_LISTED_MEMBERS = 20
 
 
-def places(groups: Iterable[Group]) -> dict[int, list[GroupRole]]:
-    """Session to its places in groups, those that lead first."""
-    found: dict[int, list[GroupRole]] = {}
+def roles_by_session(groups: Iterable[Group]) -> dict[int, list[GroupRole]]:
+    """Map each session to its roles in ``groups``, leader roles first."""
+    roles: dict[int, list[GroupRole]] = {}
     for group in groups:
         paths: dict[tuple[Hex, bool], list[Path]] = {}
         for member in group.members:
             if member.session:
                 paths.setdefault((member.session, member.path == group.leader), []).append(member.path)
-        for (session, leads), its in paths.items():
-            place = GroupRole(group.path, group.kind, min(its), leads, len(its))
-            found.setdefault(signed(session), []).append(place)
-    for each in found.values():
-        each.sort(key=lambda place: (not place.leads, place.group))
-    return found
+        for (session, is_leader), member_paths in paths.items():
+            role = GroupRole(group.path, group.kind, min(member_paths), is_leader, len(member_paths))
+            roles.setdefault(signed(session), []).append(role)
+    for session_roles in roles.values():
+        session_roles.sort(key=lambda role: (not role.leads, role.group))
+    return roles
 
 
-def losses(session: int, finder: Finder, holder: Callable[[int], str]) -> list[GroupImpact]:
-    """The groups that change when ``session`` ends, those that lose their leader first.
+def group_impacts(session: int, detector: Finder, node_name_of: Callable[[int], str]) -> list[GroupImpact]:
+    """Return the groups that change when ``session`` ends, starting with those that lose their leader.
 
-    ``holder`` names the node that owns a session, '' where none is known.
+    ``node_name_of`` returns the name of the node that owns a session, or '' if it is unknown.
     """
-    ident, found = hexadecimal(session), []
-    for group in finder.all():
-        if any(member.session == ident for member in group.members):
-            found.append(_loss(ident, group, holder))
-    return sorted(found, key=lambda loss: (not loss.led, loss.group))
+    hex_id = hexadecimal(session)
+    impacts = []
+    for group in detector.all():
+        if any(member.session == hex_id for member in group.members):
+            impacts.append(_group_impact(hex_id, group, node_name_of))
+    return sorted(impacts, key=lambda impact: (not impact.led, impact.group))
 
 
-def _loss(ident: str, group: Group, holder: Callable[[int], str]) -> GroupImpact:
-    going = [member.path for member in group.members if member.session == ident]
-    staying = [member for member in group.members if member.session != ident]
-    led, ordered = group.leader_session == ident, _by_order(group)
-    following = next(iter(staying), None) if led and ordered else None
-    if led and following is None:
-        following = next((member for member in staying if member.path == group.next), None)
-    heir, name = "", ""
-    if following is not None and following.session:
-        heir, name = following.path, holder(signed(following.session))
+def _group_impact(hex_id: str, group: Group, node_name_of: Callable[[int], str]) -> GroupImpact:
+    removed = [member.path for member in group.members if member.session == hex_id]
+    remaining = [member for member in group.members if member.session != hex_id]
+    is_leader = group.leader_session == hex_id
+    is_ordered = _is_led_by_sequence_order(group)
+    successor = next(iter(remaining), None) if is_leader and is_ordered else None
+    if is_leader and successor is None:
+        successor = next((member for member in remaining if member.path == group.next), None)
+    successor_path = ""
+    successor_name = ""
+    if successor is not None and successor.session:
+        successor_path = successor.path
+        successor_name = node_name_of(signed(successor.session))
     if has_role(group):
-        called = [
-            _called(session, holder)
-            for session in (ident, group.leader_session, following.session if following is not None else "")
+        labels = [
+            _session_label(session, node_name_of)
+            for session in (hex_id, group.leader_session, successor.session if successor is not None else "")
         ]
-        words = _role(group, led, len(staying), *called)
+        description = _describe_role_impact(group, is_leader, len(remaining), *labels)
     else:
-        words = _words(group, len(going), len(staying), led, following, name, ordered)
-    return GroupImpact(group.path, group.kind, going[:LISTED], len(staying), led, heir, name, words)
+        description = _describe_recipe_impact(
+            group, len(removed), len(remaining), is_leader, successor, successor_name, is_ordered
+        )
+    return GroupImpact(
+        group.path,
+        group.kind,
+        removed[:MAX_LISTED_MEMBERS],
+        len(remaining),
+        is_leader,
+        successor_path,
+        successor_name,
+        description,
+    )
 
 
-def _called(session: Hex, holder: Callable[[int], str]) -> str:
-    return (holder(signed(session)) or f"session {session}") if session else ""
+def _session_label(session: Hex, node_name_of: Callable[[int], str]) -> str:
+    return (node_name_of(signed(session)) or f"session {session}") if session else ""
 
 
-def _role(group: Group, led: bool, staying: int, who: str, leader: str, heir: str) -> str:
-    """Of a system that has a word for its leader."""
-    system = clean(group.name)
-    if not led:
-        stays = f" {begins(leader)} stays the {group.role}." if leader else ""
-        return f"{begins(who)} is 1 of {count(staying + 1, 'member')} of {system}.{stays}"
-    says = f"{begins(who)} is the {group.role} of {system}."
-    if heir:
-        return f"{says} {begins(heir)} {'is next in line' if group.line else 'is on standby'}."
+def _describe_role_impact(
+    group: Group, is_leader: bool, remaining_count: int, session_label: str, leader_label: str, successor_label: str
+) -> str:
+    """Describe the impact on an application that has its own term for the leader, such as Kafka's controller."""
+    application = clean(group.name)
+    if not is_leader:
+        leader_note = f" {begins(leader_label)} stays the {group.role}." if leader_label else ""
+        return f"{begins(session_label)} is 1 of {count(remaining_count + 1, 'member')} of {application}.{leader_note}"
+    summary = f"{begins(session_label)} is the {group.role} of {application}."
+    if successor_label:
+        return f"{summary} {begins(successor_label)} {'is next in line' if group.line else 'is on standby'}."
     if group.no_failover:
-        return f"{says} {group.no_failover}"
-    if staying:
-        return f"{says} {group.layout} will elect a successor, which cannot be predicted."
-    return f"{says} {group.layout} will elect a successor if a standby is running."
+        return f"{summary} {group.no_failover}"
+    if remaining_count:
+        return f"{summary} {group.layout} will elect a successor, which cannot be predicted."
+    return f"{summary} {group.layout} will elect a successor if a standby is running."
 
 
-def _by_order(group: Group) -> bool:
-    """Whether the next in line leads: not where several hold at once, nor where a znode of its own says who."""
+def _is_led_by_sequence_order(group: Group) -> bool:
+    """Return whether the next in line takes over. It does not with shared locks or a separate leader znode."""
     return group.line and bool(group.leader) and ranked(group.members, group.leader)
 
 
-def _words(
-    group: Group, going: int, staying: int, led: bool, following: Member | None, name: str, ordered: bool
+def _describe_recipe_impact(
+    group: Group,
+    removed_count: int,
+    remaining_count: int,
+    is_leader: bool,
+    successor: Member | None,
+    successor_name: str,
+    is_ordered: bool,
 ) -> str:
-    where, holds = clean(group.path), "holds the lock" if group.kind == "lock" else "leads"
-    if following is not None:
-        znode = clean(name_of(following.path))
-        if not following.session:
+    group_path = clean(group.path)
+    verb = "holds the lock" if group.kind == "lock" else "leads"
+    if successor is not None:
+        znode = clean(name_of(successor.path))
+        if not successor.session:
             return (
-                f"It {holds} in {where}. There will be no successor: {znode} is next in line, but no session owns it."
+                f"It {verb} in {group_path}. There will be no successor: {znode} is next in line, but no session "
+                "owns it."
             )
-        return f"It {holds} in {where}: {f'{name} ({znode})' if name else znode} is next in line."
-    if led and staying:
-        return f"It {holds} in {where}. The successor cannot be determined from the znodes."
-    if led and not group.line:
-        return f"It {holds} in {where}. The successor cannot be determined from the znodes."
-    if led:
-        return f"It {holds} in {where}. There will be no successor: it is the only member."
-    members = {"election": "candidate", "lock": "contender"}.get(group.kind, "member") if group.line else "member"
-    what = f"{going:,} of {count(going + staying, members)}"
-    stays = " The leader does not change." if group.leader and ordered else ""
-    return f"{what} in {where} will be removed.{stays}"
+        return (
+            f"It {verb} in {group_path}: {f'{successor_name} ({znode})' if successor_name else znode} is next in line."
+        )
+    if is_leader and (remaining_count or not group.line):
+        return f"It {verb} in {group_path}. The successor cannot be determined from the znodes."
+    if is_leader:
+        return f"It {verb} in {group_path}. There will be no successor: it is the only member."
+    noun = {"election": "candidate", "lock": "contender"}.get(group.kind, "member") if group.line else "member"
+    subject = f"{removed_count:,} of {count(removed_count + remaining_count, noun)}"
+    leader_note = " The leader does not change." if group.leader and is_ordered else ""
+    return f"{subject} in {group_path} will be removed.{leader_note}"

@@ -514,8 +514,8 @@ class SessionTopics:
             return ExpiryPreview(ident, False)
         ident = hexadecimal(session)
         owned = self._tree.owners.get(session, ())
-        row = self._row(known, len(owned), expiry_impact.places(self._finder.all()).get(session, []))
-        lost = expiry_impact.losses(session, self._finder, self._chronicle.holder)
+        row = self._row(known, len(owned), expiry_impact.roles_by_session(self._finder.all()).get(session, []))
+        lost = expiry_impact.group_impacts(session, self._finder, self._chronicle.holder)
         close_bytes = close_session_bytes(owned, self._chroot)
         is_lower_bound = bool(self._chroot or self._has_hidden_paths or self._tree.locked)
         refusal = None
@@ -551,7 +551,7 @@ class SessionTopics:
         stamp = self._stamps.topic("sessions")
         if self._read != stamp:
             self._read = stamp
-            places, owners = expiry_impact.places(self._finder.all()), self._tree.owners
+            places, owners = expiry_impact.roles_by_session(self._finder.all()), self._tree.owners
             self._rows = [
                 self._row(known, len(owners.get(known.session, ())), places.get(known.session, []))
                 for known in self._session_registry.sessions.values()

@@ -1,4 +1,4 @@
-"""The call ``watches.read``: who watches what."""
+"""Handle ``watches.read``, which lists the sessions that watch each znode."""
 
 from __future__ import annotations
 
@@ -9,122 +9,128 @@ from zkbridge.model.observations import hexadecimal
 from zkbridge.model.visibility import Visibility
 from zkbridge.protocol.base import Hex, Message, Path
 from zkbridge.protocol.sessions import ReadWatches, Session, SessionWatches, Watchers, Watches, WatchSource
-from zkbridge.sessions.commands import session_of
+from zkbridge.sessions.commands import parse_session_id
 from zkbridge.sessions.registry import SessionTopics, WatchCounts
-from zkbridge.znodes.commands import Params, check, read_params
+from zkbridge.znodes.commands import Params, read_params, validate_path
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.watches import Round, WatchReader
 
-MOST = 1_000
-"""How many znodes and sessions are listed."""
+MAX_ENTRIES = 1_000  # Applies to both the list of znodes and the list of sessions.
+MAX_ITEMS_PER_ENTRY = 200  # Sessions per znode, and znodes per session.
+MAX_TOTAL_PATH_CHARACTERS = 300_000  # Keeps the result within one WebSocket frame.
+YIELD_EVERY_PATHS = 100  # Servers may list hundreds of thousands of paths.
 
-EACH = 200
-"""How many sessions of one znode, and znodes of one session, are listed."""
-
-SLICE = 100
-"""Znodes to look at before other work has its turn. Servers may list hundreds of thousands."""
-
-BUDGET = 300_000
-"""Characters of all listed paths, so that the answer fits into a frame."""
-
-CHILDREN = "Only data watches (exists and getData) are listed. ZooKeeper does not list child watches (getChildren)."
-RECURSIVE = (
+CHILD_WATCHES_NOTE = (
+    "Only data watches (exists and getData) are listed. ZooKeeper does not list child watches (getChildren)."
+)
+RECURSIVE_WATCH_NOTE = (
     "A persistent recursive watch is listed at the znode where it was set, but also covers all descendants. Zooscope "
     "has one such watch, on {}."
 )
 
 
 class WatchCommands:
-    def __init__(self, asker: CommandClient, lists: WatchReader, shown: SessionTopics, visibility: Visibility) -> None:
-        self._lists, self._shown, self._visibility = lists, shown, visibility
-        self._hosts = asker.session.hosts
+    def __init__(
+        self, client: CommandClient, reader: WatchReader, registry: SessionTopics, visibility: Visibility
+    ) -> None:
+        self._reader = reader
+        self._registry = registry
+        self._visibility = visibility
+        self._hosts = client.session.hosts
         self.calls: dict[str, Callable[[Params], Awaitable[Message]]] = {"watches.read": self.read}
 
     async def read(self, params: Params) -> Watches:
-        wanted = read_params(params, ReadWatches)
-        if wanted.path:
-            check(wanted.path)
-        only = session_of(wanted.session) if wanted.session else 0
-        told = await self._lists.ask()
-        by_path = await self._united(told, wanted.path, only)
-        return await self._answer(told, by_path, whole=not (wanted.path or only))
+        request = read_params(params, ReadWatches)
+        if request.path:
+            validate_path(request.path)
+        session_filter = parse_session_id(request.session) if request.session else 0
+        poll = await self._reader.ask()
+        by_path = await self._merge_servers(poll, request.path, session_filter)
+        return await self._build_result(poll, by_path, is_unfiltered=not (request.path or session_filter))
 
-    async def _united(self, told: Round, wanted: Path, only: int) -> dict[Path, set[int]]:
-        """Who watches each znode: on any, or that one; anybody, or that session."""
-        found: dict[Path, set[int]] = {}
-        for server in told.told:
-            for number, (absolute, sessions) in enumerate((server.watchers or {}).items()):
-                if number % SLICE == 0:
+    async def _merge_servers(self, poll: Round, path_filter: Path, session_filter: int) -> dict[Path, set[int]]:
+        """Merge the watches of all servers into the sessions per path. An empty filter matches everything."""
+        sessions_by_path: dict[Path, set[int]] = {}
+        for server in poll.told:
+            for index, (absolute_path, sessions) in enumerate((server.watchers or {}).items()):
+                if index % YIELD_EVERY_PATHS == 0:
                     await asyncio.sleep(0)
-                path = self._hosts.relative(absolute)
-                if path is None or not self._counts(absolute) or (wanted and path != wanted):
+                path = self._hosts.relative(absolute_path)
+                if path is None or not self._is_visible(absolute_path) or (path_filter and path != path_filter):
                     continue
-                watching = {only}.intersection(sessions) if only else sessions
-                if watching:
-                    found.setdefault(path, set()).update(watching)
-        return found
+                watchers = {session_filter}.intersection(sessions) if session_filter else sessions
+                if watchers:
+                    sessions_by_path.setdefault(path, set()).update(watchers)
+        return sessions_by_path
 
-    async def _answer(self, told: Round, by_path: dict[Path, set[int]], *, whole: bool) -> Watches:
-        """``whole``: all watches are in it, so the list of sessions can have their numbers."""
+    async def _build_result(self, poll: Round, by_path: dict[Path, set[int]], *, is_unfiltered: bool) -> Watches:
+        """Build the result. An unfiltered query also updates the watch counts in the session list."""
         by_session: dict[int, list[Path]] = {}
-        for number, path in enumerate(sorted(by_path)):
-            if number % SLICE == 0:
+        for index, path in enumerate(sorted(by_path)):
+            if index % YIELD_EVERY_PATHS == 0:
                 await asyncio.sleep(0)
             for session in by_path[path]:
                 by_session.setdefault(session, []).append(path)
-        if whole:
-            telling = frozenset(one.member.id for one in told.told if one.watchers is not None)
+        if is_unfiltered:
+            reporting_server_ids = frozenset(server.member.id for server in poll.told if server.watchers is not None)
             counts = {session: len(watched) for session, watched in by_session.items()}
-            self._shown.on_watches(WatchCounts(told.at, telling, counts))
-        known = self._shown.known_sessions(set(by_session))
-        paths, left = {}, BUDGET
-        for path in sorted(by_path)[:MOST]:
+            self._registry.on_watches(WatchCounts(poll.at, reporting_server_ids, counts))
+        known_sessions = self._registry.known_sessions(set(by_session))
+        paths = {}
+        remaining_characters = MAX_TOTAL_PATH_CHARACTERS
+        for path in sorted(by_path)[:MAX_ENTRIES]:
             sessions = sorted(by_path[path])
-            left -= len(path) + 20 * min(len(sessions), EACH)
-            if left < 0:
+            remaining_characters -= len(path) + 20 * min(len(sessions), MAX_ITEMS_PER_ENTRY)
+            if remaining_characters < 0:
                 break
-            paths[path] = Watchers(len(sessions), [hexadecimal(session) for session in sessions[:EACH]])
+            paths[path] = Watchers(len(sessions), [hexadecimal(session) for session in sessions[:MAX_ITEMS_PER_ENTRY]])
         return Watches(
-            told.at,
-            told.took,
-            self._asked(told),
+            poll.at,
+            poll.took,
+            self._list_sources(poll),
             paths,
-            self._sessions(by_session, known),
+            self._list_sessions(by_session, known_sessions),
             len(by_path),
             len(by_session),
             sum(map(len, by_path.values())),
-            [CHILDREN, RECURSIVE.format("/")],
+            [CHILD_WATCHES_NOTE, RECURSIVE_WATCH_NOTE.format("/")],
         )
 
-    def _sessions(self, by_session: dict[int, list[Path]], known: dict[int, Session]) -> dict[Hex, SessionWatches]:
-        found, left = {}, BUDGET
-        for session in sorted(by_session, key=lambda one: (not (one in known and known[one].name), one))[:MOST]:
-            paths, who = by_session[session], known.get(session)
-            listed = paths[:EACH]
-            left -= sum(map(len, listed)) + 80
-            if left < 0:
+    def _list_sessions(
+        self, by_session: dict[int, list[Path]], known_sessions: dict[int, Session]
+    ) -> dict[Hex, SessionWatches]:
+        entries = {}
+        remaining_characters = MAX_TOTAL_PATH_CHARACTERS
+        for session in sorted(
+            by_session, key=lambda key: (not (key in known_sessions and known_sessions[key].name), key)
+        )[:MAX_ENTRIES]:
+            paths = by_session[session]
+            details = known_sessions.get(session)
+            listed = paths[:MAX_ITEMS_PER_ENTRY]
+            remaining_characters -= sum(map(len, listed)) + 80
+            if remaining_characters < 0:
                 break
-            found[hexadecimal(session)] = SessionWatches(
+            entries[hexadecimal(session)] = SessionWatches(
                 len(paths),
                 listed,
-                who.name if who else "",
-                who.node if who else "",
-                who.server if who else "",
-                who.own if who else False,
+                details.name if details else "",
+                details.node if details else "",
+                details.server if details else "",
+                details.own if details else False,
             )
-        return found
+        return entries
 
-    def _asked(self, told: Round) -> list[WatchSource]:
+    def _list_sources(self, poll: Round) -> list[WatchSource]:
         return [
             WatchSource(
-                one.member.id,
-                one.how,
-                sum(len(sessions) for path, sessions in (one.watchers or {}).items() if self._counts(path)),
-                one.problem,
+                server.member.id,
+                server.how,
+                sum(len(sessions) for path, sessions in (server.watchers or {}).items() if self._is_visible(path)),
+                server.problem,
             )
-            for one in told.told
+            for server in poll.told
         ]
 
-    def _counts(self, absolute: str) -> bool:
-        path = self._hosts.relative(absolute)
+    def _is_visible(self, absolute_path: str) -> bool:
+        path = self._hosts.relative(absolute_path)
         return path is not None and self._visibility.shows_observed(path)

@@ -1,7 +1,7 @@
-"""Checks again and again whether pages may show what they show, because no event says that an ACL has changed. Pure.
+"""Periodically recheck that displayed znodes are still readable, because ACL changes fire no watch.
 
-It is between the cluster state and the stream. A new topic waits until its znodes have been read again. Later they are
-read every few seconds while somebody has the topic, once for all people.
+`AclRecheck` wraps the topic source. A new topic is held back until its znodes have been reread. After that, they are
+reread every few seconds while the topic has subscribers, once for all of them. This module performs no I/O.
 """
 
 from __future__ import annotations
@@ -15,66 +15,86 @@ from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.znodes import Znode
 from zkbridge.runtime.topics import TopicSource
 
-AGAIN = 3_000.0
-"""ms between two reads. With the time for the answer, everything on pages was allowed at most 5 s ago."""
+# Including the round trip, everything on screen was readable at most 5 s ago.
+RECHECK_INTERVAL_MS = 3_000.0
 
 
-class AccessCheck:
-    """Gives topics that are `ready`. Call `release` when nobody has a topic any more. ``shown`` gives the znodes of a
-    topic. ``begun`` is called when a topic waits. Then read the paths from `due`, and give them to `answered`."""
+class AclRecheck:
+    """A topic source that withholds znode data until its readability has been verified.
+
+    The owner reads the paths returned by `due_paths` and then calls `finish_check`. It calls `release` when a topic
+    loses its
+    last subscriber.
+
+    Args:
+        source: The wrapped topic source.
+        displayed_paths: Returns the paths whose data a topic displays.
+        on_waiting: Called when a topic starts waiting for a check.
+    """
 
     def __init__(
-        self, source: TopicSource, shown: Callable[[Topic], Collection[Path]], begun: Callable[[], None] = lambda: None
+        self,
+        source: TopicSource,
+        displayed_paths: Callable[[Topic], Collection[Path]],
+        on_waiting: Callable[[], None] = lambda: None,
     ) -> None:
-        self._source, self._shown, self._begun = source, shown, begun
+        self._source = source
+        self._displayed_paths = displayed_paths
+        self._on_waiting = on_waiting
         self._topics: dict[str, Topic] = {}
         self._waiting: dict[str, Topic] = {}
-        self._asked: list[str] = []
-        self._read: set[Path] = set()
-        """What was read lately. Without a connection it stays as it is, and so does what pages show."""
-        self._read_at: Ms = -AGAIN
-        self._answers = 0
+        self._in_flight_keys: list[str] = []
+        # While the bridge is disconnected this set is frozen, so viewers keep what they already see.
+        self._checked_paths: set[Path] = set()
+        self._last_full_check_ms: Ms = -RECHECK_INTERVAL_MS
+        self._check_version = 0
 
     def ready(self, topic: Topic) -> bool:
-        """Whether a topic can be shown now."""
+        """Start tracking ``topic``, and return whether it can be published."""
         if topic.key not in self._topics:
             self._topics[topic.key] = topic
-            if not self._read.issuperset(self._shown(topic)):
+            if not self._checked_paths.issuperset(self._displayed_paths(topic)):
                 self._waiting[topic.key] = topic
-                self._begun()
+                self._on_waiting()
         return topic.key not in self._waiting
 
     def release(self, topic: Topic) -> None:
         self._topics.pop(topic.key, None)
         self._waiting.pop(topic.key, None)
 
-    def due(self, now: Ms) -> set[Path]:
-        """The paths to read now: those of waiting topics, and every few seconds all."""
-        self._asked = list(self._waiting)
-        if 0 <= now - self._read_at < AGAIN:
-            paths = {path for topic in self._waiting.values() for path in self._shown(topic)} - self._read
+    def due_paths(self, now: Ms) -> set[Path]:
+        """Return the paths to reread: those of waiting topics, or those of all topics once per interval."""
+        self._in_flight_keys = list(self._waiting)
+        if 0 <= now - self._last_full_check_ms < RECHECK_INTERVAL_MS:
+            paths = {
+                path for topic in self._waiting.values() for path in self._displayed_paths(topic)
+            } - self._checked_paths
         else:
-            self._read_at = now
-            paths = {path for topic in self._topics.values() for path in self._shown(topic)}
-            self._read &= paths
+            self._last_full_check_ms = now
+            paths = {path for topic in self._topics.values() for path in self._displayed_paths(topic)}
+            self._checked_paths &= paths
         if not paths:
-            self._waiting.clear()  # what they waited for was read for another topic, or is gone
+            self._waiting.clear()  # Their paths were checked for another topic or have been deleted.
         return paths
 
-    def answered(self, paths: set[Path], *, read: bool) -> None:
-        """The paths from `due` were read. If there is no connection, waiting topics are shown without data."""
-        if read:
-            self._answers += not self._read.issuperset(paths)
-            self._read |= paths
-        for key in self._asked:
+    def finish_check(self, paths: set[Path], *, succeeded: bool) -> None:
+        """Release the topics that waited for ``paths``. If the read failed, they are published without data."""
+        if succeeded:
+            self._check_version += not self._checked_paths.issuperset(paths)
+            self._checked_paths |= paths
+        for key in self._in_flight_keys:
             self._waiting.pop(key, None)
 
     def stamp(self, topic: Topic) -> int:
         stamp = self._source.stamp(topic)
-        return stamp + self._answers if topic.name == "znode" else stamp
+        return stamp + self._check_version if topic.name == "znode" else stamp
 
     def value(self, topic: Topic, now: Ms) -> Message:
         value = self._source.value(topic, now)
-        if isinstance(value, Znode) and value.preview and not self._read.issuperset(self._shown(topic)):
+        if (
+            isinstance(value, Znode)
+            and value.preview
+            and not self._checked_paths.issuperset(self._displayed_paths(topic))
+        ):
             return msgspec.structs.replace(value, data="", preview=0)
         return value

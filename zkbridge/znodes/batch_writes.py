@@ -1,4 +1,4 @@
-"""Carries out one step of a job on a subtree: many changes, in one transaction or each by itself."""
+"""Apply one batch of a subtree job, either as a single transaction or as independent writes."""
 
 from __future__ import annotations
 
@@ -11,125 +11,130 @@ import msgspec
 from zkbridge.model.observations import hexadecimal
 from zkbridge.protocol.base import Refused
 from zkbridge.protocol.editing import OPEN, Ace, Applied, Apply, Create, Delete, Failed, Op, SetAcl, SetData
-from zkbridge.znodes.commands import Handler, Params, check, check_acl, read_params
+from zkbridge.znodes.commands import Handler, Params, read_params, validate_acl, validate_path
 from zkbridge.zookeeper.command_client import AFTER, Answer, CommandClient
 from zkbridge.zookeeper.error_messages import Change, FoundAfterwards, explain
 from zkbridge.zookeeper.requests import NO_AUTH, Check, Make, Multi, Remove, Sent, WhoAmI, WriteAcl, WriteData, blamed
 from zkbridge.zookeeper.session import ZooKeeperError
 
-MOST_OPS, MOST_BYTES = 1_000, 900_000
+MAX_BATCH_OPS = 1_000
+MAX_BATCH_BYTES = 900_000
 
-Errors = dict[int, int]
-"""ZooKeeper's errors, by the number of the operation."""
+ErrorCodesByIndex = dict[int, int]
 
 
-class SubtreeStepCommand:
-    """``calls``: the method that it carries out."""
+class BatchWriteCommands:
+    """Handle ``subtree.apply`` and its dry run, ``subtree.check``."""
 
-    def __init__(self, asker: CommandClient) -> None:
-        self._asker = asker
+    def __init__(self, client: CommandClient) -> None:
+        self._client = client
         self.calls: dict[str, Handler] = {"subtree.apply": self.apply, "subtree.check": self.check}
 
     async def check(self, params: Params) -> Applied:
-        """Raise `Refused` if the servers would refuse this. Nothing is changed."""
-        asked = read_params(params, Apply)
-        await self._asker.need_room(Multi(requests_of(asked, self._asker.session.hosts.absolute)))
+        """Raise `Refused` if the batch is invalid or too large for the servers. Nothing is written."""
+        batch = read_params(params, Apply)
+        await self._client.need_room(Multi(build_requests(batch, self._client.session.hosts.absolute)))
         return Applied(0)
 
     async def apply(self, params: Params) -> Applied:
-        """Carry out the step, once."""
-        asked = read_params(params, Apply)
-        if any(op.keep for op in asked.ops):
-            own = await self._own()
-            asked = Apply([kept(op, own) if op.keep else op for op in asked.ops], asked.atomic)
-        requests = requests_of(asked, self._asker.session.hosts.absolute)
-        return await (self._together if asked.atomic else self._singly)(asked.ops, requests)
+        """Apply the batch. Writes are never retried."""
+        batch = read_params(params, Apply)
+        if any(op.keep for op in batch.ops):
+            own_entries = await self._own_acl_entries()
+            batch = Apply([with_own_access(op, own_entries) if op.keep else op for op in batch.ops], batch.atomic)
+        requests = build_requests(batch, self._client.session.hosts.absolute)
+        return await (self._apply_atomically if batch.atomic else self._apply_individually)(batch.ops, requests)
 
-    async def _together(self, ops: Sequence[Op], requests: Sequence[Sent]) -> Applied:
+    async def _apply_atomically(self, ops: Sequence[Op], requests: Sequence[Sent]) -> Applied:
         try:
-            answer = await self._asker.change(Multi(requests))
-        except ZooKeeperError as refusal:
-            return Applied(0, failed=await self._explained(ops, {0: refusal.code}))
-        except Refused as refused:
-            if refused.problem.code == "unknown":
+            reply = await self._client.change(Multi(requests))
+        except ZooKeeperError as error:
+            return Applied(0, failed=await self._describe_failures(ops, {0: error.code}))
+        except Refused as error:
+            if error.problem.code == "unknown":
                 return Applied(0, lost=len(ops))
-            if refused.problem.code == "too-large":
-                return Applied(0, failed=[Failed(0, refused.problem)])
+            if error.problem.code == "too-large":
+                return Applied(0, failed=[Failed(0, error.problem)])
             raise
-        at = blamed(answer.value)
-        if at is None:
-            return Applied(len(ops), zxid=hexadecimal(answer.zxid))
-        return Applied(0, failed=await self._explained(ops, {at: answer.value[at]}))
+        failed_index = blamed(reply.value)
+        if failed_index is None:
+            return Applied(len(ops), zxid=hexadecimal(reply.zxid))
+        return Applied(0, failed=await self._describe_failures(ops, {failed_index: reply.value[failed_index]}))
 
-    async def _singly(self, ops: Sequence[Op], requests: Sequence[Sent]) -> Applied:
-        """All are sent at once; the ensemble takes a session's requests in their order."""
+    async def _apply_individually(self, ops: Sequence[Op], requests: Sequence[Sent]) -> Applied:
+        """Pipeline the requests. ZooKeeper processes the requests of a session in order."""
         # A request that has to wait for its size check would be overtaken by later ones, so fill the caches first.
         for request in requests:
             with suppress(Refused):
-                await self._asker.need_room(request)
-        ends = await asyncio.gather(*map(self._asker.change, requests), return_exceptions=True)
+                await self._client.need_room(request)
+        results = await asyncio.gather(*map(self._client.change, requests), return_exceptions=True)
         done = lost = zxid = 0
-        refused: list[Failed] = []
-        refusals: Errors = {}
-        for at, end in enumerate(ends):
-            if isinstance(end, Answer):
-                done, zxid = done + 1, max(zxid, end.zxid)
-            elif isinstance(end, ZooKeeperError):
-                refusals[at] = end.code
-            elif not isinstance(end, Refused):
-                raise end
-            elif end.problem.code == "unknown":
+        rejected: list[Failed] = []
+        error_codes: ErrorCodesByIndex = {}
+        for index, result in enumerate(results):
+            if isinstance(result, Answer):
+                done += 1
+                zxid = max(zxid, result.zxid)
+            elif isinstance(result, ZooKeeperError):
+                error_codes[index] = result.code
+            elif not isinstance(result, Refused):
+                raise result
+            elif result.problem.code == "unknown":
                 lost += 1
             else:
-                refused.append(Failed(at, end.problem))
-        failed = [*refused, *await self._explained(ops, refusals)]
+                rejected.append(Failed(index, result.problem))
+        failed = [*rejected, *await self._describe_failures(ops, error_codes)]
         return Applied(done, lost, failed, hexadecimal(zxid) if done else "")
 
-    async def _own(self) -> list[Ace]:
-        """What an ACL needs for the bridge's session to go on: of the identity that it proved, else of its address."""
-        (who,) = await self._asker.read(WhoAmI())
-        known = who.value if isinstance(who, Answer) else []
-        if any(scheme != "ip" for scheme, _ in known):
-            return [Ace("auth", "", "ca")]
-        return [Ace(scheme, name, "ca") for scheme, name in known]
+    async def _own_acl_entries(self) -> list[Ace]:
+        """Return the ACL entries that let the bridge's session continue the job.
 
-    async def _explained(self, ops: Sequence[Op], refusals: Errors) -> list[Failed]:
-        now = FoundAfterwards()
-        if NO_AUTH in refusals.values():
+        They match its authenticated identity or, if it has none, its IP address.
+        """
+        (whoami,) = await self._client.read(WhoAmI())
+        identities = whoami.value if isinstance(whoami, Answer) else []
+        if any(scheme != "ip" for scheme, _ in identities):
+            return [Ace("auth", "", "ca")]
+        return [Ace(scheme, name, "ca") for scheme, name in identities]
+
+    async def _describe_failures(self, ops: Sequence[Op], error_codes: ErrorCodesByIndex) -> list[Failed]:
+        context = FoundAfterwards()
+        if NO_AUTH in error_codes.values():
             try:
-                (who,) = await self._asker.read(WhoAmI(), deadline=AFTER)
-                now = FoundAfterwards(identities=who.value if isinstance(who, Answer) else None)
+                (whoami,) = await self._client.read(WhoAmI(), deadline=AFTER)
+                context = FoundAfterwards(identities=whoami.value if isinstance(whoami, Answer) else None)
             except Refused:
-                pass  # it was only for words
+                pass  # The identities only improve the error message.
         return [
-            Failed(at, explain(error, _change(ops[at]), ops[at].path, now).problem) for at, error in refusals.items()
+            Failed(index, explain(code, _as_single_change(ops[index]), ops[index].path, context).problem)
+            for index, code in error_codes.items()
         ]
 
 
-def kept(op: Op, own: Sequence[Ace]) -> Op:
-    return msgspec.structs.replace(op, acl=[*(op.acl or OPEN), *own])
+def with_own_access(op: Op, own_entries: Sequence[Ace]) -> Op:
+    return msgspec.structs.replace(op, acl=[*(op.acl or OPEN), *own_entries])
 
 
-def requests_of(asked: Apply, absolute: Callable[[str], str]) -> list[Sent]:
-    """The requests for these operations. Raise `Refused` if one is not possible."""
-    if not 0 < len(asked.ops) <= MOST_OPS:
-        raise Refused("bad-request", f"A batch must have 1 to {MOST_OPS:,} operations, not {len(asked.ops):,}.")
-    barred = "acl" if asked.atomic else "check"
+def build_requests(batch: Apply, absolute: Callable[[str], str]) -> list[Sent]:
+    """Build the ZooKeeper requests for a batch. Raise `Refused` if it is invalid or too large."""
+    if not 0 < len(batch.ops) <= MAX_BATCH_OPS:
+        raise Refused("bad-request", f"A batch must have 1 to {MAX_BATCH_OPS:,} operations, not {len(batch.ops):,}.")
+    unsupported_op = "acl" if batch.atomic else "check"
     requests: list[Sent] = []
-    weight = 0
-    for op in asked.ops:
-        check(op.path, new=op.do == "create")
-        check_acl(op.acl)
-        if op.do == barred or op.do == "create" and op.kind == "ephemeral" or op.do == "acl" and not op.acl:
+    size_bytes = 0
+    for op in batch.ops:
+        validate_path(op.path, new=op.do == "create")
+        validate_acl(op.acl)
+        if op.do == unsupported_op or op.do == "create" and op.kind == "ephemeral" or op.do == "acl" and not op.acl:
             raise Refused("bad-request", f"Invalid operation for this batch: {op.do} {op.path[:80]}.")
-        weight += len(op.path) + len(op.data or b"") + 100
-        requests.append(_request(op, absolute(op.path)))
-    if weight > MOST_BYTES and len(asked.ops) > 1:
-        raise Refused("too-large", f"The batch has {weight:,} bytes. The limit is {MOST_BYTES:,}.")
+        size_bytes += len(op.path) + len(op.data or b"") + 100
+        requests.append(_build_request(op, absolute(op.path)))
+    if size_bytes > MAX_BATCH_BYTES and len(batch.ops) > 1:
+        raise Refused("too-large", f"The batch has {size_bytes:,} bytes. The limit is {MAX_BATCH_BYTES:,}.")
     return requests
 
 
-def _request(op: Op, path: str) -> Sent:
+def _build_request(op: Op, path: str) -> Sent:
     if op.do == "create":
         return Make(path, op.data, op.acl or OPEN, op.kind, False, op.ttl)
     if op.do == "set":
@@ -141,8 +146,8 @@ def _request(op: Op, path: str) -> Sent:
     return Check(path, op.version)
 
 
-def _change(op: Op) -> Change:
-    """The same change as a request of its own, instead of a part of a transaction."""
+def _as_single_change(op: Op) -> Change:
+    """Convert a batch operation to the equivalent single-znode command, for error messages."""
     if op.do == "create":
         return Create(op.path, kind=op.kind)
     if op.do == "delete":

@@ -1,4 +1,4 @@
-"""Calls about one znode: create, set, delete, change its ACL, and read its current state."""
+"""Commands for a single znode: create, set, delete, set its ACL, and read its current state."""
 
 from __future__ import annotations
 
@@ -46,27 +46,26 @@ Params = dict[str, Any]
 Handler = Callable[[Params], Awaitable[Message]]
 T = TypeVar("T", bound=Request)
 
-MAX_TTL = (1 << 40) - 1
-"""ms; EphemeralType.TTL has 40 bits for it."""
-
-MOST_PARENTS = 64
-"""Parents that can be created together with a znode."""
+MAX_TTL_MS = (1 << 40) - 1  # EphemeralType.TTL stores the TTL in 40 bits.
+MAX_CREATED_PARENTS = 64
 
 
-class Znodes:
-    """``calls`` has its methods. Each returns a value, or raises `Refused`.
+class ZnodeCommands:
+    """Handle the ``znode.*`` commands. Each handler returns a result or raises `Refused`.
 
     Without ``allow_changes``, reads never send the request that tests whether the servers enforce ACLs.
     """
 
-    def __init__(self, asker: CommandClient, hidden: Hidden = NOTHING, *, allow_changes: bool = False) -> None:
+    def __init__(self, client: CommandClient, hidden: Hidden = NOTHING, *, allow_changes: bool = False) -> None:
         self._allow_changes = allow_changes
         self._skips_acls_by_epoch: dict[int, bool] = {}
         self._skip_acl_lock = asyncio.Lock()
-        self._asker, self._hidden = asker, hidden
+        self._client = client
+        self._hidden = hidden
         self._ephemeral_lock = asyncio.Lock()
-        hosts = asker.session.hosts
-        self._absolute, self._relative = hosts.absolute, hosts.relative
+        hosts = client.session.hosts
+        self._absolute = hosts.absolute
+        self._relative = hosts.relative
         self.calls: dict[str, Handler] = {
             "znode.create": self.create,
             "znode.set": self.set,
@@ -76,21 +75,21 @@ class Znodes:
             "znode.mark": self.mark,
         }
 
-    # ── changes ─────────────────────────────────────────────────────────────
+    # Writes
 
     async def create(self, params: Params) -> Done:
-        wanted = read_params(params, Create)
-        _check_new(wanted)
-        if wanted.kind != "ephemeral":
-            return await self._create(wanted)
+        request = read_params(params, Create)
+        _validate_create(request)
+        if request.kind != "ephemeral":
+            return await self._create(request)
         async with self._ephemeral_lock:  # Concurrent requests must not share the same remaining capacity.
-            await self._check_ephemeral_capacity(wanted)
-            return await self._create(wanted)
+            await self._check_ephemeral_capacity(request)
+            return await self._create(request)
 
     async def _check_ephemeral_capacity(self, request: Create) -> None:
         """Keep the bridge's own session safe to close. It closes without a check when the bridge exits or crashes."""
-        self._asker.need_live()
-        (reply,) = await self._asker.read(GetEphemerals())
+        self._client.need_live()
+        (reply,) = await self._client.read(GetEphemerals())
         if not isinstance(reply, Answer):
             raise Refused(
                 "failed", f"The server did not list Zooscope's ephemeral znodes: {errors.name_of(reply.code)}."
@@ -104,121 +103,129 @@ class Znodes:
                 "Delete some of them first, or create a persistent znode.",
             )
 
-    async def _create(self, wanted: Create) -> Done:
-        missing = await self._missing(wanted) if wanted.parents else []
-        make = self._make(wanted.path, wanted)
+    async def _create(self, request: Create) -> Done:
+        missing = await self._find_missing_parents(request) if request.parents else []
+        create_request = self._create_request(request.path, request)
         if missing:
-            return await self._create_all(wanted, missing, make)
-        answer = await self._change(make, wanted)
-        path, packed = answer.value
-        return Done(self._relative(path) or path, told(unpack(packed)), hexadecimal(answer.zxid))
+            return await self._create_with_parents(request, missing, create_request)
+        reply = await self._write(create_request, request)
+        path, packed = reply.value
+        return Done(self._relative(path) or path, told(unpack(packed)), hexadecimal(reply.zxid))
 
-    def _make(self, path: Path, wanted: Create) -> Make:
-        own = path == wanted.path
-        acl = wanted.acl or OPEN
-        if not own:
+    def _create_request(self, path: Path, request: Create) -> Make:
+        acl = request.acl or OPEN
+        if path != request.path:  # A missing parent.
             return Make(self._absolute(path), b"", acl)
-        return Make(self._absolute(path), wanted.data, acl, wanted.kind, wanted.sequential, wanted.ttl)
+        return Make(self._absolute(path), request.data, acl, request.kind, request.sequential, request.ttl)
 
-    async def _missing(self, wanted: Create) -> list[Path]:
-        """Parents that are to be made, the topmost first."""
-        self._asker.need_live()
-        above = list(islice(_above(wanted.path), MOST_PARENTS + 1))
-        stats = await self._fresh("/", *(ReadStat(self._absolute(path)) for path in above))
-        exists = (isinstance(stat, Answer) or stat.code == NO_AUTH for stat in stats)
-        there = next((place for place, one in enumerate(exists) if one), None)
-        if there is None:
-            text = f"More than {MOST_PARENTS} parents of {short(wanted.path)} do not exist."
+    async def _find_missing_parents(self, request: Create) -> list[Path]:
+        """Return the ancestors that must be created, topmost first."""
+        self._client.need_live()
+        ancestors = list(islice(_ancestors(request.path), MAX_CREATED_PARENTS + 1))
+        stats = await self._synced_read("/", *(ReadStat(self._absolute(path)) for path in ancestors))
+        exists = [isinstance(stat, Answer) or stat.code == NO_AUTH for stat in stats]
+        if not any(exists):
+            message = f"More than {MAX_CREATED_PARENTS} parents of {short(request.path)} do not exist."
             raise Refused(
-                "bad-request", text, f"Create some of them first. Zooscope creates at most {MOST_PARENTS} at once."
+                "bad-request",
+                message,
+                f"Create some of them first. Zooscope creates at most {MAX_CREATED_PARENTS} at once.",
             )
-        missing = above[:there][::-1]
-        if missing and wanted.highest and not f"{missing[0]}/".startswith(f"{wanted.highest}/"):
-            text = f"{short(missing[0])} does not exist, and you do not have permission to create it."
-            raise Refused("not-permitted", text, "Ask an administrator to create it.")
+        missing = ancestors[: exists.index(True)][::-1]
+        if missing and request.highest and not f"{missing[0]}/".startswith(f"{request.highest}/"):
+            message = f"{short(missing[0])} does not exist, and you do not have permission to create it."
+            raise Refused("not-permitted", message, "Ask an administrator to create it.")
         return missing
 
-    async def _create_all(self, wanted: Create, missing: list[Path], make: Make) -> Done:
-        """In one transaction: all of it is made, or nothing."""
-        paths = [*missing, wanted.path]
-        answer = await self._change(Multi([*(self._make(path, wanted) for path in missing), make]), wanted)
-        at = blamed(answer.value)
-        if at is not None:
-            raise explain(answer.value[at], wanted, paths[at], await self._afterwards(wanted))
-        # The first in a parent that was just made has the number 0.
-        path = wanted.path + f"{0:010d}" if wanted.sequential else wanted.path
-        return Done(path, await self._stat(path), hexadecimal(answer.zxid), missing)
+    async def _create_with_parents(self, request: Create, missing: list[Path], create_request: Make) -> Done:
+        """Create a znode and its missing parents in one transaction."""
+        paths = [*missing, request.path]
+        reply = await self._write(
+            Multi([*(self._create_request(path, request) for path in missing), create_request]), request
+        )
+        failed_index = blamed(reply.value)
+        if failed_index is not None:
+            raise explain(
+                reply.value[failed_index], request, paths[failed_index], await self._read_error_context(request)
+            )
+        # The parent is new, so the sequence number is 0.
+        path = request.path + f"{0:010d}" if request.sequential else request.path
+        return Done(path, await self._try_read_stat(path), hexadecimal(reply.zxid), missing)
 
-    async def _stat(self, path: Path) -> Stat | None:
+    async def _try_read_stat(self, path: Path) -> Stat | None:
         try:
-            (stat,) = await self._asker.read(ReadStat(self._absolute(path)), deadline=AFTER)
+            (stat,) = await self._client.read(ReadStat(self._absolute(path)), deadline=AFTER)
         except Refused:
             return None
         return told(unpack(stat.value)) if isinstance(stat, Answer) else None
 
     async def set(self, params: Params) -> Done:
-        wanted = read_params(params, SetData)
-        check(wanted.path)
-        answer = await self._change(WriteData(self._absolute(wanted.path), wanted.data, wanted.version), wanted)
-        return Done(wanted.path, told(unpack(answer.value)), hexadecimal(answer.zxid))
+        request = read_params(params, SetData)
+        validate_path(request.path)
+        reply = await self._write(WriteData(self._absolute(request.path), request.data, request.version), request)
+        return Done(request.path, told(unpack(reply.value)), hexadecimal(reply.zxid))
 
     async def delete(self, params: Params) -> Done:
-        wanted = read_params(params, Delete)
-        check(wanted.path)
-        if wanted.path == "/":
+        request = read_params(params, Delete)
+        validate_path(request.path)
+        if request.path == "/":
             raise Refused("bad-path", "The root znode cannot be deleted.", "Choose one of its descendants.")
-        answer = await self._change(Remove(self._absolute(wanted.path), wanted.version), wanted)
-        return Done(wanted.path, zxid=hexadecimal(answer.zxid))
+        reply = await self._write(Remove(self._absolute(request.path), request.version), request)
+        return Done(request.path, zxid=hexadecimal(reply.zxid))
 
     async def set_acl(self, params: Params) -> Done:
-        wanted = read_params(params, SetAcl)
-        check(wanted.path)
-        check_acl(wanted.acl)
-        if not wanted.acl:
+        request = read_params(params, SetAcl)
+        validate_path(request.path)
+        validate_acl(request.acl)
+        if not request.acl:
             raise Refused("bad-acl", "An empty ACL would lock out all clients.", "Add at least one entry.")
-        answer = await self._change(WriteAcl(self._absolute(wanted.path), wanted.acl, wanted.aversion), wanted)
-        return Done(wanted.path, told(unpack(answer.value)), hexadecimal(answer.zxid))
+        reply = await self._write(WriteAcl(self._absolute(request.path), request.acl, request.aversion), request)
+        return Done(request.path, told(unpack(reply.value)), hexadecimal(reply.zxid))
 
-    async def _change(self, request: Sent, wanted: Change) -> Answer:
+    async def _write(self, request: Sent, change: Change) -> Answer:
         try:
-            return await self._asker.change(request)
-        except ZooKeeperError as refusal:
-            raise explain(refusal.code, wanted, wanted.path, await self._afterwards(wanted)) from None
+            return await self._client.change(request)
+        except ZooKeeperError as error:
+            raise explain(error.code, change, change.path, await self._read_error_context(change)) from None
 
-    async def _afterwards(self, wanted: Change) -> FoundAfterwards:
-        """What there is now, as far as it can be read soon: for words, so nothing of it may fail."""
-        paths = (wanted.path.rstrip("/") or "/", parent_of(wanted.path))
+    async def _read_error_context(self, change: Change) -> FoundAfterwards:
+        """Read the current state to improve an error message. This is best effort and never raises."""
+        paths = (change.path.rstrip("/") or "/", parent_of(change.path))
         stats = [ReadStat(self._absolute(path)) for path in paths]
         try:
-            own, parent, who = await self._asker.read(*stats, WhoAmI(), deadline=AFTER)
+            stat, parent_stat, whoami = await self._client.read(*stats, WhoAmI(), deadline=AFTER)
         except Refused:
             return FoundAfterwards()
         return FoundAfterwards(
-            unpack(own.value) if isinstance(own, Answer) else None,
-            unpack(parent.value) if isinstance(parent, Answer) else None,
-            who.value if isinstance(who, Answer) else None,
+            unpack(stat.value) if isinstance(stat, Answer) else None,
+            unpack(parent_stat.value) if isinstance(parent_stat, Answer) else None,
+            whoami.value if isinstance(whoami, Answer) else None,
         )
 
-    # ── reads ───────────────────────────────────────────────────────────────
+    # Reads
 
     async def read(self, params: Params) -> Whole:
         path = read_params(params, Read).path
-        check(path)
-        name = self._absolute(path)
-        data, acl, stat, who = await self._fresh(name, ReadData(name), ReadAcl(name), ReadStat(name), WhoAmI())
-        zxid = hexadecimal(self._asker.session.zxid)
-        znode = _znode(data, stat)
+        validate_path(path)
+        absolute_path = self._absolute(path)
+        data, acl, stat, whoami = await self._synced_read(
+            absolute_path, ReadData(absolute_path), ReadAcl(absolute_path), ReadStat(absolute_path), WhoAmI()
+        )
+        zxid = hexadecimal(self._client.session.zxid)
+        znode = _znode_from_replies(data, stat)
         if znode is None:
             return Whole(path, False, zxid=zxid)
         redacted = self._hidden.redacts(path)
         entries = acl.value[0] if isinstance(acl, Answer) else None
-        identities = who.value if isinstance(who, Answer) else None
-        fixed = entries is not None and not may_administer(entries, identities)
-        unwritable = entries is not None and not may("w", entries, identities)
-        if unwritable and await self._skips_acls(WriteData(name, b"", _wrong_version(znode.version))):
-            fixed = unwritable = False
-        elif fixed and await self._skips_acls(WriteAcl(name, entries or (), _wrong_version(znode.aversion))):
-            fixed = False
+        identities = whoami.value if isinstance(whoami, Answer) else None
+        acl_denied = entries is not None and not may_change_acl(entries, identities)
+        write_denied = entries is not None and not may_have_permission("w", entries, identities)
+        if write_denied and await self._skips_acls(WriteData(absolute_path, b"", _wrong_version(znode.version))):
+            acl_denied = write_denied = False
+        elif acl_denied and await self._skips_acls(
+            WriteAcl(absolute_path, entries or (), _wrong_version(znode.aversion))
+        ):
+            acl_denied = False
         return Whole(
             path,
             True,
@@ -230,8 +237,8 @@ class Znodes:
             entries,
             zxid,
             redacted,
-            denied("admin", path, identities).problem if fixed else None,
-            denied("write", path, identities).problem if unwritable else None,
+            denied("admin", path, identities).problem if acl_denied else None,
+            denied("write", path, identities).problem if write_denied else None,
             identities,
         )
 
@@ -242,13 +249,13 @@ class Znodes:
             probe: A write that the znode's ACL denies and that has a wrong version, so it fails either way. The leader
                 checks the ACL before the version (PrepRequestProcessor).
         """
-        epoch = self._asker.session.epoch
+        epoch = self._client.session.epoch
         if self._allow_changes and epoch not in self._skips_acls_by_epoch:
             try:
                 # Any viewer can trigger the probe, so concurrent reads share one.
                 async with asyncio.timeout(PREPARE), self._skip_acl_lock:
                     if epoch not in self._skips_acls_by_epoch:
-                        await self._asker.change(probe)
+                        await self._client.change(probe)
             except ZooKeeperError as error:
                 if error.code in (NO_AUTH, errors.BAD_VERSION):
                     self._skips_acls_by_epoch = {epoch: error.code == errors.BAD_VERSION}
@@ -257,33 +264,36 @@ class Znodes:
         return self._skips_acls_by_epoch.get(epoch, False)
 
     async def mark(self, params: Params) -> Mark:
-        look = read_params(params, Look)
-        check(look.path, sequential=look.sequential)
-        self._asker.need_live()
-        paths = ([] if look.sequential else [look.path]) + list(islice(_above(look.path), MOST_PARENTS + 1))
-        found = [
+        """Record the state before a write, so that `write_outcome` can determine the outcome if the reply is lost."""
+        request = read_params(params, Look)
+        validate_path(request.path, sequential=request.sequential)
+        self._client.need_live()
+        paths = ([] if request.sequential else [request.path]) + list(
+            islice(_ancestors(request.path), MAX_CREATED_PARENTS + 1)
+        )
+        znodes = [
             unpack(reply.value) if isinstance(reply, Answer) else None
-            for reply in await self._fresh("/", *(ReadStat(self._absolute(path)) for path in paths))
+            for reply in await self._synced_read("/", *(ReadStat(self._absolute(path)) for path in paths))
         ]
-        own = None if look.sequential else found[0]
-        above = [(path, znode) for path, znode in zip(paths, found, strict=True) if znode and path != look.path]
-        path, parent = above[0] if above else ("", None)
-        session = self._asker.session
+        target = None if request.sequential else znodes[0]
+        ancestors = [(path, znode) for path, znode in zip(paths, znodes, strict=True) if znode and path != request.path]
+        path, parent = ancestors[0] if ancestors else ("", None)
+        session = self._client.session
         return Mark(
             hexadecimal(session.zxid),
             hexadecimal(session.id),
             session.timeout,
-            self._asker.clock(),
-            told(own) if own else None,
+            self._client.clock(),
+            told(target) if target else None,
             path,
             told(parent) if parent else None,
         )
 
-    async def _fresh(self, name: str, *requests: Sent) -> list[Answer | ZooKeeperError]:
-        """Replies of a server that has caught up with the ensemble's leader, where there is one."""
-        if self._asker.session.read_only:
-            return await self._asker.read(*requests)
-        return (await self._asker.read(Sync(name), *requests))[1:]
+    async def _synced_read(self, sync_path: str, *requests: Sent) -> list[Answer | ZooKeeperError]:
+        """Send reads after a sync with the leader. A read-only server has no leader, so the sync is skipped."""
+        if self._client.session.read_only:
+            return await self._client.read(*requests)
+        return (await self._client.read(Sync(sync_path), *requests))[1:]
 
 
 def _wrong_version(version: int) -> int:
@@ -291,41 +301,50 @@ def _wrong_version(version: int) -> int:
     return -2 if version >= 0 else 1 << 30
 
 
-def may_administer(acl: Sequence[Ace], identities: Identities) -> bool:
-    """False if the session that read ``acl`` certainly cannot change it. Servers show digests only to sessions that
-    can."""
+def may_change_acl(acl: Sequence[Ace], identities: Identities) -> bool:
+    """Return False if the session that read ``acl`` certainly cannot change it.
+
+    Servers reveal digests only to sessions that have the admin permission.
+    """
     digests = [ace.id for ace in acl if ace.scheme == "digest"]
     if digests:
         return not any(digest.endswith(HIDDEN) for digest in digests)
-    return may("a", acl, identities)
+    return may_have_permission("a", acl, identities)
 
 
-def may(letter: str, acl: Sequence[Ace], identities: Identities) -> bool:
-    """False if an ACL certainly does not give this permission to a session with these ``identities``."""
-    return may_be_super(identities) or any(letter in ace.perms and _applies(ace, identities or ()) for ace in acl)
+def may_have_permission(permission: str, acl: Sequence[Ace], identities: Identities) -> bool:
+    """Return False if ``acl`` certainly denies ``permission`` to a session with these identities."""
+    return may_be_super(identities) or any(permission in ace.perms and _may_match(ace, identities or ()) for ace in acl)
 
 
-def _applies(ace: Ace, identities: Sequence[tuple[str, str]]) -> bool:
-    """Whether an entry may be for one of these. Of a digest, servers tell only the user."""
+def _may_match(ace: Ace, identities: Sequence[tuple[str, str]]) -> bool:
+    """Return whether an ACL entry may match one of the identities. For a digest, whoAmI reports only the username."""
     if ace.scheme == "ip":
-        return _covers(ace.id, identities)
+        return _network_may_match(ace.id, identities)
     names = [name.partition(":")[0] for scheme, name in identities if scheme == ace.scheme]
     if ace.scheme == "digest":
         return ace.id.partition(":")[0] in names
     return bool(names) or ace.scheme not in ("x509", "sasl")
 
 
-def _covers(network: str, identities: Identities) -> bool:
-    """Whether a client with these ``identities`` comes from there; True where that cannot be told."""
+def _network_may_match(network: str, identities: Identities) -> bool:
+    """Return whether the client's IP address is in ``network``, or True if that cannot be determined."""
     try:
-        known = [ip_address(name) for scheme, name in identities or () if scheme == "ip"]
-        return not known or any(address in ip_network(network, strict=False) for address in known)
+        addresses = [ip_address(name) for scheme, name in identities or () if scheme == "ip"]
+        return not addresses or any(address in ip_network(network, strict=False) for address in addresses)
     except ValueError:
         return True
 
 
-def _znode(data: Answer | ZooKeeperError, stat: Answer | ZooKeeperError) -> Znode | None:
-    """None where there is none; locked where only the Stat may be read. Raise `Refused` for any other error."""
+def _znode_from_replies(data: Answer | ZooKeeperError, stat: Answer | ZooKeeperError) -> Znode | None:
+    """Build a znode from the replies to getData and exists.
+
+    Returns:
+        The znode, marked as unreadable if its ACL denies the read, or None if it does not exist.
+
+    Raises:
+        Refused: The server returned any other error.
+    """
     if isinstance(data, Answer):
         return unpack(data.value)
     if data.code == NO_AUTH and isinstance(stat, Answer):
@@ -337,31 +356,36 @@ def _znode(data: Answer | ZooKeeperError, stat: Answer | ZooKeeperError) -> Znod
     raise Refused("failed", f"The verification read failed: {errors.name_of(data.code)}.")
 
 
-def _above(path: Path) -> Iterator[Path]:
-    """The znodes above it, the nearest first."""
+def _ancestors(path: Path) -> Iterator[Path]:
+    """Yield the ancestors of ``path``, nearest first."""
     while path != "/":
         path = parent_of(path)
         yield path
 
 
-def read_params(params: Params, kind: type[T]) -> T:
-    """The parameters of a call. Raise `Refused` if one is wrong or unknown."""
+def read_params(params: Params, params_type: type[T]) -> T:
+    """Convert a command's parameters to ``params_type``. Raise `Refused` if any is invalid or unknown."""
     try:
-        return msgspec.convert(params, kind)
+        return msgspec.convert(params, params_type)
     except (msgspec.ValidationError, ValueError) as error:
         raise Refused("bad-request", f"The parameters are not valid: {error}.") from None
 
 
-def check(path: Path, *, sequential: bool = False, new: bool = False) -> None:
-    """Raise `Refused` if this is not a valid path, or not valid for a new znode. The path of a ``sequential`` one may
-    end with '/', because the number is added."""
+def validate_path(path: Path, *, sequential: bool = False, new: bool = False) -> None:
+    """Raise `Refused` if ``path`` is invalid.
+
+    Args:
+        path: The path to validate.
+        sequential: The server will append a sequence number, so the path may end with '/'.
+        new: Apply the stricter rules for a znode that is about to be created.
+    """
     try:
         (check_new if new else check_path)(path + "0" * 10 if sequential else path)
-    except BadTopic as bad:
-        raise Refused("bad-path", bad.problem.message, bad.problem.hint or "Paths look like /a/b.") from None
+    except BadTopic as error:
+        raise Refused("bad-path", error.problem.message, error.problem.hint or "Paths look like /a/b.") from None
 
 
-def check_acl(acl: list[Ace]) -> None:
+def validate_acl(acl: list[Ace]) -> None:
     for ace in acl:
         if not ace.scheme or set(ace.perms) - PERMS.keys():
             raise Refused(
@@ -371,18 +395,18 @@ def check_acl(acl: list[Ace]) -> None:
             )
 
 
-def _check_new(wanted: Create) -> None:
-    check(wanted.path, sequential=wanted.sequential, new=True)
-    check_acl(wanted.acl)
-    if (wanted.kind, wanted.sequential) not in KINDS:
+def _validate_create(request: Create) -> None:
+    validate_path(request.path, sequential=request.sequential, new=True)
+    validate_acl(request.acl)
+    if (request.kind, request.sequential) not in KINDS:
         raise Refused(
             "unsupported",
             "ZooKeeper cannot create sequential containers.",
             "Choose either a container or a sequential znode.",
         )
-    if wanted.kind == "ttl" and not 0 < wanted.ttl <= MAX_TTL:
-        raise Refused("bad-request", f"A TTL must be from 1 to {MAX_TTL} ms.", "Specify 'ttl' in milliseconds.")
-    if wanted.kind != "ttl" and wanted.ttl:
+    if request.kind == "ttl" and not 0 < request.ttl <= MAX_TTL_MS:
+        raise Refused("bad-request", f"A TTL must be from 1 to {MAX_TTL_MS} ms.", "Specify 'ttl' in milliseconds.")
+    if request.kind != "ttl" and request.ttl:
         raise Refused(
             "bad-request", "Only a znode of kind 'ttl' can have a 'ttl'.", "Choose kind 'ttl', or omit 'ttl'."
         )

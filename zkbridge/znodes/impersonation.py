@@ -1,7 +1,8 @@
-"""The call ``identity.use``: a znode as another identity of ZooKeeper sees it.
+"""Handle ``identity.use``, which shows a znode as another ZooKeeper identity sees it.
 
-Each call has a session of its own, which ends with it. So nothing that the other identity may read comes into the
-mirror, and the password is kept nowhere.
+Each call opens and closes its own session. Data that only the other identity can read therefore never enters the
+mirror,
+and the password is never stored.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from zkbridge.model.znode import join
 from zkbridge.protocol.base import Refused
 from zkbridge.protocol.calls import IDENTITY
 from zkbridge.protocol.editing import HIDDEN, Ace, Child, Seen, UseIdentity, digest_of
-from zkbridge.znodes.commands import Handler, Params, Znodes, check, read_params
+from zkbridge.znodes.commands import Handler, Params, ZnodeCommands, read_params, validate_path
 from zkbridge.zookeeper.auth import Digest
 from zkbridge.zookeeper.command_client import Answer, CommandClient
 from zkbridge.zookeeper.error_messages import Identities, may_be_super
@@ -27,90 +28,98 @@ from zkbridge.zookeeper.requests import MultiRead, ReadAcl, WhoAmI
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 from zkbridge.zookeeper.tls import TlsContext
 
-OPENING = 5.0
-"""Seconds in which a server must open the session."""
+CONNECT_TIMEOUT_SECONDS = 5.0
+MAX_CONCURRENT_SESSIONS = 4
+MAX_LISTED_CHILDREN = 200
 
-AT_A_TIME = 4
-"""Sessions that there can be at the same time. Others wait."""
-
-MOST_CHILDREN = 200
-"""Children that are named. All are sorted."""
-
-EVERYTHING = "cdrwa"
+ALL_PERMISSIONS = "cdrwa"
 
 
-class IdentityCommand:
-    def __init__(self, asker: CommandClient, hidden: Hidden = NOTHING, tls: TlsContext | None = None) -> None:
-        self._asker, self._hidden, self._tls = asker, hidden, tls
-        self._places = asyncio.Semaphore(AT_A_TIME)
+class ImpersonationCommand:
+    def __init__(self, client: CommandClient, hidden: Hidden = NOTHING, tls: TlsContext | None = None) -> None:
+        self._client = client
+        self._hidden = hidden
+        self._tls = tls
+        self._session_slots = asyncio.Semaphore(MAX_CONCURRENT_SESSIONS)
         self.calls: dict[str, Handler] = {IDENTITY: self.use}
 
     async def use(self, params: Params) -> Seen:
-        wanted = read_params(params, UseIdentity)
-        check(wanted.path)
-        self._asker.need_live(reading=True)
-        own = await Znodes(self._asker, self._hidden).read({"path": wanted.path})
-        async with self._places, self._session(f"{wanted.user}:{wanted.password}") as asker:
-            found = await Znodes(asker, self._hidden).read({"path": wanted.path})
-            path = asker.session.hosts.absolute(wanted.path)
-            listed, who = await asker.read(MultiRead(children=[path]), WhoAmI())
-            names = listed.value[0] if isinstance(listed, Answer) else None
+        request = read_params(params, UseIdentity)
+        validate_path(request.path)
+        self._client.need_live(reading=True)
+        bridge_view = await ZnodeCommands(self._client, self._hidden).read({"path": request.path})
+        async with self._session_slots, self._open_session(f"{request.user}:{request.password}") as client:
+            identity_view = await ZnodeCommands(client, self._hidden).read({"path": request.path})
+            path = client.session.hosts.absolute(request.path)
+            children_reply, whoami = await client.read(MultiRead(children=[path]), WhoAmI())
+            names = children_reply.value[0] if isinstance(children_reply, Answer) else None
             names = sorted(names) if isinstance(names, list) else None
-            shown = (names or [])[:MOST_CHILDREN]
-            acls = await asker.read(*(ReadAcl(join(path, name)) for name in shown))
-        identities = who.value if isinstance(who, Answer) else None
-        digest = digest_of(wanted.user, wanted.password)
+            listed_names = (names or [])[:MAX_LISTED_CHILDREN]
+            acls = await client.read(*(ReadAcl(join(path, name)) for name in listed_names))
+        identities = whoami.value if isinstance(whoami, Answer) else None
+        digest = digest_of(request.user, request.password)
 
-        def locked(acl: Answer | ZooKeeperError) -> bool:
-            return isinstance(acl, ZooKeeperError) or "r" not in "".join(permitted(acl.value[0], digest, identities))
+        def is_unreadable(acl: Answer | ZooKeeperError) -> bool:
+            return isinstance(acl, ZooKeeperError) or "r" not in "".join(
+                granted_permissions(acl.value[0], digest, identities)
+            )
 
-        # Servers show digests only to those who may change the ACL: one of the two may see more of them.
-        known = [acl for acl in (own.acl, found.acl) if acl is not None]
-        acl = min(known, key=lambda one: sum(ace.id.endswith(HIDDEN) for ace in one), default=None)
-        may, perhaps = permitted(acl or [], digest, identities)
-        reads = found.exists and not (found.locked or found.redacted)
-        verdict = judge(acl or [], digest, identities, reads)
+        # Servers mask digests unless the session has the admin permission, so use the less masked copy of the ACL.
+        readable_acls = [acl for acl in (bridge_view.acl, identity_view.acl) if acl is not None]
+        acl = min(readable_acls, key=lambda entries: sum(ace.id.endswith(HIDDEN) for ace in entries), default=None)
+        granted, possibly_granted = granted_permissions(acl or [], digest, identities)
+        can_read = identity_view.exists and not (identity_view.locked or identity_view.redacted)
+        verdict = check_password(acl or [], digest, identities, can_read)
         if verdict == "right":
-            may, perhaps = _ordered(may + perhaps), ""
+            granted = _sort_permissions(granted + possibly_granted)
+            possibly_granted = ""
         return Seen(
-            msgspec.structs.replace(found, acl_problem=None, data_problem=None, identities=None),
-            _ordered(may + "r") if reads else may,
-            perhaps.replace("r", "") if reads else perhaps,
+            msgspec.structs.replace(identity_view, acl_problem=None, data_problem=None, identities=None),
+            _sort_permissions(granted + "r") if can_read else granted,
+            possibly_granted.replace("r", "") if can_read else possibly_granted,
             verdict,
             acl is not None,
-            reads and "r" not in may + perhaps,
-            None if names is None else [Child(*one) for one in zip(shown, map(locked, acls), strict=True)],
-            len(names or []) - len(shown),
+            can_read and "r" not in granted + possibly_granted,
+            None
+            if names is None
+            else [Child(*fields) for fields in zip(listed_names, map(is_unreadable, acls), strict=True)],
+            len(names or []) - len(listed_names),
         )
 
     @asynccontextmanager
-    async def _session(self, digest: str) -> AsyncIterator[CommandClient]:
-        """A client with this identity, and with no other. Raise `Refused` if no server lets it in."""
-        ours = self._asker
-        session = Session(ours.session.hosts, ours.clock, identity=Digest(digest), tls=self._tls, hidden=self._hidden)
-        session.listener = heard = _Listener()
-        trying = asyncio.create_task(session.step())
+    async def _open_session(self, credentials: str) -> AsyncIterator[CommandClient]:
+        """Yield a client that has only these digest credentials. Raise `Refused` if no server accepts them."""
+        bridge_client = self._client
+        session = Session(
+            bridge_client.session.hosts,
+            bridge_client.clock,
+            identity=Digest(credentials),
+            tls=self._tls,
+            hidden=self._hidden,
+        )
+        session.listener = listener = _ConnectListener()
+        connect_task = asyncio.create_task(session.step())
         try:
-            async with asyncio.timeout(OPENING):
-                await heard.ready.wait()
+            async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
+                await listener.ready.wait()
             if not session.connected:
-                why = session.problem.message if session.problem is not None else ""
+                reason = session.problem.message if session.problem is not None else ""
                 raise Refused(
-                    "acl-denied", f"No server accepted these credentials. {why}", "Check the username and password."
+                    "acl-denied", f"No server accepted these credentials. {reason}", "Check the username and password."
                 )
-            yield ours.on(session)
+            yield bridge_client.on(session)
         except TimeoutError:
             raise Refused(
                 "not-live", "Timed out opening a session for this identity.", "Try again in a few seconds."
             ) from None
         finally:
             await session.close()
-            trying.cancel()
-            await asyncio.wait([trying])
+            connect_task.cancel()
+            await asyncio.wait([connect_task])
 
 
-class _Listener:
-    """Notices that a session is open, or that no server opens one."""
+class _ConnectListener:
+    """Set ``ready`` when the session opens or fails to open."""
 
     def __init__(self) -> None:
         self.ready = asyncio.Event()
@@ -126,29 +135,31 @@ class _Listener:
     def closed(self, reason: str) -> None: ...
 
 
-def permitted(acl: Sequence[Ace], digest: str, identities: Identities) -> tuple[str, str]:
-    """What an ACL gives to this digest, and what it perhaps gives, because the servers hide the digest in the entry."""
+def granted_permissions(acl: Sequence[Ace], digest: str, identities: Identities) -> tuple[str, str]:
+    """Return the permissions that ``acl`` grants to ``digest``, and those it may grant through a masked digest."""
     if identities is not None and may_be_super(identities):
-        return EVERYTHING, ""
+        return ALL_PERMISSIONS, ""
     user = digest.partition(":")[0]
-    sure = "".join(ace.perms for ace in acl if (ace.scheme, ace.id) in (("world", "anyone"), ("digest", digest)))
-    hidden = "".join(ace.perms for ace in acl if (ace.scheme, ace.id) == ("digest", user + HIDDEN))
-    return _ordered(sure), "".join(letter for letter in _ordered(hidden) if letter not in sure)
+    granted = "".join(ace.perms for ace in acl if (ace.scheme, ace.id) in (("world", "anyone"), ("digest", digest)))
+    masked = "".join(ace.perms for ace in acl if (ace.scheme, ace.id) == ("digest", user + HIDDEN))
+    return _sort_permissions(granted), "".join(letter for letter in _sort_permissions(masked) if letter not in granted)
 
 
-def judge(acl: Sequence[Ace], digest: str, identities: Identities, reads: bool) -> Literal["right", "wrong", ""]:
-    """Whether the password of this digest is right, as far as the ACL shows it. ``reads``: it could read the data."""
+def check_password(
+    acl: Sequence[Ace], digest: str, identities: Identities, can_read: bool
+) -> Literal["right", "wrong", ""]:
+    """Infer from the ACL whether the password behind ``digest`` is correct. Return '' if the ACL does not show it."""
     user = digest.partition(":")[0]
-    theirs = {ace.id for ace in acl if ace.scheme == "digest" and ace.id.partition(":")[0] == user}
-    if digest in theirs or ("super", "") in (identities or ()):
+    user_digests = {ace.id for ace in acl if ace.scheme == "digest" and ace.id.partition(":")[0] == user}
+    if digest in user_digests or ("super", "") in (identities or ()):
         return "right"
-    if user + HIDDEN not in theirs:
-        return "wrong" if theirs else ""
-    # Entries of other schemes could be for Zooscope's own address or certificate.
-    readers = [ace for ace in acl if "r" in ace.perms]
-    named = any((ace.scheme, ace.id) == ("digest", user + HIDDEN) for ace in readers)
-    return "right" if reads and named and all(ace.scheme == "digest" for ace in readers) else ""
+    if user + HIDDEN not in user_digests:
+        return "wrong" if user_digests else ""
+    # With other schemes in the ACL, the read may have succeeded through Zooscope's own IP address or certificate.
+    read_entries = [ace for ace in acl if "r" in ace.perms]
+    user_can_read = any((ace.scheme, ace.id) == ("digest", user + HIDDEN) for ace in read_entries)
+    return "right" if can_read and user_can_read and all(ace.scheme == "digest" for ace in read_entries) else ""
 
 
-def _ordered(letters: str) -> str:
-    return "".join(letter for letter in EVERYTHING if letter in letters)
+def _sort_permissions(letters: str) -> str:
+    return "".join(letter for letter in ALL_PERMISSIONS if letter in letters)

@@ -1,7 +1,8 @@
-"""The order of a subtree's znodes: by path segments, parents first; or the other way round, leaves first. Pure.
+"""Traverse a subtree in a stable order: sorted by path segment with parents first, or the reverse.
 
-Each path has a place in this order, even if its znode no longer exists. So a page can continue after any path. Names
-are compared by code points.
+Every path has a position in this order even if its znode has been deleted, so any path can serve as a pagination
+cursor.
+Names are compared by code point.
 """
 
 from __future__ import annotations
@@ -15,127 +16,126 @@ from itertools import islice
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.znode import join, parent_of
 
-SLICE = 20_000
-"""Names that are sorted before other work has its turn."""
+SORT_RUN_SIZE = 20_000  # Names sorted between two yields to the event loop.
 
-LARGE = 2_000
-"""Directories with more names than this stay sorted for the next page."""
+# The sorted children of parents above this size are kept in an LRU cache for the next page.
+CACHE_THRESHOLD_CHILDREN = 2_000
+MAX_CACHED_PARENTS = 8
 
-KEPT = 8
-"""How many such directories stay sorted. The ones that were used least recently are dropped."""
-
-Sorted = list[list[str]]
-"""Runs of names, each in order."""
+SortedRuns = list[list[str]]
 
 
 class SubtreeOrder:
-    """Generators that follow the order. They yield None after some work, so that the caller can do other things. The
-    tree may change between two items."""
+    """Resumable traversals of the mirror.
+
+    The generators yield None after expensive steps, so that the caller can yield to the event loop. The tree may change
+    between two items.
+    """
 
     def __init__(self, tree: Tree) -> None:
         self._tree = tree
-        self._kept: OrderedDict[str, tuple[tuple[int, int], Sorted]] = OrderedDict()
+        self._sorted_cache: OrderedDict[str, tuple[tuple[int, int], SortedRuns]] = OrderedDict()
 
-    def down(self, top: str, after: str = "") -> Iterator[str | None]:
-        """``top`` and everything below it, parents first. With ``after``, only paths after this one."""
-        levels: list[tuple[str, Iterator[str]]] = []
-        if not after and top in self._tree:
-            yield top
-        for parent, name in _steps(top, after):
-            runs = yield from self._runs(parent)
-            levels.append((parent, _above(runs, name)))
-        last = after or top
-        runs = yield from self._runs(last)
-        levels.append((last, _all(runs)))
-        while levels:
-            parent, names = levels[-1]
-            name = next(names, "")
+    def parents_first(self, root: str, after: str = "") -> Iterator[str | None]:
+        """Yield ``root`` and its descendants in pre-order, resuming after the path ``after`` if it is given."""
+        stack: list[tuple[str, Iterator[str]]] = []
+        if not after and root in self._tree:
+            yield root
+        for parent, name in _steps_between(root, after):
+            runs = yield from self._sort_children(parent)
+            stack.append((parent, _ascending_after(runs, name)))
+        last = after or root
+        runs = yield from self._sort_children(last)
+        stack.append((last, _ascending(runs)))
+        while stack:
+            parent, siblings = stack[-1]
+            name = next(siblings, "")
             if not name:
-                levels.pop()
+                stack.pop()
                 continue
             path = join(parent, name)
             yield path
             if self._tree.children(path):
-                runs = yield from self._runs(path)
-                levels.append((path, _all(runs)))
+                runs = yield from self._sort_children(path)
+                stack.append((path, _ascending(runs)))
 
-    def up(self, top: str, after: str = "") -> Iterator[str | None]:
-        """The same znodes in the opposite order: children before their parents."""
-        levels: list[tuple[str, Iterator[str]]] = []
-        for parent, name in _steps(top, after):
-            runs = yield from self._runs(parent)
-            levels.append((parent, _below(runs, name)))
+    def children_first(self, root: str, after: str = "") -> Iterator[str | None]:
+        """Yield the paths of `parents_first` in reverse order."""
+        stack: list[tuple[str, Iterator[str]]] = []
+        for parent, name in _steps_between(root, after):
+            runs = yield from self._sort_children(parent)
+            stack.append((parent, _descending_before(runs, name)))
         if not after:
-            runs = yield from self._runs(top)
-            levels.append((top, _backwards(runs)))
-        while levels:
-            parent, names = levels[-1]
-            name = next(names, "")
+            runs = yield from self._sort_children(root)
+            stack.append((root, _descending(runs)))
+        while stack:
+            parent, siblings = stack[-1]
+            name = next(siblings, "")
             if not name:
-                levels.pop()
+                stack.pop()
                 if parent in self._tree:
                     yield parent
                 continue
             path = join(parent, name)
             if self._tree.children(path):
-                runs = yield from self._runs(path)
-                levels.append((path, _backwards(runs)))
+                runs = yield from self._sort_children(path)
+                stack.append((path, _descending(runs)))
             else:
                 yield path
 
-    def names(self, parent: str, after: str = "") -> Iterator[str | None]:
-        """The children of ``parent``. With ``after``, only names after this one."""
-        runs = yield from self._runs(parent)
-        yield from _above(runs, after) if after else _all(runs)
+    def child_names(self, parent: str, after: str = "") -> Iterator[str | None]:
+        """Yield the sorted child names of ``parent``, resuming after the name ``after`` if it is given."""
+        runs = yield from self._sort_children(parent)
+        yield from _ascending_after(runs, after) if after else _ascending(runs)
 
-    def _runs(self, parent: str) -> Generator[None, None, Sorted]:
-        """The names below ``parent``, sorted in slices."""
-        names = self._tree.children(parent)
-        if len(names) <= LARGE:
-            return [sorted(names)]
+    def _sort_children(self, parent: str) -> Generator[None, None, SortedRuns]:
+        """Sort the child names of ``parent`` into runs, yielding after each run."""
+        children = self._tree.children(parent)
+        if len(children) <= CACHE_THRESHOLD_CHILDREN:
+            return [sorted(children)]
         znode = self._tree.get(parent)
-        stamp = (len(names), znode.pzxid if znode is not None else 0)
-        kept = self._kept.get(parent)
-        if kept is not None and kept[0] == stamp:
-            self._kept.move_to_end(parent)
-            return kept[1]
-        rest = iter(list(names))
-        runs: Sorted = []
-        while run := list(islice(rest, SLICE)):
+        cache_version = (len(children), znode.pzxid if znode is not None else 0)
+        cached = self._sorted_cache.get(parent)
+        if cached is not None and cached[0] == cache_version:
+            self._sorted_cache.move_to_end(parent)
+            return cached[1]
+        unsorted = iter(list(children))
+        runs: SortedRuns = []
+        while run := list(islice(unsorted, SORT_RUN_SIZE)):
             runs.append(sorted(run))
             yield None
-        self._kept[parent] = stamp, runs
-        while len(self._kept) > KEPT:
-            self._kept.popitem(last=False)
+        self._sorted_cache[parent] = cache_version, runs
+        while len(self._sorted_cache) > MAX_CACHED_PARENTS:
+            self._sorted_cache.popitem(last=False)
         return runs
 
 
-def place(path: str) -> list[str]:
-    """The key by which paths are compared in this order."""
+def path_sort_key(path: str) -> list[str]:
+    """Return the key that sorts paths in the order of `SubtreeOrder.parents_first`."""
     return path[1:].split("/") if path != "/" else []
 
 
-def _steps(top: str, after: str) -> list[tuple[str, str]]:
-    """Each directory on the way from ``top`` to ``after``, with the name that the way takes in it."""
+def _steps_between(root: str, after: str) -> list[tuple[str, str]]:
+    """Return the (parent, child name) pairs on the path from ``root`` down to ``after``."""
     steps: list[tuple[str, str]] = []
-    while after and after != top:
+    while after and after != root:
         parent = parent_of(after)
         steps.append((parent, after[len(join(parent, "")) :]))
         after = parent
     return steps[::-1]
 
 
-def _all(runs: Sorted) -> Iterator[str]:
+def _ascending(runs: SortedRuns) -> Iterator[str]:
     return iter(runs[0]) if len(runs) == 1 else merge(*runs)
 
 
-def _backwards(runs: Sorted) -> Iterator[str]:
+def _descending(runs: SortedRuns) -> Iterator[str]:
     return reversed(runs[0]) if len(runs) == 1 else merge(*map(reversed, runs), reverse=True)
 
 
-def _above(runs: Sorted, name: str) -> Iterator[str]:
+def _ascending_after(runs: SortedRuns, name: str) -> Iterator[str]:
     return merge(*(islice(run, bisect_right(run, name), None) for run in runs))
 
 
-def _below(runs: Sorted, name: str) -> Iterator[str]:
+def _descending_before(runs: SortedRuns, name: str) -> Iterator[str]:
     return merge(*(reversed(run[: bisect_left(run, name)]) for run in runs), reverse=True)

@@ -1,8 +1,8 @@
-"""Counts subtrees and reads them page by page.
+"""Count subtrees and read them page by page.
 
-Each count, and each first page, waits until the mirror has everything that was acknowledged before the request. The
-paths come from the mirror. Data and ACLs are always read from the ensemble, because no event says that a znode can no
-longer be read. If a znode has other children than the mirror knows, its page is made again.
+A count or a first page waits until the mirror has every write that was acknowledged before the request. Paths come from
+the mirror. Data and ACLs are always read from the ensemble, because no watch event reports that a znode has become
+unreadable. If the children of a znode differ from those in the mirror, the page is rebuilt.
 """
 
 from __future__ import annotations
@@ -20,61 +20,51 @@ from zkbridge.model.observations import hexadecimal
 from zkbridge.model.znode import Znode, join, kind_of, next_number, unpack
 from zkbridge.protocol.base import Refused
 from zkbridge.protocol.editing import Ace, Count, Entry, Named, Names, Page, Paged, SubtreeCount
-from zkbridge.znodes.commands import Handler, Params, check, read_params
+from zkbridge.znodes.commands import Handler, Params, read_params, validate_path
 from zkbridge.znodes.subtree_order import SubtreeOrder
 from zkbridge.zookeeper import errors
 from zkbridge.zookeeper.command_client import Answer, CommandClient
 from zkbridge.zookeeper.requests import NO_AUTH, NO_NODE, MultiRead, ReadAcl, ReadStat
 from zkbridge.zookeeper.session import ZooKeeperError
 
-SLICE = 5_000
-"""Znodes to look at before other work has its turn."""
+YIELD_EVERY_ZNODES = 5_000
+ACL_READ_BATCH_SIZE = 500
 
-WINDOW = 500
-"""ACLs that are requested at a time."""
+MAX_PAGE_BYTES = 1_000_000
+MAX_PAGE_ZNODES = 5_000
+MAX_PAGE_NAMES = 10_000
+ZNODE_OVERHEAD_BYTES = 200  # Counted toward the page size, in addition to the path and the data.
 
-MOST_BYTES, MOST_ZNODES = 1_000_000, 5_000
-"""The largest page that a caller can ask for."""
+FULL_DATA_BYTES = 1 << 30  # A preview size that exceeds any znode.
+TTL_MASK = (1 << 40) - 1
 
-MOST_NAMES = 10_000
-"""The most names that a caller can ask for."""
+CATCH_UP_TIMEOUT_SECONDS = 3.0
+COUNT_RECHECK_ZNODES = 1_000  # A count rereads this many znodes to detect those that have become unreadable.
+MAX_ACL_READ_ATTEMPTS = 5  # A znode is reread if its ACL changes between the data read and the ACL read.
 
-WEIGHT = 200
-"""Bytes that a znode counts on a page, besides its path and data."""
-
-WHOLE = 1 << 30
-TTL_BITS = (1 << 40) - 1
-
-
-CATCH_UP = 3.0
-"""Seconds that the mirror may need to catch up."""
-
-CHECKED = 1_000
-"""Znodes that a count reads again."""
-
-ROUNDS = 5
-"""How often a znode is read again if its ACL changes while it is read."""
-
+# The signature of Mirror.catch_up.
 CatchUp = Callable[..., Awaitable[None]]
-"""`zkbridge.mirror.mirror.Mirror.catch_up`."""
 
 
-class Found(msgspec.Struct):
-    """A znode for a page. ``acl`` is None until it is known."""
+class PageItem(msgspec.Struct):
+    """A znode selected for a page. ``acl`` is None until it has been read."""
 
     path: str
     znode: Znode
     acl: list[Ace] | None = None
-    gone: bool = False
+    deleted: bool = False
 
 
-class Subtrees:
-    """``calls`` has its methods. Each returns a value, or raises `Refused`."""
+class SubtreeReadCommands:
+    """Handle the commands that read a subtree. Each handler returns a result or raises `Refused`."""
 
-    def __init__(self, asker: CommandClient, tree: Tree, catch_up: CatchUp, hidden: Hidden = NOTHING) -> None:
+    def __init__(self, client: CommandClient, tree: Tree, catch_up: CatchUp, hidden: Hidden = NOTHING) -> None:
         self._hidden = hidden
-        self._asker, self._tree, self._order, self._mirrored = asker, tree, SubtreeOrder(tree), catch_up
-        self._absolute = asker.session.hosts.absolute
+        self._client = client
+        self._tree = tree
+        self._order = SubtreeOrder(tree)
+        self._mirror_catch_up = catch_up
+        self._absolute = client.session.hosts.absolute
         self.calls: dict[str, Handler] = {
             "subtree.count": self.count,
             "subtree.names": self.names,
@@ -82,18 +72,20 @@ class Subtrees:
         }
 
     async def count(self, params: Params) -> SubtreeCount:
-        """Count what the mirror has, in slices. It first checks whether the first znodes can be read."""
-        top = read_params(params, Count).path
-        check(top)
-        await self.catch_up(top)
-        await self.catch_up(*islice(filter(None, self._order.down(top)), CHECKED))
-        tree, zxid = self._tree, hexadecimal(self._tree.zxid)
-        znode = tree.get(top)
+        """Count a subtree in the mirror, after rechecking that its first znodes are still readable."""
+        root = read_params(params, Count).path
+        validate_path(root)
+        await self.catch_up(root)
+        await self.catch_up(*islice(filter(None, self._order.parents_first(root)), COUNT_RECHECK_ZNODES))
+        tree = self._tree
+        zxid = hexadecimal(tree.zxid)
+        znode = tree.get(root)
         if znode is None:
-            return SubtreeCount(top, False, zxid=zxid)
+            return SubtreeCount(root, False, zxid=zxid)
         totals = SubtreeTotals()
         totals.add(znode, 0)
-        pending, seen = [(top, 1)], 0
+        pending = [(root, 1)]
+        visited_count = 0
         while pending:
             parent, depth = pending.pop()
             for name, packed in list(tree.children(parent).items()):
@@ -101,89 +93,91 @@ class Subtrees:
                 path = join(parent, name)
                 if tree.children(path):
                     pending.append((path, depth + 1))
-                seen += 1
-                if seen % SLICE == 0:
+                visited_count += 1
+                if visited_count % YIELD_EVERY_ZNODES == 0:
                     await asyncio.sleep(0)
-        locked = [path for path in tree.locked if path == top or path.startswith(join(top, ""))]
+        unreadable = [path for path in tree.locked if path == root or path.startswith(join(root, ""))]
         return SubtreeCount(
-            top,
+            root,
             True,
             totals.znodes,
             totals.bytes,
             sum(totals.sessions.values()),
-            len(locked),
+            len(unreadable),
             totals.largest,
-            sum(map(self._unlisted, locked)),
+            sum(map(self._count_unlisted_children, unreadable)),
             totals.deepest,
             {hexadecimal(session): count for session, count in totals.sessions.items()},
             zxid,
         )
 
     async def names(self, params: Params) -> Named:
-        """The next children in the mirror."""
-        asked = read_params(params, Names)
-        check(asked.path)
-        if not 0 < asked.limit <= MOST_NAMES:
-            raise Refused("bad-request", f"The limit must be from 1 to {MOST_NAMES:,}.")
-        self._asker.need_live(reading=True)
-        if not asked.after:
-            await self.catch_up(asked.path)
+        """Return the next page of child names from the mirror."""
+        request = read_params(params, Names)
+        validate_path(request.path)
+        if not 0 < request.limit <= MAX_PAGE_NAMES:
+            raise Refused("bad-request", f"The limit must be from 1 to {MAX_PAGE_NAMES:,}.")
+        self._client.need_live(reading=True)
+        if not request.after:
+            await self.catch_up(request.path)
         zxid = hexadecimal(self._tree.zxid)
-        if asked.path not in self._tree:
-            return Named(asked.path, False, zxid=zxid)
-        unlisted = self._unlisted(asked.path)
-        found: list[str] = []
-        for name in self._order.names(asked.path, asked.after):
+        if request.path not in self._tree:
+            return Named(request.path, False, zxid=zxid)
+        unlisted = self._count_unlisted_children(request.path)
+        names: list[str] = []
+        for name in self._order.child_names(request.path, request.after):
             if name is None:
                 await asyncio.sleep(0)
-            elif len(found) == asked.limit:
-                return Named(asked.path, True, found, found[-1], zxid, unlisted)
+            elif len(names) == request.limit:
+                return Named(request.path, True, names, names[-1], zxid, unlisted)
             else:
-                found.append(name)
-        return Named(asked.path, True, found, "", zxid, unlisted)
+                names.append(name)
+        return Named(request.path, True, names, "", zxid, unlisted)
 
     async def page(self, params: Params) -> Paged:
-        """Read the next znodes. Znodes that are deleted meanwhile are left out."""
-        asked = read_params(params, Page)
-        _check_page(asked)
-        self._asker.need_live(reading=True)
-        if not asked.after:
-            await self.catch_up(asked.path)
+        """Read the next page of znodes, omitting those that are deleted during the read."""
+        request = read_params(params, Page)
+        _validate_page_request(request)
+        self._client.need_live(reading=True)
+        if not request.after:
+            await self.catch_up(request.path)
         zxid = hexadecimal(self._tree.zxid)
-        found, more = await self._choose(asked)
-        await self._read_now(found, asked)
-        if (asked.data or asked.acl) and (others := [each.path for each in found if self._has_others(each)]):
-            await self.catch_up(*others)
-            found, more = await self._choose(asked)
-            await self._read_now(found, asked)
-        entries = [self._entry(each, asked) for each in found if not each.gone]
-        return Paged(entries, found[-1].path if more else "", zxid)
+        items, has_more = await self._select_page(request)
+        await self._refresh(items, request)
+        if (request.data or request.acl) and (
+            stale_paths := [item.path for item in items if self._has_stale_children(item)]
+        ):
+            await self.catch_up(*stale_paths)
+            items, has_more = await self._select_page(request)
+            await self._refresh(items, request)
+        entries = [self._build_entry(item, request) for item in items if not item.deleted]
+        return Paged(entries, items[-1].path if has_more else "", zxid)
 
     async def catch_up(self, *paths: str) -> None:
-        """Have the mirror catch up, with ``paths`` too; raise `Refused` where nothing can be told now."""
-        self._asker.need_live(reading=True)
-        server = self._asker.session.server
+        """Wait until the mirror is current and has reread ``paths``. Raise `Refused` if that fails or times out."""
+        self._client.need_live(reading=True)
+        server = self._client.session.server
         try:
-            async with asyncio.timeout(CATCH_UP):
-                await self._mirrored(*paths)
+            async with asyncio.timeout(CATCH_UP_TIMEOUT_SECONDS):
+                await self._mirror_catch_up(*paths)
         except TimeoutError:
             raise Refused(
                 "not-live",
-                f"Zooscope did not catch up with {server} within {CATCH_UP:g} s.",
+                f"Zooscope did not catch up with {server} within {CATCH_UP_TIMEOUT_SECONDS:g} s.",
                 "Try again in a few seconds.",
             ) from None
-        except ZooKeeperError as refusal:
+        except ZooKeeperError as error:
             raise Refused(
                 "not-live",
-                f"The read from {server} failed: {errors.name_of(refusal.code)}.",
+                f"The read from {server} failed: {errors.name_of(error.code)}.",
                 "Try again when Zooscope has reconnected.",
             ) from None
 
-    async def _choose(self, asked: Page) -> tuple[list[Found], bool]:
-        """Which znodes are on the page, and whether there are more after them."""
-        walk = (self._order.up if asked.up else self._order.down)(asked.path, asked.after)
-        found: list[Found] = []
-        weight = 0
+    async def _select_page(self, request: Page) -> tuple[list[PageItem], bool]:
+        """Return the znodes of the requested page, and whether more follow."""
+        walk = (self._order.children_first if request.up else self._order.parents_first)(request.path, request.after)
+        items: list[PageItem] = []
+        size_bytes = 0
         for path in walk:
             if path is None:
                 await asyncio.sleep(0)
@@ -191,100 +185,111 @@ class Subtrees:
             znode = self._tree.get(path)
             if znode is None:
                 continue
-            weight += WEIGHT + len(path) + (znode.data_length if asked.data else 0)
-            if found and (weight > asked.bytes or len(found) >= asked.znodes):
-                return found, True
-            found.append(Found(path, znode))
-        return found, False
+            size_bytes += ZNODE_OVERHEAD_BYTES + len(path) + (znode.data_length if request.data else 0)
+            if items and (size_bytes > request.bytes or len(items) >= request.znodes):
+                return items, True
+            items.append(PageItem(path, znode))
+        return items, False
 
-    async def _read_now(self, found: list[Found], asked: Page) -> None:
-        """Read what is asked for. Where an ACL is not the one under which its znode was read, both are read again."""
-        if asked.data:
-            await self._read(found, WHOLE)
-        left = found if asked.acl else []
-        for _ in range(ROUNDS):
-            if not left:
+    async def _refresh(self, items: list[PageItem], request: Page) -> None:
+        """Read the requested data and ACLs from the ensemble, retrying znodes whose ACL changes in between."""
+        if request.data:
+            await self._read_data(items, FULL_DATA_BYTES)
+        pending = items if request.acl else []
+        for _ in range(MAX_ACL_READ_ATTEMPTS):
+            if not pending:
                 return
-            behind: list[Found] = []
-            for at in range(0, len(left), WINDOW):
-                behind += await self._read_acls([each for each in left[at : at + WINDOW] if not each.gone], asked.data)
-            await self._read(behind, WHOLE if asked.data else 0)
-            left = behind
-        if left:
-            text = f"The ACL of {left[0].path} changes faster than Zooscope can read it."
-            raise Refused("invalid-state", text, "Try again when the ACL is stable.")
+            changed: list[PageItem] = []
+            for start in range(0, len(pending), ACL_READ_BATCH_SIZE):
+                changed += await self._read_acls(
+                    [item for item in pending[start : start + ACL_READ_BATCH_SIZE] if not item.deleted], request.data
+                )
+            await self._read_data(changed, FULL_DATA_BYTES if request.data else 0)
+            pending = changed
+        if pending:
+            message = f"The ACL of {pending[0].path} changes faster than Zooscope can read it."
+            raise Refused("invalid-state", message, "Try again when the ACL is stable.")
 
-    async def _read(self, found: Sequence[Found], preview: int) -> None:
-        """Ask for so many bytes of the data of some znodes, and so whether they may be read."""
-        locked: list[Found] = []
-        for part in _parts(found):
-            (reply,) = await self._asker.read(MultiRead([self._absolute(each.path) for each in part], preview=preview))
+    async def _read_data(self, items: Sequence[PageItem], preview_bytes: int) -> None:
+        """Read up to ``preview_bytes`` of each znode's data, which also reveals whether it is readable."""
+        unreadable: list[PageItem] = []
+        for batch in _split_by_path_length(items):
+            (reply,) = await self._client.read(
+                MultiRead([self._absolute(item.path) for item in batch], preview=preview_bytes)
+            )
             if isinstance(reply, ZooKeeperError):
-                raise _untold(reply)
-            for each, result in zip(part, reply.value, strict=True):
+                raise _read_failed(reply)
+            for item, result in zip(batch, reply.value, strict=True):
                 if isinstance(result, bytes):
-                    each.znode = unpack(result)
+                    item.znode = unpack(result)
                 elif result == NO_AUTH:
-                    locked.append(each)
+                    unreadable.append(item)
                 else:
-                    each.gone = True
-        await self._lock(locked)
+                    item.deleted = True
+        await self._refresh_unreadable(unreadable)
 
-    async def _lock(self, found: Sequence[Found]) -> None:
-        """Znodes that may not be read have a Stat all the same. Servers since 3.8.4 do not tell it."""
-        replies = await self._asker.read(*(ReadStat(self._absolute(each.path)) for each in found))
-        for each, reply in zip(found, replies, strict=True):
+    async def _refresh_unreadable(self, items: Sequence[PageItem]) -> None:
+        """Mark znodes as unreadable and refresh their Stat. Since 3.8.4, servers deny access to the Stat too."""
+        replies = await self._client.read(*(ReadStat(self._absolute(item.path)) for item in items))
+        for item, reply in zip(items, replies, strict=True):
             if isinstance(reply, Answer):
-                each.znode, each.acl = unpack(reply.value, locked=True), None
+                item.znode = unpack(reply.value, locked=True)
+                item.acl = None
             elif reply.code == NO_AUTH:
-                each.znode, each.acl = msgspec.structs.replace(each.znode, locked=True, data=b"", null=False), None
+                item.znode = msgspec.structs.replace(item.znode, locked=True, data=b"", null=False)
+                item.acl = None
             else:
-                each.gone = True
+                item.deleted = True
 
-    async def _read_acls(self, found: Sequence[Found], data: bool) -> list[Found]:
-        """Ask for ACLs; gives those that are others than when the right to read was known."""
-        behind: list[Found] = []
-        locked: list[Found] = []
-        replies = await self._asker.read(*(ReadAcl(self._absolute(each.path)) for each in found))
-        for each, reply in zip(found, replies, strict=True):
+    async def _read_acls(self, items: Sequence[PageItem], with_data: bool) -> list[PageItem]:
+        """Read the ACLs, and return the items whose ACL has changed since their readability was checked."""
+        changed: list[PageItem] = []
+        unreadable: list[PageItem] = []
+        replies = await self._client.read(*(ReadAcl(self._absolute(item.path)) for item in items))
+        for item, reply in zip(items, replies, strict=True):
             if isinstance(reply, Answer):
-                each.acl, packed = reply.value
-                known, now = each.znode, unpack(packed, locked=each.znode.locked)
-                if (now.czxid, now.aversion) != (known.czxid, known.aversion):
-                    behind.append(each)
-                    each.znode = now
-                elif not data:  # what was read has the Stat of its own moment
-                    each.znode = now
+                item.acl, packed = reply.value
+                previous = item.znode
+                current = unpack(packed, locked=previous.locked)
+                if (current.czxid, current.aversion) != (previous.czxid, previous.aversion):
+                    changed.append(item)
+                    item.znode = current
+                elif not with_data:  # Data must stay with the Stat that it was read with.
+                    item.znode = current
             elif reply.code == NO_NODE:
-                each.gone = True
+                item.deleted = True
             elif reply.code != NO_AUTH:
-                raise _untold(reply)
-            elif not (data and each.znode.locked):  # whoever may read a znode may read its ACL
-                locked.append(each)
-        await self._lock(locked)
-        return behind
+                raise _read_failed(reply)
+            elif not (with_data and item.znode.locked):  # The read permission includes reading the ACL.
+                unreadable.append(item)
+        await self._refresh_unreadable(unreadable)
+        return changed
 
-    def _has_others(self, found: Found) -> bool:
-        """Whether a znode that may be listed has other children than the mirror knows."""
-        znode, known = found.znode, self._tree.get(found.path)
-        if found.gone or znode.locked or known is None:
+    def _has_stale_children(self, item: PageItem) -> bool:
+        """Return whether the children of a readable znode differ from those in the mirror."""
+        znode = item.znode
+        mirrored = self._tree.get(item.path)
+        if item.deleted or znode.locked or mirrored is None:
             return False
-        return znode.pzxid != known.pzxid or znode.num_children != self._tree.count_children(found.path)
+        return znode.pzxid != mirrored.pzxid or znode.num_children != self._tree.count_children(item.path)
 
-    def _unlisted(self, path: str, znode: Znode | None = None) -> int:
-        """Children that are not known, as they may not be listed."""
+    def _count_unlisted_children(self, path: str, znode: Znode | None = None) -> int:
+        """Return how many children of an unreadable znode are missing from the mirror."""
         znode = znode or self._tree.get(path)
         if znode is None or not znode.locked:
             return 0
         return max(0, znode.num_children - self._tree.count_children(path))
 
-    def _entry(self, found: Found, asked: Page) -> Entry:
-        known, znode = self._tree.get(found.path), found.znode
-        owner = known.owner if known is not None and known.czxid == znode.czxid else znode.owner
-        unreadable = znode.locked or self._hidden.redacts(found.path)
-        assert found.acl is not None or znode.locked or not asked.acl, "an ACL that is not known is not 'open'"
+    def _build_entry(self, item: PageItem, request: Page) -> Entry:
+        mirrored = self._tree.get(item.path)
+        znode = item.znode
+        owner = mirrored.owner if mirrored is not None and mirrored.czxid == znode.czxid else znode.owner
+        unreadable = znode.locked or self._hidden.redacts(item.path)
+        assert item.acl is not None or znode.locked or not request.acl, (
+            "an unread ACL would be mistaken for an open one"
+        )
         return Entry(
-            found.path,
+            item.path,
             kind_of(owner),
             znode.version,
             znode.aversion,
@@ -293,11 +298,11 @@ class Subtrees:
             znode.data_length,
             znode.num_children,
             hexadecimal(owner) if kind_of(owner) == "ephemeral" else "",
-            owner & TTL_BITS if kind_of(owner) == "ttl" else 0,
-            znode.data if asked.data and not (unreadable or znode.null) else None,
-            found.acl,
+            owner & TTL_MASK if kind_of(owner) == "ttl" else 0,
+            znode.data if request.data and not (unreadable or znode.null) else None,
+            item.acl,
             unreadable,
-            self._unlisted(found.path, znode),
+            self._count_unlisted_children(item.path, znode),
             next_number(znode.cversion, znode.num_children),
         )
 
@@ -318,33 +323,34 @@ class SubtreeTotals(msgspec.Struct):
             self.sessions[znode.owner] = self.sessions.get(znode.owner, 0) + 1
 
 
-def _check_page(asked: Page) -> None:
-    check(asked.path)
-    if asked.after:
-        check(asked.after)
-        if asked.after != asked.path and not asked.after.startswith(join(asked.path, "")):
+def _validate_page_request(request: Page) -> None:
+    validate_path(request.path)
+    if request.after:
+        validate_path(request.after)
+        if request.after != request.path and not request.after.startswith(join(request.path, "")):
             raise Refused("bad-request", "The 'after' cursor is outside this subtree.")
-    if not (0 < asked.bytes <= MOST_BYTES and 0 < asked.znodes <= MOST_ZNODES):
-        raise Refused("bad-request", f"A page must have 1 to {MOST_ZNODES:,} znodes and {MOST_BYTES:,} bytes.")
+    if not (0 < request.bytes <= MAX_PAGE_BYTES and 0 < request.znodes <= MAX_PAGE_ZNODES):
+        raise Refused("bad-request", f"A page must have 1 to {MAX_PAGE_ZNODES:,} znodes and {MAX_PAGE_BYTES:,} bytes.")
 
 
-def _parts(found: Sequence[Found]) -> Iterator[Sequence[Found]]:
-    """Pieces whose paths fit into one request."""
-    part: list[Found] = []
-    room = MOST_CHARACTERS
-    for each in found:
-        room -= len(each.path)
-        if part and room < 0:
-            yield part
-            part, room = [], MOST_CHARACTERS - len(each.path)
-        part.append(each)
-    if part:
-        yield part
+def _split_by_path_length(items: Sequence[PageItem]) -> Iterator[Sequence[PageItem]]:
+    """Split ``items`` into batches whose paths fit into one request."""
+    batch: list[PageItem] = []
+    remaining_characters = MOST_CHARACTERS
+    for item in items:
+        remaining_characters -= len(item.path)
+        if batch and remaining_characters < 0:
+            yield batch
+            batch = []
+            remaining_characters = MOST_CHARACTERS - len(item.path)
+        batch.append(item)
+    if batch:
+        yield batch
 
 
-def _untold(refusal: ZooKeeperError) -> Refused:
+def _read_failed(error: ZooKeeperError) -> Refused:
     return Refused(
         "failed",
-        f"The verification read failed: {errors.name_of(refusal.code)}.",
+        f"The verification read failed: {errors.name_of(error.code)}.",
         "Check the server logs.",
     )

@@ -1,8 +1,9 @@
-"""Finds out what happened to a change whose result was lost, from the current state of the ensemble. Pure.
+"""Determine whether a write was applied after its reply was lost, from the current state of the ensemble.
 
-Everything that the change did has a higher zxid than its `Mark`. A znode is the same one as long as its czxid is the
-same, and then each write raises its version by one. If the state would look the same with and without the change, the
-answer is that it cannot be known.
+Every effect of the write has a higher zxid than the `Mark` taken before it. A znode keeps its czxid until it is
+deleted,
+and each write increments its version by one. If the state would be the same with and without the write, the outcome is
+undetermined.
 """
 
 from __future__ import annotations
@@ -17,347 +18,390 @@ from zkbridge.model.znode import Znode, ahead, next_number, parent_of, unpack
 from zkbridge.protocol.base import Path, Refused
 from zkbridge.protocol.editing import Ace, Create, Delete, Judge, Mark, SetAcl, SetData, Verdict
 from zkbridge.protocol.znodes import Stat
-from zkbridge.znodes.commands import Handler, Params, check, read_params
+from zkbridge.znodes.commands import Handler, Params, read_params, validate_path
 from zkbridge.zookeeper.command_client import Answer, CommandClient
 from zkbridge.zookeeper.error_messages import Change, short
 from zkbridge.zookeeper.errors import name_of
 from zkbridge.zookeeper.requests import NO_AUTH, NO_NODE, ReadAcl, ReadData, ReadStat, Sent, Sync
 from zkbridge.zookeeper.session import ZooKeeperError
 
-MOST_NUMBERS = 200
+MAX_SEQUENTIAL_CANDIDATES = 200
 """Sequential znodes created since the mark that are checked."""
 
 
-class Evidence(msgspec.Struct, frozen=True):
-    """The current state. ``znode`` has all of its data. ``parent`` is the parent of the path, and ``above`` is the
-    znode that the mark has as ``above``."""
+class CurrentState(msgspec.Struct, frozen=True):
+    """The state of the ensemble some time after the write.
+
+    Attributes:
+        znode: The target of the write, with its full data.
+        acl: The ACL of the target.
+        parent: The parent of the target.
+        ancestor: The nearest ancestor that existed when the mark was taken (``Mark.above``).
+        sequential_znodes: For a sequential create, the znode at each of the `candidate_paths`.
+    """
 
     znode: Znode | None = None
     acl: list[Ace] | None = None
     parent: Znode | None = None
-    above: Znode | None = None
-    numbered: Mapping[Path, Znode | None] = {}
-    """For a sequential creation: the znode at each `candidates` path."""
+    ancestor: Znode | None = None
+    sequential_znodes: Mapping[Path, Znode | None] = {}
 
 
-def judge(change: Change, mark: Mark, now: Evidence) -> Verdict:
-    """``mark`` is the state just before the change, and ``now`` the current one. While the change may still happen,
-    only the verdict 'applied' is certain."""
+def determine_outcome(change: Change, mark: Mark, current: CurrentState) -> Verdict:
+    """Compare the state just before a write (``mark``) with the current state.
+
+    While the write may still take effect, only the verdict 'applied' is final.
+    """
     if isinstance(change, Create):
-        return _sequential(change, mark, now) if change.sequential else _create(change, mark, now)
+        return (
+            _sequential_create_outcome(change, mark, current)
+            if change.sequential
+            else _create_outcome(change, mark, current)
+        )
     if isinstance(change, Delete):
-        return _delete(change, mark, now)
-    where, znode = short(change.path), now.znode
-    if znode is None or mark.stat is None or not _same(znode, mark.stat):
-        if znode is None and mark.stat is None and made_since(change.path, mark, now) == 0:
-            return _not(f"{where} did not exist before, and does not exist now.")
-        return _open(f"{where} was deleted or created after the request, so the outcome cannot be determined.")
-    return _set(change, mark, znode) if isinstance(change, SetData) else _acl(change, mark.stat, znode, now.acl)
+        return _delete_outcome(change, mark, current)
+    label = short(change.path)
+    znode = current.znode
+    if znode is None or mark.stat is None or not _is_same_znode(znode, mark.stat):
+        if znode is None and mark.stat is None and count_siblings_created(change.path, mark, current) == 0:
+            return _not_applied(f"{label} did not exist before, and does not exist now.")
+        return _undetermined(f"{label} was deleted or created after the request, so the outcome cannot be determined.")
+    return (
+        _set_data_outcome(change, mark, znode)
+        if isinstance(change, SetData)
+        else _set_acl_outcome(change, mark.stat, znode, current.acl)
+    )
 
 
-def candidates(change: Create, mark: Mark, parent: Znode | None) -> list[Path] | None:
-    """The paths that a sequential creation may have got; None if there are too many or if they cannot be known."""
+def candidate_paths(change: Create, mark: Mark, parent: Znode | None) -> list[Path] | None:
+    """Return the paths that a sequential create may have been assigned, or None if they are unknown or too many."""
     if parent is None:
         return None
-    first, last = _first(change.path, mark, parent), next_number(parent.cversion, parent.num_children)
-    if not 0 <= first <= last <= first + MOST_NUMBERS:
+    first = _first_sequence_number(change.path, mark, parent)
+    last = next_number(parent.cversion, parent.num_children)
+    if not 0 <= first <= last <= first + MAX_SEQUENTIAL_CANDIDATES:
         return None
     return [f"{change.path}{number:010d}" for number in range(first, last)]
 
 
-def made_since(path: Path, mark: Mark, now: Evidence) -> int | None:
-    """How many znodes were created beside ``path`` since the mark; None if that cannot be known."""
-    if now.parent is not None:
-        return next_number(now.parent.cversion, now.parent.num_children) - _first(path, mark, now.parent)
-    if mark.above == parent_of(path) or now.above is None or mark.parent is None or not _same(now.above, mark.parent):
+def count_siblings_created(path: Path, mark: Mark, current: CurrentState) -> int | None:
+    """Return how many znodes were created under the parent of ``path`` since the mark, or None if that is unknown."""
+    if current.parent is not None:
+        return next_number(current.parent.cversion, current.parent.num_children) - _first_sequence_number(
+            path, mark, current.parent
+        )
+    if (
+        mark.above == parent_of(path)
+        or current.ancestor is None
+        or mark.parent is None
+        or not _is_same_znode(current.ancestor, mark.parent)
+    ):
         return None
-    # Its parent was not there and is not: it never was, where nothing was made higher up either.
+    # The parent was missing before and is missing now. If the ancestor got no new child, it never existed in between.
     before = next_number(mark.parent.cversion, mark.parent.children)
-    return 0 if next_number(now.above.cversion, now.above.num_children) == before else None
+    return 0 if next_number(current.ancestor.cversion, current.ancestor.num_children) == before else None
 
 
-def _set(change: SetData, mark: Mark, znode: Znode) -> Verdict:
+def _set_data_outcome(change: SetData, mark: Mark, znode: Znode) -> Verdict:
     assert mark.stat is not None
-    where, before = short(change.path), mark.stat.version
-    expected = before if change.version == -1 else change.version
+    label = short(change.path)
+    version_before = mark.stat.version
+    expected = version_before if change.version == -1 else change.version
     if znode.mzxid <= int(mark.zxid, 16):
-        return _not(f"{where} has not been written since the request. It is at version {znode.version}.")
+        return _not_applied(f"{label} has not been written since the request. It is at version {znode.version}.")
     writes = ahead(znode.version, expected)
-    if ahead(before, expected) > 0 or writes <= 0:
-        return _not(
-            f"{where} is at version {znode.version}, and no write was applied to version {expected} after the request."
+    if ahead(version_before, expected) > 0 or writes <= 0:
+        return _not_applied(
+            f"{label} is at version {znode.version}, and no write was applied to version {expected} after the request."
         )
     if writes > 1:
-        return _open(
-            f"{where} was written {writes} times after version {expected}. The first of these writes may "
+        return _undetermined(
+            f"{label} was written {writes} times after version {expected}. The first of these writes may "
             "have been this one."
         )
     if znode.locked:
-        return _open(f"{where} was written once after version {expected}, but Zooscope cannot read it.")
+        return _undetermined(f"{label} was written once after version {expected}, but Zooscope cannot read it.")
     if znode.data == change.data:
-        return _yes(f"{where} is at version {znode.version} and contains the new data.")
-    return _not(f"{where} is at version {znode.version}, but contains different data.")
+        return _applied(f"{label} is at version {znode.version} and contains the new data.")
+    return _not_applied(f"{label} is at version {znode.version}, but contains different data.")
 
 
-def _acl(change: SetAcl, before: Stat, znode: Znode, acl: list[Ace] | None) -> Verdict:
-    where = short(change.path)
+def _set_acl_outcome(change: SetAcl, before: Stat, znode: Znode, acl: list[Ace] | None) -> Verdict:
+    label = short(change.path)
     expected = before.aversion if change.aversion == -1 else change.aversion
     changes = ahead(znode.aversion, expected)
     if ahead(before.aversion, expected) > 0 or changes <= 0:
-        return _not(
-            f"The ACL of {where} is at version {znode.aversion}, and no change was applied to version "
+        return _not_applied(
+            f"The ACL of {label} is at version {znode.aversion}, and no change was applied to version "
             f"{expected} after the request."
         )
     if changes > 1:
-        return _open(
-            f"The ACL of {where} was changed {changes} times after version {expected}. The first of these "
+        return _undetermined(
+            f"The ACL of {label} was changed {changes} times after version {expected}. The first of these "
             "changes may have been this one."
         )
     if acl is None or any(ace.scheme == "auth" for ace in change.acl):
-        return _open(
-            f"The ACL of {where} was changed once after version {expected}, but Zooscope cannot compare "
+        return _undetermined(
+            f"The ACL of {label} was changed once after version {expected}, but Zooscope cannot compare "
             "it with the ACL that was sent."
         )
-    if _entries(acl) == _entries(change.acl):
-        return _yes(f"The ACL of {where} is at version {znode.aversion} and matches the request.")
-    return _not(f"The ACL of {where} is at version {znode.aversion}, but does not match the request.")
+    if _normalize_acl(acl) == _normalize_acl(change.acl):
+        return _applied(f"The ACL of {label} is at version {znode.aversion} and matches the request.")
+    return _not_applied(f"The ACL of {label} is at version {znode.aversion}, but does not match the request.")
 
 
-def _delete(change: Delete, mark: Mark, now: Evidence) -> Verdict:
-    where, before, znode = short(change.path), mark.stat, now.znode
-    made = made_since(change.path, mark, now)
+def _delete_outcome(change: Delete, mark: Mark, current: CurrentState) -> Verdict:
+    label = short(change.path)
+    before = mark.stat
+    znode = current.znode
+    created_count = count_siblings_created(change.path, mark, current)
     if before is None:
-        if znode is None and made == 0:
-            return _not(f"{where} did not exist before, and does not exist now.")
-        return _open(f"{where} did not exist before the request. It may have been created and deleted since.")
-    if znode is not None and _same(znode, before):
-        return _not(f"{where} still exists.")
+        if znode is None and created_count == 0:
+            return _not_applied(f"{label} did not exist before, and does not exist now.")
+        return _undetermined(f"{label} did not exist before the request. It may have been created and deleted since.")
+    if znode is not None and _is_same_znode(znode, before):
+        return _not_applied(f"{label} still exists.")
     if change.version not in (-1, before.version):
-        if ahead(before.version, change.version) > 0 and made == 0:
-            return _not(
-                f"{where} was already at version {before.version} before the request, so another client deleted it."
+        if ahead(before.version, change.version) > 0 and created_count == 0:
+            return _not_applied(
+                f"{label} was already at version {before.version} before the request, so another client deleted it."
             )
-        return _open(
-            f"{where} was deleted, but it was at version {before.version} before the request, so other clients "
+        return _undetermined(
+            f"{label} was deleted, but it was at version {before.version} before the request, so other clients "
             "also changed it."
         )
     if int(before.owner, 16):
-        return _open(f"{where} was deleted, but it was ephemeral and may have been removed with its session.")
-    again = " (and has since been re-created)" if znode is not None else ""
-    return _yes(f"{where} was deleted{again}, either by this request or concurrently by another client.")
+        return _undetermined(f"{label} was deleted, but it was ephemeral and may have been removed with its session.")
+    recreated_note = " (and has since been re-created)" if znode is not None else ""
+    return _applied(f"{label} was deleted{recreated_note}, either by this request or concurrently by another client.")
 
 
-def _create(change: Create, mark: Mark, now: Evidence) -> Verdict:
-    where, znode = short(change.path), now.znode
+def _create_outcome(change: Create, mark: Mark, current: CurrentState) -> Verdict:
+    label = short(change.path)
+    znode = current.znode
     if znode is None:
-        if made_since(change.path, mark, now) == 0:
-            return _not(f"{where} does not exist, and nothing was created under its parent after the request.")
-        return _open(
-            f"{where} does not exist, but siblings were created after the request, so it may have existed briefly."
+        if count_siblings_created(change.path, mark, current) == 0:
+            return _not_applied(f"{label} does not exist, and nothing was created under its parent after the request.")
+        return _undetermined(
+            f"{label} does not exist, but siblings were created after the request, so it may have existed briefly."
         )
     if znode.czxid <= int(mark.zxid, 16):
-        return _not(f"{where} existed before the request.")
-    other = "it has a different owner" if znode.owner != _owner(change, mark) else ""
-    if not other and znode.version:
-        return _open(f"{where} was created and then modified after the request, so its initial data is unknown.")
-    if not other and not _may_hold(znode, change.data):
-        other = "it contains different data"
-    if other and made_since(change.path, mark, now) == 1:
-        return _not(f"Another client created {where} after the request: {other}.")
-    if other:
-        return _open(
-            f"Another client created {where} after the request: {other}. This request may have created it first."
+        return _not_applied(f"{label} existed before the request.")
+    mismatch = "it has a different owner" if znode.owner != _expected_owner(change, mark) else ""
+    if not mismatch and znode.version:
+        return _undetermined(
+            f"{label} was created and then modified after the request, so its initial data is unknown."
+        )
+    if not mismatch and not _data_may_match(znode, change.data):
+        mismatch = "it contains different data"
+    if mismatch and count_siblings_created(change.path, mark, current) == 1:
+        return _not_applied(f"Another client created {label} after the request: {mismatch}.")
+    if mismatch:
+        return _undetermined(
+            f"Another client created {label} after the request: {mismatch}. This request may have created it first."
         )
     if znode.locked:
-        return _open(f"{where} was created after the request, but Zooscope cannot read it.")
-    return _yes(f"{where} exists and contains the data that was sent.")
+        return _undetermined(f"{label} was created after the request, but Zooscope cannot read it.")
+    return _applied(f"{label} exists and contains the data that was sent.")
 
 
-def _sequential(change: Create, mark: Mark, now: Evidence) -> Verdict:
-    where = f"{short(change.path)}…"
-    paths = candidates(change, mark, now.parent)
+def _sequential_create_outcome(change: Create, mark: Mark, current: CurrentState) -> Verdict:
+    label = f"{short(change.path)}…"
+    paths = candidate_paths(change, mark, current.parent)
     if paths is None:
-        if now.parent is None and made_since(change.path, mark, now) == 0:
-            return _not(f"The parent {short(parent_of(change.path))} does not exist.")
-        return _open(f"Too many siblings of {where} changed after the request to identify it.")
-    zxid, owner = int(mark.zxid, 16), _owner(change, mark)
-    sure: list[Path] = []
-    maybe: list[Path] = []
-    others = 0
+        if current.parent is None and count_siblings_created(change.path, mark, current) == 0:
+            return _not_applied(f"The parent {short(parent_of(change.path))} does not exist.")
+        return _undetermined(f"Too many siblings of {label} changed after the request to identify it.")
+    zxid = int(mark.zxid, 16)
+    owner = _expected_owner(change, mark)
+    matches: list[Path] = []
+    possible_matches: list[Path] = []
+    mismatch_count = 0
     for path in paths:
-        znode = now.numbered.get(path)
+        znode = current.sequential_znodes.get(path)
         if znode is None:
             continue
-        if znode.czxid <= zxid or znode.owner != owner or (not znode.version and not _may_hold(znode, change.data)):
-            others += 1
+        if (
+            znode.czxid <= zxid
+            or znode.owner != owner
+            or (not znode.version and not _data_may_match(znode, change.data))
+        ):
+            mismatch_count += 1
         else:
-            (maybe if znode.version or znode.locked else sure).append(path)
-    if len(sure) == 1 and not maybe:
-        return _yes(f"The request created {short(sure[0])}.")
-    if sure or maybe:
-        return _open(f"The request may have created {short((sure + maybe)[0])}. {len(sure + maybe)} znodes match it.")
-    if others == len(paths):
-        return _not(
-            f"{len(paths)} znodes with the prefix {where} were created after the request, and none matches it."
-            if paths
-            else f"No znode with the prefix {where} was created after the request."
+            (possible_matches if znode.version or znode.locked else matches).append(path)
+    if len(matches) == 1 and not possible_matches:
+        return _applied(f"The request created {short(matches[0])}.")
+    if all_matches := matches + possible_matches:
+        return _undetermined(
+            f"The request may have created {short(all_matches[0])}. {len(all_matches)} znodes match it."
         )
-    return _open(
-        f"Some siblings of {where} that were created after the request have been deleted or have a different prefix."
+    if mismatch_count == len(paths):
+        return _not_applied(
+            f"{len(paths)} znodes with the prefix {label} were created after the request, and none matches it."
+            if paths
+            else f"No znode with the prefix {label} was created after the request."
+        )
+    return _undetermined(
+        f"Some siblings of {label} that were created after the request have been deleted or have a different prefix."
     )
 
 
-def _may_hold(znode: Znode, data: bytes) -> bool:
+def _data_may_match(znode: Znode, data: bytes) -> bool:
     return znode.data_length == len(data) and (znode.locked or znode.data == data)
 
 
-def _same(znode: Znode, stat: Stat) -> bool:
+def _is_same_znode(znode: Znode, stat: Stat) -> bool:
     return znode.czxid == int(stat.czxid, 16)
 
 
-def _first(path: Path, mark: Mark, parent: Znode) -> int:
-    """The number of the first znode that can have been made in ``parent`` since the mark."""
-    if mark.parent is None or mark.above != parent_of(path) or not _same(parent, mark.parent):
+def _first_sequence_number(path: Path, mark: Mark, parent: Znode) -> int:
+    """Return the lowest sequence number that ``parent`` can have assigned since the mark."""
+    if mark.parent is None or mark.above != parent_of(path) or not _is_same_znode(parent, mark.parent):
         return 0
     return next_number(mark.parent.cversion, mark.parent.children)
 
 
-def _entries(acl: list[Ace]) -> set[tuple[str, str, frozenset[str]]]:
+def _normalize_acl(acl: list[Ace]) -> set[tuple[str, str, frozenset[str]]]:
     return {(ace.scheme, ace.id, frozenset(ace.perms)) for ace in acl}
 
 
-def _owner(change: Create, mark: Mark) -> int:
-    """As servers tell it: 0 for containers and TTL znodes too."""
+def _expected_owner(change: Create, mark: Mark) -> int:
+    """Return the ephemeralOwner that servers would report. It is 0 for container and TTL znodes."""
     if change.kind != "ephemeral":
         return 0
     return signed(mark.session)
 
 
-def _yes(words: str) -> Verdict:
-    return Verdict("applied", words)
+def _applied(reason: str) -> Verdict:
+    return Verdict("applied", reason)
 
 
-def _not(words: str) -> Verdict:
-    return Verdict("not-applied", words)
+def _not_applied(reason: str) -> Verdict:
+    return Verdict("not-applied", reason)
 
 
-def _open(words: str) -> Verdict:
-    return Verdict("undetermined", words)
+def _undetermined(reason: str) -> Verdict:
+    return Verdict("undetermined", reason)
 
 
-KINDS: dict[str, type[Change]] = {
+PARAMS_TYPE_BY_METHOD: dict[str, type[Change]] = {
     "znode.create": Create,
     "znode.set": SetData,
     "znode.delete": Delete,
     "znode.acl": SetAcl,
 }
 
-IN_FLIGHT = 10_000.0
-"""ms after its mark at which a call has left the bridge at the latest, because the web process did not wait longer."""
+# A write leaves the bridge at most this long after its mark, because the web process times out by then.
+MAX_SEND_DELAY_MS = 10_000.0
 
-MOST_LIKELY = 5
-"""Sequential znodes whose data are read because they have the right size. If there are more, none is read."""
+# If more sequential znodes than this have the expected data length, the data of none of them is read.
+MAX_CANDIDATE_DATA_READS = 5
 
 
-class OutcomeCommand:
-    """The call ``znode.verdict``: judges a lost change from the current state of the ensemble. While the change may
-    still take effect, the only possible verdict is 'applied'. ``calls`` has its method."""
+class WriteOutcomeCommand:
+    """Handle ``znode.verdict``, which reports whether a write with a lost reply was applied."""
 
-    def __init__(self, asker: CommandClient) -> None:
-        self._asker = asker
-        self._absolute = asker.session.hosts.absolute
+    def __init__(self, client: CommandClient) -> None:
+        self._client = client
+        self._absolute = client.session.hosts.absolute
         self.calls: dict[str, Handler] = {"znode.verdict": self.verdict}
 
     async def verdict(self, params: Params) -> Verdict:
-        asked = read_params(params, Judge)
-        change: Change = read_params(asked.params, KINDS[asked.method])
-        check(change.path, sequential=isinstance(change, Create) and change.sequential)
-        self._asker.need_live()
-        found = judge(change, asked.mark, await self._evidence(change, asked.mark))
-        if found.verdict != "applied":
-            self._must_be_over(asked.mark)
-        return found
+        request = read_params(params, Judge)
+        change: Change = read_params(request.params, PARAMS_TYPE_BY_METHOD[request.method])
+        validate_path(change.path, sequential=isinstance(change, Create) and change.sequential)
+        self._client.need_live()
+        outcome = determine_outcome(change, request.mark, await self._read_current_state(change, request.mark))
+        if outcome.verdict != "applied":
+            self._require_settled(request.mark)
+        return outcome
 
-    def _must_be_over(self, mark: Mark) -> None:
-        """Raise `Refused` while the change may yet take effect.
+    def _require_settled(self, mark: Mark) -> None:
+        """Raise `Refused` while the write may still take effect.
 
-        Over the same session it cannot: what is asked now comes after it. Another session's request may still lie in a
-        server until that session has ended, at the latest two timeouts after it was sent.
+        Requests of one session are ordered, so a write from the current session has settled. A write from an earlier
+        session may
+        remain queued in a server until that session expires, at most two session timeouts after it was sent.
         """
-        session = self._asker.session
+        session = self._client.session
         if mark.session == hexadecimal(session.id):
             return
-        left = mark.at + IN_FLIGHT + 2 * mark.timeout - self._asker.clock()
-        if left > 0:
+        remaining_ms = mark.at + MAX_SEND_DELAY_MS + 2 * mark.timeout - self._client.clock()
+        if remaining_ms > 0:
             raise Refused(
                 "invalid-state",
                 "The session that sent this change may still be alive, so the change may still be applied.",
-                f"Try again in {left / 1000:.0f} s.",
+                f"Try again in {remaining_ms / 1000:.0f} s.",
             )
 
-    async def _evidence(self, change: Change, mark: Mark) -> Evidence:
+    async def _read_current_state(self, change: Change, mark: Mark) -> CurrentState:
         parent = self._absolute(parent_of(change.path))
-        above = self._absolute(mark.above or "/")
-        requests: list[Sent] = [ReadStat(parent), ReadStat(above)]
+        ancestor = self._absolute(mark.above or "/")
+        requests: list[Sent] = [ReadStat(parent), ReadStat(ancestor)]
         if isinstance(change, Create) and change.sequential:
-            stats = [_stat(reply) for reply in await self._read(*requests)]
-            return Evidence(parent=stats[0], above=stats[1], numbered=await self._numbered(change, mark, stats[0]))
-        own = self._absolute(change.path)
-        requests.append(ReadStat(own))
+            stats = [_parse_stat(reply) for reply in await self._synced_read(*requests)]
+            return CurrentState(
+                parent=stats[0],
+                ancestor=stats[1],
+                sequential_znodes=await self._read_candidates(change, mark, stats[0]),
+            )
+        absolute_path = self._absolute(change.path)
+        requests.append(ReadStat(absolute_path))
         if isinstance(change, Create | SetData):
-            requests.append(ReadData(own))
+            requests.append(ReadData(absolute_path))
         elif isinstance(change, SetAcl):
-            requests.append(ReadAcl(own))
-        replies = await self._read(*requests)
-        stat_of_parent, stat_of_above, znode = (_stat(reply) for reply in replies[:3])
+            requests.append(ReadAcl(absolute_path))
+        replies = await self._synced_read(*requests)
+        parent_stat, ancestor_stat, znode = (_parse_stat(reply) for reply in replies[:3])
         acl: list[Ace] | None = None
         if isinstance(change, Create | SetData):
-            znode = _whole(replies[3], znode)
+            znode = _parse_data(replies[3], znode)
         elif isinstance(change, SetAcl) and isinstance(replies[3], Answer):
             acl, packed = replies[3].value
             znode = unpack(packed)
-        return Evidence(znode, acl, stat_of_parent, stat_of_above)
+        return CurrentState(znode, acl, parent_stat, ancestor_stat)
 
-    async def _numbered(self, change: Create, mark: Mark, parent: Znode | None) -> dict[Path, Znode | None]:
-        """What stands where a sequential creation can have put it; with data where it may be the one."""
-        paths = candidates(change, mark, parent) or []
-        stats = await self._read(*(ReadStat(self._absolute(path)) for path in paths))
-        found = dict(zip(paths, map(_stat, stats), strict=True))
-        likely = [path for path, znode in found.items() if znode and znode.data_length == len(change.data)]
-        if len(likely) <= MOST_LIKELY:
-            data = await self._read(*(ReadData(self._absolute(path)) for path in likely))
-            found |= {path: _whole(reply, found[path]) for path, reply in zip(likely, data, strict=True)}
+    async def _read_candidates(self, change: Create, mark: Mark, parent: Znode | None) -> dict[Path, Znode | None]:
+        """Read the znode at each candidate path, including its data if the length matches."""
+        paths = candidate_paths(change, mark, parent) or []
+        stats = await self._synced_read(*(ReadStat(self._absolute(path)) for path in paths))
+        znodes = dict(zip(paths, map(_parse_stat, stats), strict=True))
+        same_size_paths = [path for path, znode in znodes.items() if znode and znode.data_length == len(change.data)]
+        if len(same_size_paths) <= MAX_CANDIDATE_DATA_READS:
+            data = await self._synced_read(*(ReadData(self._absolute(path)) for path in same_size_paths))
+            znodes |= {
+                path: _parse_data(reply, znodes[path]) for path, reply in zip(same_size_paths, data, strict=True)
+            }
         else:
-            found |= {path: _locked(found[path]) for path in likely}
-        return found
+            znodes |= {path: _as_unreadable(znodes[path]) for path in same_size_paths}
+        return znodes
 
-    async def _read(self, *requests: Sent) -> list[Any]:
-        return (await self._asker.read(Sync(self._absolute("/")), *requests))[1:]
-
-
-def _stat(reply: Answer | ZooKeeperError) -> Znode | None:
-    """From the reply to a `ReadStat`; None where there is no such znode. Raise `Refused` if the server does not say."""
-    return unpack(_answer(reply).value) if _exists(reply) else None
+    async def _synced_read(self, *requests: Sent) -> list[Any]:
+        return (await self._client.read(Sync(self._absolute("/")), *requests))[1:]
 
 
-def _whole(reply: Answer | ZooKeeperError, stat: Znode | None) -> Znode | None:
-    """From the reply to a `ReadData`: with data where they may be read."""
+def _parse_stat(reply: Answer | ZooKeeperError) -> Znode | None:
+    """Parse the reply to an exists request. Return None for a missing znode, and raise `Refused` for other errors."""
+    return unpack(_require_success(reply).value) if _exists(reply) else None
+
+
+def _parse_data(reply: Answer | ZooKeeperError, stat: Znode | None) -> Znode | None:
+    """Parse the reply to a getData request, falling back to ``stat`` if the ACL denies the read."""
     if isinstance(reply, ZooKeeperError) and reply.code == NO_AUTH:
-        return _locked(stat)
-    return unpack(_answer(reply).value) if _exists(reply) else None
+        return _as_unreadable(stat)
+    return unpack(_require_success(reply).value) if _exists(reply) else None
 
 
 def _exists(reply: Answer | ZooKeeperError) -> bool:
     return not (isinstance(reply, ZooKeeperError) and reply.code == NO_NODE)
 
 
-def _answer(reply: Answer | ZooKeeperError) -> Answer:
-    """A server that refuses to tell says nothing of what there is."""
+def _require_success(reply: Answer | ZooKeeperError) -> Answer:
+    """Raise `Refused` for an error reply, which is no evidence for either outcome."""
     if isinstance(reply, ZooKeeperError):
         raise Refused("invalid-state", f"The verification read failed: {name_of(reply.code)}.", "Try again.")
     return reply
 
 
-def _locked(znode: Znode | None) -> Znode | None:
-    """The same, of which the data are not known."""
+def _as_unreadable(znode: Znode | None) -> Znode | None:
     return msgspec.structs.replace(znode, locked=True) if znode is not None else None

@@ -24,7 +24,7 @@ from tests import claims
 from tests.integration.conftest import Factory
 from tests.support.ensemble import SCALE, RunningEnsemble, connected, wait_for
 from tests.support.mirroring import Mirroring, clock, mirroring
-from zkbridge.ensemble.reconfig import IN_FLIGHT, ReconfigCommands
+from zkbridge.ensemble.reconfig import MAX_SEND_DELAY_MS, ReconfigCommands
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.lab.credentials import set_acl
 from zkbridge.launcher.readiness import free_ports
@@ -72,7 +72,7 @@ class Bridge:
         await self.mirroring.until(f"{ids} serve", lambda: self.mirroring.mirror.live and serve())
 
     async def version(self) -> str:
-        return (await self._reconfiguring.configuration()).hex
+        return (await self._reconfiguring.read_configuration()).hex
 
     async def preview(self, **wanted: Any) -> Preview:
         """As soon as the connection lives: it may have been to a server that was killed."""
@@ -386,7 +386,7 @@ async def test_what_became_of_a_change_whose_answer_was_lost(bridge: Bridge, mon
     with pytest.raises(Refused) as refused:
         await bridge.verdict(back, clock())
     assert refused.value.problem.code == "invalid-state"
-    began, bridge.later = clock(), IN_FLIGHT + 60_000
+    began, bridge.later = clock(), MAX_SEND_DELAY_MS + 60_000
     assert (await bridge.verdict(back, began)).verdict == "not-applied"
     bridge.later = 0
     monkeypatch.setattr(bridge.asker, "change", whole)

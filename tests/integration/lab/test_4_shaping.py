@@ -15,7 +15,7 @@ from tests.support.commands import Command
 from tests.support.ensemble import SCALE, connected
 from tests.support.person import Person
 from tests.support.stack import Page
-from zkbridge.ensemble.restart_commands import AWAY
+from zkbridge.ensemble.restart_commands import AUTO_START_AFTER_SECONDS
 from zkbridge.lab import description
 from zkbridge.zookeeper.srvr import mode_of
 
@@ -135,7 +135,7 @@ async def test_no_server_stays_down_if_the_bridge_is_killed_while_all_are_restar
         assert (await post(operator, "/api/ensemble/restart"))[0] == 200
         await page.until("one was stopped", lambda: servers() < before, 20)
         os.kill(demo.running()["bridge"], signal.SIGKILL)
-        await page.until("it was started again", lambda: servers() == before, 1.5 * AWAY)
+        await page.until("it was started again", lambda: servers() == before, 1.5 * AUTO_START_AFTER_SECONDS)
         await page.until("three serve again", lambda: page.values["ensemble"]["quorum"].get("up") == 3, 20)
 
 

@@ -15,7 +15,7 @@ from tests.support.mirroring import clock, mirroring
 from zkbridge.model.hidden import Hidden
 from zkbridge.protocol.editing import Ace, Child, Seen, digest_of
 from zkbridge.protocol.status import Status
-from zkbridge.znodes.impersonation import MOST_CHILDREN, IdentityCommand, judge
+from zkbridge.znodes.impersonation import MAX_LISTED_CHILDREN, ImpersonationCommand, check_password
 from zkbridge.zookeeper.command_client import CommandClient
 
 pytestmark = pytest.mark.ensemble
@@ -33,7 +33,7 @@ async def look(ensemble: RunningEnsemble) -> AsyncIterator[Look]:
             facts = found.mirror.facts
             return Status(facts.state, 0, "tested", facts.epoch, server=facts.server)
 
-        command = IdentityCommand(CommandClient(found.session, standing, clock), Hidden(["/app/hush"], ["/keys"]))
+        command = ImpersonationCommand(CommandClient(found.session, standing, clock), Hidden(["/app/hush"], ["/keys"]))
 
         async def use(path: str, user: str = "eve", password: str = "secret") -> Seen:  # noqa: S107
             seen = await command.use({"path": path, "user": user, "password": password})
@@ -96,7 +96,7 @@ async def test_what_an_identity_may_do(look: Look, client: KazooClient) -> None:
     ],
 )
 def test_an_acl_shows_whether_a_password_is_right(entries: list[Ace], reads: bool, judged: str) -> None:
-    assert judge(entries, EVE, [("digest", EVE)], reads) == judged
+    assert check_password(entries, EVE, [("digest", EVE)], reads) == judged
 
 
 async def test_what_is_hidden_stays_hidden(look: Look, client: KazooClient) -> None:
@@ -114,9 +114,9 @@ async def test_each_look_ends_its_session(look: Look, client: KazooClient, ensem
     def sessions() -> int:
         return ensemble.ask("cons").count("sid=")
 
-    for number in range(MOST_CHILDREN + 3):
+    for number in range(MAX_LISTED_CHILDREN + 3):
         client.create(f"/many/{number:04d}", makepath=True)
     before = sessions()
     found = await asyncio.gather(*(look("/many") for _ in range(12)))
-    assert {(len(seen.children or []), seen.omitted_count) for seen in found} == {(MOST_CHILDREN, 3)}
+    assert {(len(seen.children or []), seen.omitted_count) for seen in found} == {(MAX_LISTED_CHILDREN, 3)}
     assert sessions() <= before

@@ -16,8 +16,8 @@ from tests.support.mirroring import Mirroring, clock, mirroring
 from zkbridge.protocol.base import Refused
 from zkbridge.protocol.editing import Ace, Applied, Entry, Op, Paged, SubtreeCount
 from zkbridge.protocol.status import Status
-from zkbridge.znodes.batch_writes import SubtreeStepCommand
-from zkbridge.znodes.subtree_reader import Subtrees
+from zkbridge.znodes.batch_writes import BatchWriteCommands
+from zkbridge.znodes.subtree_reader import SubtreeReadCommands
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.connection import Done
 from zkbridge.zookeeper.requests import Make, Multi, Sent, Sync
@@ -33,7 +33,10 @@ class Editing:
     def __init__(self, mirroring: Mirroring) -> None:
         self.state = "live"
         asker = CommandClient(mirroring.session, lambda: Status(self.state, 0, "tested", 1), clock)  # type: ignore[arg-type]
-        self._calls = Subtrees(asker, mirroring.tree, mirroring.mirror.catch_up).calls | SubtreeStepCommand(asker).calls
+        self._calls = (
+            SubtreeReadCommands(asker, mirroring.tree, mirroring.mirror.catch_up).calls
+            | BatchWriteCommands(asker).calls
+        )
         self._mirroring = mirroring
 
     async def call(self, method: str, **params: Any) -> Any:

@@ -22,9 +22,9 @@ from zkbridge.protocol.base import Problem, Refused
 from zkbridge.protocol.editing import Ace, Op
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import MAX_DEPTH
-from zkbridge.sessions.commands import Expiring
-from zkbridge.znodes.batch_writes import SubtreeStepCommand
-from zkbridge.znodes.commands import Znodes
+from zkbridge.sessions.commands import SessionExpiryCommands
+from zkbridge.znodes.batch_writes import BatchWriteCommands
+from zkbridge.znodes.commands import ZnodeCommands
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.requests import USUAL_REQUEST, Authenticate
 
@@ -40,7 +40,7 @@ class Commands:
         client = CommandClient(self.session, lambda: Status("live", 0, "tested", 1), clock)
         state = ClusterState(mirrored.tree, ChangeLog(), "tested", None, clock(), chroot=self.session.hosts.chroot)
         self._sessions = state.session_topics
-        expiring = Expiring(
+        expiring = SessionExpiryCommands(
             client,
             self._sessions,
             mirrored.tree,
@@ -48,7 +48,11 @@ class Commands:
             mirrored.mirror.catch_up,
             lambda: ensemble.plan.members,
         )
-        self._calls = {**Znodes(client, allow_changes=True).calls, **SubtreeStepCommand(client).calls, **expiring.calls}
+        self._calls = {
+            **ZnodeCommands(client, allow_changes=True).calls,
+            **BatchWriteCommands(client).calls,
+            **expiring.calls,
+        }
 
     async def call(self, method: str, **params: Any) -> Any:
         await self._mirrored.mirror.catch_up()

@@ -20,8 +20,8 @@ from tests.support.proxy import Proxy, proxied
 from zkbridge.protocol.base import Problem, Refused
 from zkbridge.protocol.editing import Ace, Done, Mark, Verdict, Whole
 from zkbridge.protocol.status import Status
-from zkbridge.znodes.commands import MOST_PARENTS, Znodes
-from zkbridge.znodes.write_outcome import IN_FLIGHT, OutcomeCommand
+from zkbridge.znodes.commands import MAX_CREATED_PARENTS, ZnodeCommands
+from zkbridge.znodes.write_outcome import MAX_SEND_DELAY_MS, WriteOutcomeCommand
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.requests import BEFORE, USUAL_REQUEST, WriteData
 
@@ -39,7 +39,7 @@ class Bridge:
     def __init__(self, mirroring: Mirroring) -> None:
         self.mirroring, self.session, self.later = mirroring, mirroring.session, 0.0
         asker = CommandClient(self.session, self._standing, lambda: clock() + self.later)
-        self._calls = Znodes(asker).calls | OutcomeCommand(asker).calls
+        self._calls = ZnodeCommands(asker).calls | WriteOutcomeCommand(asker).calls
 
     def _standing(self) -> Status:
         facts = self.mirroring.mirror.facts
@@ -132,9 +132,11 @@ async def test_parents_are_made_in_the_same_transaction_or_not_at_all(bridge: Br
     assert problem.code == "not-permitted" and client.exists("/x") is None
     problem = await bridge.refused("znode.create", "/x/y/z", parents=True, acl=READ)
     assert problem.code == "acl-denied" and "/x " in problem.message and client.exists("/x") is None
-    problem = await bridge.refused("znode.create", "/x" * (MOST_PARENTS + 2), parents=True)
+    problem = await bridge.refused("znode.create", "/x" * (MAX_CREATED_PARENTS + 2), parents=True)
     assert problem.code == "bad-request" and client.exists("/x") is None
-    assert (await bridge.create("/x" * (MOST_PARENTS + 1), parents=True)).created_parents[-1] == "/x" * MOST_PARENTS
+    assert (await bridge.create("/x" * (MAX_CREATED_PARENTS + 1), parents=True)).created_parents[
+        -1
+    ] == "/x" * MAX_CREATED_PARENTS
 
 
 async def test_data_and_acls_are_replaced_and_znodes_deleted(bridge: Bridge, client: Client) -> None:
@@ -297,7 +299,7 @@ async def test_nothing_is_sent_unless_all_is_well(bridge: Bridge, monkeypatch: p
         "znode.mark": {},
     }.items():
         with pytest.raises(Refused) as refused:
-            await Znodes(asker).calls[method]({"path": "/a", **params})
+            await ZnodeCommands(asker).calls[method]({"path": "/a", **params})
         assert refused.value.problem.code == (state if state in ("read-only", "no-quorum") else "not-live")
         assert "nothing was done" in refused.value.problem.message
     assert bridge.session.traffic.requests == requests
@@ -415,7 +417,7 @@ async def test_a_verdict_waits_for_the_end_of_another_session(bridge: Bridge, cl
     with pytest.raises(Refused) as refused:
         await bridge.verdict(*question, data=b"x", version=0)
     assert refused.value.problem.code == "invalid-state" and "Try again in" in refused.value.problem.hint
-    bridge.later = IN_FLIGHT + 2 * mark.timeout
+    bridge.later = MAX_SEND_DELAY_MS + 2 * mark.timeout
     assert (await bridge.verdict(*question, data=b"x", version=0)).verdict == "not-applied"
     bridge.later = 0.0
     client.set("/a", b"x")
