@@ -20,8 +20,8 @@ from django.core.exceptions import ImproperlyConfigured
 from msgspec import Meta
 
 from dashboard.core import addresses
-from zkbridge.protocol.clusters import SECRET_VARIABLES, Cluster, cluster_variables, get_variable_name
-from zkbridge.protocol.config_fields import InvalidField, convert_fields
+from zkbridge.protocol.clusters import SECRET_VARIABLES, Cluster, get_variable_name, list_cluster_variables
+from zkbridge.protocol.config_fields import InvalidFieldError, convert_fields
 
 
 class Origin(str):
@@ -127,7 +127,7 @@ _OTHER_VARIABLES = ("config", "name", "host", "port", "trace_port", "servers", "
 KNOWN_VARIABLES = frozenset(
     {
         *map(get_variable_name, (*General.__struct_fields__, *SingleSignOn.__struct_fields__, *_OTHER_VARIABLES)),
-        *cluster_variables(),
+        *list_cluster_variables(),
         *SECRET_VARIABLES,
     }
 )
@@ -185,7 +185,7 @@ def _read_fields(environ: Mapping[str, str], struct: type[msgspec.Struct]) -> di
     }
     try:
         return convert_fields(values, struct, from_text=True)
-    except InvalidField as error:
+    except InvalidFieldError as error:
         message = f"{get_variable_name(error.name)} {error.message} Got {values[error.name][:200]!r}."
         raise ImproperlyConfigured(message) from None
 

@@ -68,7 +68,7 @@ try:
         Path(_general.bridge_socket or RUN / "bridge.sock"),
         RUN,
     )
-except clusters.BadConfig as error:
+except clusters.ConfigError as error:
     raise ImproperlyConfigured(str(error)) from None
 
 # Public URL. Every path starts with PREFIX, which `dashboard.asgi` restores if a reverse proxy has stripped it.

@@ -17,19 +17,19 @@ from zkbridge.model.transactions import Missed, Transaction, Write
 from zkbridge.model.znode import Znode
 from zkbridge.overview import summary as story
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.topics import PARAMETERS, BadTopic, parse
+from zkbridge.protocol.topics import TOPIC_PARAMETERS, InvalidTopicError, parse_topic
 
 
 def stamp(world: World, topic: str) -> int:
-    return world.cluster_state.stamp(parse(topic))
+    return world.cluster_state.stamp(parse_topic(topic))
 
 
 # Searches are not the cluster state's: zkbridge.search runs them over the same tree.
-TOPICS = [name for name in PARAMETERS if name != "search"]
+TOPICS = [name for name in TOPIC_PARAMETERS if name != "search"]
 
 
 def needed(name: str) -> str:
-    return "?path=%2F" if "path" in PARAMETERS[name] else "?id=0x200000000001000" if name == "session" else ""
+    return "?path=%2F" if "path" in TOPIC_PARAMETERS[name] else "?id=0x200000000001000" if name == "session" else ""
 
 
 def test_every_topic_has_a_value_that_can_be_sent() -> None:
@@ -119,7 +119,7 @@ def test_changes_are_the_logs() -> None:
     assert list(changes.changes) == ["2", "3"]
     assert changes.last == 3
     assert list(world.value("changes?prefix=%2Fb").changes) == ["2", "3"]
-    with pytest.raises(BadTopic):
+    with pytest.raises(InvalidTopicError):
         world.value("changes?limit=1001")
 
 

@@ -43,14 +43,14 @@ from zkbridge.model.process_log import Record
 from zkbridge.model.seen_clients import SeenClient
 from zkbridge.model.transactions import Missed, Transaction
 from zkbridge.model.visibility import Visibility
-from zkbridge.protocol.base import Ms, Problem, Refused, Sources
+from zkbridge.protocol.base import CommandError, Ms, Problem, Sources
 from zkbridge.protocol.classroom import Classroom
-from zkbridge.protocol.clusters import PREVIEW, Bridges, Cluster
+from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES, Bridges, Cluster
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.frames import Hello
 from zkbridge.protocol.scenarios import Scenarios
 from zkbridge.protocol.status import Status
-from zkbridge.protocol.topics import Topic, parse
+from zkbridge.protocol.topics import Topic, parse_topic
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.dispatcher import Commands, Dependencies, Dispatcher
 from zkbridge.runtime.server import StreamServer
@@ -116,7 +116,7 @@ Arrived = Callable[[str, int, bytes], None]
 
 NOWHERE = Kept()
 
-_STATUS, _ENSEMBLE = parse("status"), parse("ensemble")
+_STATUS, _ENSEMBLE = parse_topic("status"), parse_topic("ensemble")
 
 logger = logging.getLogger(__name__)
 
@@ -156,7 +156,7 @@ class Bridge:
         socket: Path,
         name: str,
         lab: LabDescription | None,
-        preview: int = PREVIEW,
+        preview: int = DEFAULT_PREVIEW_BYTES,
         tls: TlsContext | None = None,
         identity: Identity | None = None,
         hidden: Hidden = NOTHING,
@@ -476,7 +476,7 @@ class Bridge:
         """Ask the history for what went before this process began."""
         await self._recorder.compared.wait()
         for path in self._cluster_state.unseen:
-            with contextlib.suppress(Refused):
+            with contextlib.suppress(CommandError):
                 for row in (await self._recorder.read(Read(path, kind="deleted", latest=True, limit=1))).rows:
                     if row.number < FOUND:  # it was heard, and not found later
                         with self._safely():

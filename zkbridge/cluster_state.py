@@ -52,10 +52,10 @@ from zkbridge.overview.groups_topic import fit
 from zkbridge.overview.leader_history import Absences, Leaderships
 from zkbridge.overview.summary import Opening, Storyteller
 from zkbridge.overview.timeline import Lanes
-from zkbridge.protocol.alert_rules import DEFAULTS, Rule
+from zkbridge.protocol.alert_rules import DEFAULT_RULES, Rule
 from zkbridge.protocol.alerts import Alert, Delivery, Sender
 from zkbridge.protocol.base import Hex, Message, Ms, Path, Problem, Sources
-from zkbridge.protocol.classroom import CLASS, Classroom
+from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom
 from zkbridge.protocol.ensemble import Role
 from zkbridge.protocol.events import Timeline
 from zkbridge.protocol.groups import Groups
@@ -85,7 +85,7 @@ class ClusterState:
         cluster: str,
         lab: LabFacts | None,
         now: Ms,
-        rules: Mapping[str, Rule] = DEFAULTS,
+        rules: Mapping[str, Rule] = DEFAULT_RULES,
         cpu_clock: Callable[[], float] | None = None,
         *,
         chroot: str = "",
@@ -106,7 +106,7 @@ class ClusterState:
         self._known = {lab.election: course.ELECTION, lab.registry: course.REGISTRY} if lab else {}
         self._finder = Finder(tree, self._known, cpu_clock=cpu_clock)
         self._chronicle = Chronicle(
-            Log(CLASS if lab else ""), now, owned, Names(owned), None if lab else self._finder.around
+            Log(CLASSROOM_PATH if lab else ""), now, owned, Names(owned), None if lab else self._finder.around
         )
         self._ensemble_state = EnsembleState(lab.tick if lab else 0, self._chronicle.processes)
         self._server_details = ServerDetails(self._ensemble_state, now)

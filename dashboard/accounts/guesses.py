@@ -12,7 +12,7 @@ from django.http import HttpRequest
 from dashboard.accounts import permissions, rate_limit
 from dashboard.core import acl, clusters, errors
 from dashboard.core.errors import Refused
-from zkbridge.protocol.editing import Ace
+from zkbridge.protocol.editing import AclEntry
 
 
 async def count(request: HttpRequest, user: str) -> None:
@@ -25,7 +25,7 @@ async def count(request: HttpRequest, user: str) -> None:
         raise Refused(errors.problem("rate-limited", words, f"Wait {ceil(wait)} s, then try again."), ceil(wait))
 
 
-async def count_written(request: HttpRequest, path: str, entries: Iterable[Ace]) -> None:
+async def count_written(request: HttpRequest, path: str, entries: Iterable[AclEntry]) -> None:
     """Count each password in ``entries`` that is compared with the ACL at ``path``. People with ``subtree.export`` can
     have the digests anyway."""
     given = [ace for ace in entries if ace.scheme == "digest" and not acl.is_masked(ace)]

@@ -37,7 +37,7 @@ from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.calls import ALLOWED, CHANGES, LONG, PERMISSIONS, VIEW
 from zkbridge.protocol.clusters import Cluster
-from zkbridge.protocol.topics import BadTopic, check_path
+from zkbridge.protocol.topics import InvalidTopicError, check_path
 
 logger = logging.getLogger(__name__)
 
@@ -77,7 +77,7 @@ class Rights:
         return [name for name in PERMISSIONS if name in self.everywhere or name in self.below]
 
     def allows(self, name: str, path: str) -> bool:
-        return name in self.everywhere or prefixes.at(self.below.get(name, ()), path)
+        return name in self.everywhere or prefixes.is_covered(self.below.get(name, ()), path)
 
     def within(self, names: Iterable[str]) -> "Rights":
         """These rights, limited to ``names``."""
@@ -326,7 +326,7 @@ def via(user: User) -> str:
 def protected(cluster: Cluster) -> tuple[str, ...]:
     """The paths that nobody can change on ``cluster``, without hidden ones."""
     every = dict.fromkeys((SYSTEM, *cluster.protected))
-    return tuple(prefix for prefix in every if not prefixes.at(cluster.hidden, prefix))
+    return tuple(prefix for prefix in every if not prefixes.is_covered(cluster.hidden, prefix))
 
 
 def role(user: User, held: Rights) -> Role:
@@ -447,7 +447,7 @@ def holdings_of_group(group: Group) -> Held:
 def _sound(path: str) -> None:
     try:
         check_path(path)
-    except BadTopic as bad:
+    except InvalidTopicError as bad:
         raise Refused(problem("bad-path", bad.problem.message, "Use an absolute path, such as /a/b.")) from None
 
 
@@ -474,12 +474,14 @@ def _not_protected(where: tuple[str, ...], path: str, below: bool) -> None:
 def _not_hidden(cluster: Cluster, name: str, path: str, below: bool) -> None:
     """Refuse actions on a subtree if a part of it is hidden. Copies are not refused, because they leave this part out.
     For paths that are hidden themselves, the bridge answers that they do not exist."""
-    if prefixes.at(cluster.hidden, path):
+    if prefixes.is_covered(cluster.hidden, path):
         return
-    if below and name in TREE and prefixes.below(cluster.hidden, path):
+    if below and name in TREE and prefixes.get_prefixes_under(cluster.hidden, path):
         words = "This subtree contains hidden znodes, so it cannot be modified recursively."
         raise Refused(problem("not-permitted", words, _ELSEWHERE))
-    if name == "subtree.move" and (prefixes.at(cluster.redacted, path) or prefixes.below(cluster.redacted, path)):
+    if name == "subtree.move" and (
+        prefixes.is_covered(cluster.redacted, path) or prefixes.get_prefixes_under(cluster.redacted, path)
+    ):
         words = "This subtree contains redacted data, so it cannot be moved."
         raise Refused(problem("not-permitted", words, _ELSEWHERE))
 

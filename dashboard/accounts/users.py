@@ -23,7 +23,7 @@ from dashboard.accounts.permissions import ADMINS, ON_PATHS, OPERATORS
 from dashboard.accounts.viewers import NAME, VIEWERS
 from dashboard.models import Grant, SsoAccount, SsoGroupMembership
 from zkbridge.protocol.calls import PERMISSIONS, VIEW
-from zkbridge.protocol.topics import BadTopic, check_path
+from zkbridge.protocol.topics import InvalidTopicError, check_path
 
 ROLES = {"viewer": VIEWERS, "operator": OPERATORS, "admin": ADMINS}
 
@@ -113,7 +113,7 @@ def grant(to: AbstractUser | Group, permission: str, prefix: str, cluster: str, 
         raise CannotChange(f"{permission} applies to a whole cluster and cannot be limited to a path.")
     try:
         check_path(prefix)
-    except BadTopic as bad:
+    except InvalidTopicError as bad:
         raise CannotChange(bad.problem.message) from None
     Grant.objects.get_or_create(permission=permission, prefix=prefix, cluster=cluster, **whom(to))
     audit_log.note(by, "permission.grant", _name(to), _about(permission, prefix, cluster))

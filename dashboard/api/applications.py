@@ -10,8 +10,8 @@ from dashboard.api import actions
 from dashboard.core import errors
 from dashboard.core.errors import Refused
 from dashboard.live.bridge_connection import CallFailed
-from zkbridge.protocol.groups import Condition, Group, Groups, Leadership
-from zkbridge.protocol.status import SERVED, Status
+from zkbridge.protocol.groups import Group, GroupHealth, Groups, Leadership
+from zkbridge.protocol.status import SERVED_STATES, Status
 
 router = Router(tags=["applications"])
 
@@ -29,7 +29,7 @@ class Application(Schema):
     leader: str
     """The leader's member name, or '' if there is no leader."""
     members: list[str]
-    state: Annotated[Condition, Field(description="broken: a required leader is missing, or data is unavailable")]
+    state: Annotated[GroupHealth, Field(description="broken: a required leader is missing, or data is unavailable")]
     message: str
     """The status, in one or two sentences."""
     problems: list[str]
@@ -50,7 +50,7 @@ async def running(request: HttpRequest) -> HttpResponse:
     if len(known) < 2:
         words = "Applications cannot be listed because the bridge is unavailable."
         raise Refused(errors.problem("bridge-unavailable", words, "Try again soon."))
-    if msgspec.convert(known["status"], Status).state not in SERVED:
+    if msgspec.convert(known["status"], Status).state not in SERVED_STATES:
         words = "Applications cannot be listed because Zooscope is not connected to the ensemble."
         raise Refused(errors.problem("not-live", words, "Try again when the status is LIVE."))
     groups = msgspec.convert(known["groups"], Groups)
@@ -60,8 +60,8 @@ async def running(request: HttpRequest) -> HttpResponse:
                 "application": group.layout,
                 "name": group.name,
                 "path": group.path,
-                "leader": group.leads,
-                "members": [member.called for member in group.members],
+                "leader": group.leader_name,
+                "members": [member.display_name for member in group.members],
                 "state": group.state,
                 "message": group.message,
                 "problems": group.problems,

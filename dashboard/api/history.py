@@ -25,9 +25,9 @@ from dashboard.jobs.compare import changed, side
 from dashboard.jobs.context import Asking, znodes
 from dashboard.jobs.subtree import Item
 from dashboard.live.bridge_connection import CallFailed
-from zkbridge.protocol.history import MOST, Differences, History, PastChange
+from zkbridge.protocol.history import MAX_CHANGES_PER_PAGE, DiffPage, History, PastChange
 from zkbridge.protocol.usage import SessionActivityDetail, SessionActivityList
-from zkbridge.protocol.znodes import Unseen
+from zkbridge.protocol.znodes import MissingDataReason
 
 router = Router(tags=["history"])
 
@@ -60,7 +60,7 @@ class HistoryQuery(Schema):
     before: ChangeId = ""
     """The ``id`` of a change, or a ``zxid``: only later, or earlier, ones. To go on, send the last ``id`` of the answer
     as ``after`` until the answer is empty."""
-    limit: Annotated[int, Field(ge=1, le=MOST)] = MOST
+    limit: Annotated[int, Field(ge=1, le=MAX_CHANGES_PER_PAGE)] = MAX_CHANGES_PER_PAGE
     latest: bool = False
     """If there are more than ``limit``, answer with the last ones, and not with the first."""
     gaps: bool = False
@@ -94,7 +94,7 @@ class RecordedChange(Schema):
     """Whether ``zxid`` is exact. Otherwise it is the highest possible one."""
     data: str | None
     """In base64; null for null data, and if ``missing_reason`` says why they are missing."""
-    missing_reason: Unseen
+    missing_reason: MissingDataReason
     acl: list[schemas.Entry] | None
     """The new ACL, if it is known."""
     since: Annotated[float | None, Field(alias="from")]
@@ -117,7 +117,7 @@ class SessionActivityQuery(Schema):
     """Only sessions that wrote at or below it."""
     text: Annotated[str, Field(alias="q", max_length=200)] = ""
     """Only sessions with this text in their name or address, in any case of letters, or with this id."""
-    limit: Annotated[int, Field(ge=1, le=MOST)] = 100
+    limit: Annotated[int, Field(ge=1, le=MAX_CHANGES_PER_PAGE)] = 100
 
 
 @router.get("/sessions", summary="List sessions by number of writes", openapi_extra=answers(SessionActivityList))
@@ -175,7 +175,7 @@ async def differences(request: HttpRequest, wanted: Query[HistoryDiffQuery]) -> 
     )
 
 
-Pairs = tuple[list[tuple[Item | None, Item | None]], Differences]
+Pairs = tuple[list[tuple[Item | None, Item | None]], DiffPage]
 
 
 async def _written(

@@ -22,7 +22,7 @@ from dashboard.api.znodes import NO_ANSWER, sound
 from dashboard.core import clusters
 from dashboard.live.bridge_connection import CallFailed
 from zkbridge.protocol.calls import IDENTITY
-from zkbridge.protocol.editing import Seen
+from zkbridge.protocol.editing import IdentityReadResult
 
 router = Router(tags=["znodes"])
 
@@ -98,7 +98,7 @@ async def use(request: HttpRequest, body: IdentityRequest) -> HttpResponse:
     response = await carry_out(request, look)
     if not look.found:
         return response
-    found = msgspec.convert(look.found, Seen)
+    found = msgspec.convert(look.found, IdentityReadResult)
     children = None if found.children is None else [msgspec.structs.asdict(one) for one in found.children]
     ticket = signing.dumps(mark, salt=_SALT)
     answer = {"znode": schemas.znode(found.znode), "children": children, "ticket": ticket}

@@ -37,7 +37,7 @@ from dashboard.live.bridge_connection import CallFailed
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.clusters import Cluster
-from zkbridge.protocol.editing import Ace
+from zkbridge.protocol.editing import AclEntry
 
 router = Router(tags=["jobs"])
 
@@ -375,7 +375,7 @@ async def compare_moments(request: HttpRequest, body: HistoryDiffRequest) -> Htt
     return await begin(request, "subtree.diff", body.path, parameters, make, audited=False)
 
 
-async def _unmasked(request: HttpRequest, path: str, entries: list[Ace]) -> list[Ace]:
+async def _unmasked(request: HttpRequest, path: str, entries: list[AclEntry]) -> list[AclEntry]:
     """With the digests that the top has: all below it get them, and so does whoever may export there."""
     if not await permissions.allows(request.auth, "subtree.export", path):
         words = (

@@ -50,7 +50,7 @@ async def me(request: HttpRequest) -> Me:
         grants=[Granted(permission=permission, prefix=prefix) for permission, prefix in rights.grants],
         protected=permissions.protected(cluster),
         read_only=not cluster.allow_changes,
-        has_zookeeper_auth=cluster.signs_in,
+        has_zookeeper_auth=cluster.has_credentials,
         copy_targets=[
             other.name
             for other, _ in clusters.others(request)

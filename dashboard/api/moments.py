@@ -11,7 +11,7 @@ from ninja import Field, Query, Router, Schema
 
 from dashboard.api.actions import ask
 from dashboard.core import clusters
-from zkbridge.protocol.topics import MAX_NAME
+from zkbridge.protocol.topics import MAX_TOPIC_KEY_LENGTH
 
 router = Router(tags=["recording"])
 
@@ -26,7 +26,7 @@ _answers: OrderedDict[tuple[str, str, int], tuple[float, asyncio.Task[bytes]]] =
 
 
 class RecordedTopicQuery(Schema):
-    topic: Annotated[str, Field(max_length=MAX_NAME)]
+    topic: Annotated[str, Field(max_length=MAX_TOPIC_KEY_LENGTH)]
     """``children``, ``znode`` or ``changes`` with its parameters, as docs/reference/protocol.md describes them."""
     at: Annotated[float, Field(ge=0, le=1e15)]
     """In ms since 1970."""

@@ -27,7 +27,7 @@ from dashboard.core import clusters, errors
 from dashboard.core.assets import NotBuilt
 from dashboard.core.errors import Refused
 from dashboard.models import AuditEntry
-from zkbridge.protocol.recording import MOST_PARTS, Overview, Stretch
+from zkbridge.protocol.recording import MAX_OVERVIEW_BUCKETS, EncodedSegment, Overview
 from zkbridge.protocol.tree_playback import RecordedTree
 
 router = Router(tags=["recording"])
@@ -50,7 +50,7 @@ class Lately:
 
     def __init__(self, run: str) -> None:
         self.run = run
-        self._stretches: OrderedDict[float, Stretch] = OrderedDict()
+        self._stretches: OrderedDict[float, EncodedSegment] = OrderedDict()
         """By their begin."""
         self._cleared_at = time.monotonic()
         self._overview: tuple[float, dict[str, Any], Overview] | None = None
@@ -58,11 +58,11 @@ class Lately:
         self._asked: dict[str, asyncio.Event] = {}
         """Questions that the bridge has not answered yet."""
 
-    async def stretch(self, request: HttpRequest, at: float) -> Stretch:
+    async def stretch(self, request: HttpRequest, at: float) -> EncodedSegment:
         """Raise `Refused`."""
 
-        async def read() -> Stretch:
-            found = msgspec.convert(await ask(request, "recording.read", {"at": at}), Stretch)
+        async def read() -> EncodedSegment:
+            found = msgspec.convert(await ask(request, "recording.read", {"at": at}), EncodedSegment)
             self._stretches[found.begin] = found
             while sum(len(stretch.body) for stretch in self._stretches.values()) > KEPT:
                 self._stretches.popitem(last=False)
@@ -70,7 +70,7 @@ class Lately:
 
         return await self._once(f"{at}", lambda: self._find(at), read)
 
-    def _find(self, at: float) -> Stretch | None:
+    def _find(self, at: float) -> EncodedSegment | None:
         if time.monotonic() - self._cleared_at > STRETCH_CACHE_SECONDS:
             self._stretches.clear()
             self._cleared_at = time.monotonic()
@@ -162,7 +162,7 @@ class OverviewQuery(Schema):
     """In ms since 1970; left out, it is the first moment of the recording."""
     until: Annotated[Time | None, Field(alias="to")] = None
     """Left out, it is now."""
-    parts: Annotated[int, Field(ge=1, le=MOST_PARTS)] = 200
+    parts: Annotated[int, Field(ge=1, le=MAX_OVERVIEW_BUCKETS)] = 200
 
 
 @router.get("/overview", summary="Get activity and events in a time range", openapi_extra=answers(Overview))
@@ -232,7 +232,7 @@ async def file(request: HttpRequest, wanted: Query[RecordingFileQuery]) -> Strea
         at, goes_on = since, True
         while goes_on:
             # One that is kept may have grown since.
-            found = msgspec.convert(await ask(request, "recording.read", {"at": at}), Stretch)
+            found = msgspec.convert(await ask(request, "recording.read", {"at": at}), EncodedSegment)
             yield await asyncio.to_thread(recording_file.export_segment, found.body, since, until, tree.scope)
             at, goes_on = found.end, found.complete and found.end < until
         yield recording_file.END + after

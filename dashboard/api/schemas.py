@@ -18,7 +18,7 @@ from pydantic import ConfigDict
 
 from dashboard.core import acl, errors
 from dashboard.core.errors import HTTP_STATUS, Refused
-from zkbridge.protocol.editing import Ace, Whole
+from zkbridge.protocol.editing import AclEntry, ZnodeContents
 
 ZnodePath = Annotated[str, Field(json_schema_extra={"pattern": r"^(/|(/[^/]+)+)$"})]
 """A path in its normal form. `dashboard.api.znodes.sound` explains what is wrong with others."""
@@ -125,7 +125,7 @@ class ErrorResponse(Schema):
     now: dict[str, Any] | None = None
 
 
-def entries(acl_: list[Ace]) -> list[dict[str, str]]:
+def entries(acl_: list[AclEntry]) -> list[dict[str, str]]:
     shown = []
     for ace in acl_:
         masked = acl.masked(ace)
@@ -133,7 +133,7 @@ def entries(acl_: list[Ace]) -> list[dict[str, str]]:
     return shown
 
 
-def znode(found: Whole) -> dict[str, Any]:
+def znode(found: ZnodeContents) -> dict[str, Any]:
     """A `Znode`; unknown values are left out."""
     shown: dict[str, Any] = {"path": found.path, "exists": found.exists, "zxid": found.zxid}
     if found.stat is not None:
@@ -153,7 +153,7 @@ def znode(found: Whole) -> dict[str, Any]:
     return shown
 
 
-def stat(found: Whole) -> dict[str, Any]:
+def stat(found: ZnodeContents) -> dict[str, Any]:
     assert found.stat is not None
     return {name: getattr(found.stat, name) for name in found.stat.__struct_fields__}
 

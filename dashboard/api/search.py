@@ -7,7 +7,7 @@ from ninja import Query, Router
 
 from dashboard.api.actions import ask
 from dashboard.api.schemas import answers
-from zkbridge.protocol.search import MOST, SearchResults
+from zkbridge.protocol.search import MAX_SEARCH_LIMIT, SearchResults
 
 router = Router(tags=["znodes"])
 
@@ -17,7 +17,7 @@ async def search(
     request: HttpRequest,
     q: Annotated[str, Query(min_length=1, max_length=1_000)],
     mode: Literal["substring", "glob", "regex"] = "substring",
-    limit: Annotated[int, Query(ge=1, le=MOST)] = 200,
+    limit: Annotated[int, Query(ge=1, le=MAX_SEARCH_LIMIT)] = 200,
     full_data: bool = False,
 ) -> HttpResponse:
     """Searches the first `preview` bytes of each value, or complete values if `full_data` is true."""

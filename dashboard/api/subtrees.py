@@ -24,7 +24,7 @@ from dashboard.jobs.context import Asking, no_acls, znodes
 from dashboard.jobs.export_format import FORMAT, Header, Writer
 from dashboard.jobs.subtree import Item, secret
 from dashboard.live.bridge_connection import CallFailed
-from zkbridge.protocol.editing import LARGEST, Page, Paged, SubtreeCount
+from zkbridge.protocol.editing import MAX_DATA_BYTES, ReadSubtreePage, SubtreeCount, SubtreePage
 
 router = Router(tags=["subtrees"])
 
@@ -46,8 +46,8 @@ class HiddenAcls(Schema):
 
 @router.get("/subtree/acls", response=HiddenAcls, summary="Count ACLs with hidden password digests")
 async def hidden_acls(request: HttpRequest, path: ZnodePath) -> HttpResponse:
-    asked = Page(sound(path), data=False, bytes=1_000_000)
-    found = msgspec.convert(await ask(request, "subtree.page", msgspec.to_builtins(asked)), Paged)
+    asked = ReadSubtreePage(sound(path), data=False, bytes=1_000_000)
+    found = msgspec.convert(await ask(request, "subtree.page", msgspec.to_builtins(asked)), SubtreePage)
     hidden = sum(secret(entry.acl or []) for entry in found.entries)
     return JsonResponse({"hidden": hidden, "truncated": found.next != ""})
 
@@ -69,9 +69,9 @@ async def export(
         raise Refused(failed.problem) from None
     if not counted.exists:
         raise Refused(errors.problem("no-znode", "There is no znode at this path.", "It may have been deleted."))
-    if counted.largest > LARGEST:
+    if counted.largest > MAX_DATA_BYTES:
         words = (
-            f"The subtree contains a znode of {counted.largest:,} bytes. The export limit is {LARGEST:,} bytes "
+            f"The subtree contains a znode of {counted.largest:,} bytes. The export limit is {MAX_DATA_BYTES:,} bytes "
             "per znode."
         )
         raise Refused(

@@ -7,7 +7,7 @@ from ninja import Query, Router
 
 from dashboard.api.actions import ask
 from dashboard.api.schemas import answers
-from zkbridge.protocol.usage import LONGEST, Usage
+from zkbridge.protocol.usage import MAX_USAGE_HOURS, Usage
 
 router = Router(tags=["znodes"])
 
@@ -17,6 +17,6 @@ router = Router(tags=["znodes"])
     summary="List the top subtrees by size, children, writes and growth",
     openapi_extra=answers(Usage),
 )
-async def read(request: HttpRequest, hours: Annotated[int, Query(ge=0, le=LONGEST)] = 0) -> HttpResponse:
+async def read(request: HttpRequest, hours: Annotated[int, Query(ge=0, le=MAX_USAGE_HOURS)] = 0) -> HttpResponse:
     """Counts changes in the last ``hours``, or in the whole history if 0. Responses are cached for a few seconds."""
     return JsonResponse(await ask(request, "usage.read", {"hours": hours}))

@@ -24,8 +24,8 @@ from dashboard.jobs.subtree import parent_of
 from dashboard.live.bridge_connection import CallFailed
 from dashboard.models import AuditEntry
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.editing import Ace, Named, Whole
-from zkbridge.protocol.topics import BadTopic, check_new, check_path
+from zkbridge.protocol.editing import AclEntry, ChildNames, ZnodeContents
+from zkbridge.protocol.topics import InvalidTopicError, check_new_path, check_path
 
 router = Router(tags=["znodes"])
 
@@ -193,7 +193,7 @@ def resolved(entries: list[AclEntryRequest]) -> list[dict[str, Any]]:
     return _plain(found)
 
 
-def written(entries: list[AclEntryRequest]) -> list[Ace]:
+def written(entries: list[AclEntryRequest]) -> list[AclEntry]:
     """The ACL from a person, with digests instead of passwords. It may have masks. Raise `Refused`."""
     try:
         return [
@@ -204,14 +204,14 @@ def written(entries: list[AclEntryRequest]) -> list[Ace]:
         raise Refused(errors.problem("bad-acl", str(bad), "Nothing was changed.")) from None
 
 
-def _readable(found: list[Ace] | None) -> list[Ace]:
+def _readable(found: list[AclEntry] | None) -> list[AclEntry]:
     if found is None:
         text = "Zooscope cannot read this ACL, which grants it neither 'read' nor 'admin'."
         raise Refused(errors.problem("acl-denied", text, "Ask the znode's owner to grant it."))
     return found
 
 
-def _plain(entries: list[Ace]) -> list[dict[str, Any]]:
+def _plain(entries: list[AclEntry]) -> list[dict[str, Any]]:
     return [{"scheme": ace.scheme, "id": ace.id, "perms": ace.perms} for ace in entries]
 
 
@@ -238,7 +238,7 @@ async def children(
 ) -> HttpResponse:
     sound(path)
     parameters = {"path": path, "after": after, "limit": limit}
-    named = msgspec.convert(await ask(request, "subtree.names", parameters), Named)
+    named = msgspec.convert(await ask(request, "subtree.names", parameters), ChildNames)
     if not named.exists:
         raise Refused(errors.problem("no-znode", "There is no znode at this path.", "It may have been deleted."))
     return JsonResponse(
@@ -275,14 +275,14 @@ async def data(request: HttpRequest, path: ZnodePath) -> HttpResponse:
 def sound(path: str, *, new: bool = False) -> str:
     """``path``, if it is valid and, for a new znode, not too long. Raise `Refused` for others."""
     try:
-        (check_new if new else check_path)(path)
-    except BadTopic as bad:
+        (check_new_path if new else check_path)(path)
+    except InvalidTopicError as bad:
         hint = bad.problem.hint or "A path looks like /a/b."
         raise Refused(errors.problem("bad-path", bad.problem.message, hint)) from None
     return path
 
 
-async def whole(request: HttpRequest, path: str) -> Whole:
+async def whole(request: HttpRequest, path: str) -> ZnodeContents:
     """The znode, read after a sync. Raise `Refused`."""
     sound(path)
     try:
@@ -291,7 +291,7 @@ async def whole(request: HttpRequest, path: str) -> Whole:
         raise Refused(failed.problem) from None
 
 
-async def existing(request: HttpRequest, path: str) -> Whole:
+async def existing(request: HttpRequest, path: str) -> ZnodeContents:
     """The znode, read after a sync. Raise `Refused` if it does not exist."""
     found = await whole(request, path)
     if not found.exists:
@@ -299,7 +299,7 @@ async def existing(request: HttpRequest, path: str) -> Whole:
     return found
 
 
-async def readable(request: HttpRequest, path: str) -> Whole:
+async def readable(request: HttpRequest, path: str) -> ZnodeContents:
     """An existing znode with its data. Raise `Refused` if the person may not see these."""
     found = await existing(request, path)
     if found.redacted:
@@ -309,10 +309,10 @@ async def readable(request: HttpRequest, path: str) -> Whole:
     return found
 
 
-async def read_as(hub: Any, path: str, who: str) -> Whole:
+async def read_as(hub: Any, path: str, who: str) -> ZnodeContents:
     """The same for ``who``, whose permission was checked. Raise `CallFailed`."""
     try:
-        return msgspec.convert(await hub.call("znode.read", {"path": path}, who), Whole)
+        return msgspec.convert(await hub.call("znode.read", {"path": path}, who), ZnodeContents)
     except CallFailed as failed:
         if failed.problem.code != "unknown":
             raise
@@ -388,7 +388,7 @@ class Change(Command):
 
 
 def _masked(entry: dict[str, Any]) -> dict[str, Any]:
-    return {**entry, "id": acl.masked(Ace(**entry)).id}
+    return {**entry, "id": acl.masked(AclEntry(**entry)).id}
 
 
 CHANGED = {

@@ -7,7 +7,7 @@ existing digest stays.
 import re
 from collections.abc import Iterable, Sequence
 
-from zkbridge.protocol.editing import Ace, digest_of
+from zkbridge.protocol.editing import AclEntry, make_digest_id
 
 MASK = "•••"
 PERMS = {"c": "create children", "d": "delete children", "r": "read", "w": "write", "a": "administer"}
@@ -26,21 +26,21 @@ class BadAcl(ValueError):
     """Raised for an ACL that is not valid. The text says where and why, and has no secrets."""
 
 
-def masked(ace: Ace) -> Ace:
+def masked(ace: AclEntry) -> AclEntry:
     """The same id without the digest of a password. ZooKeeper also accepts 'bob:DIGEST:', so only the first colon
     counts."""
     if ace.scheme != "digest":
         return ace
     user, colon, _ = ace.id.partition(":")
-    return Ace(ace.scheme, f"{user}:{MASK}" if colon else MASK, ace.perms)
+    return AclEntry(ace.scheme, f"{user}:{MASK}" if colon else MASK, ace.perms)
 
 
-def words(ace: Ace) -> str:
+def words(ace: AclEntry) -> str:
     """One entry as a sentence: 'User bob, by password, may read and write.'"""
     return f"{_who(ace)} {_may(ace.perms)}."
 
 
-def written(scheme: str, id: str, perms: str, user: str | None, password: str | None, place: int) -> Ace:
+def written(scheme: str, id: str, perms: str, user: str | None, password: str | None, place: int) -> AclEntry:
     """An entry from a person, with the digest instead of the password. Raise `BadAcl`. ``place`` counts from 1."""
     entry = f"ACL entry {place}"
     if not scheme or not scheme.isprintable() or len(scheme) > 60:
@@ -52,7 +52,7 @@ def written(scheme: str, id: str, perms: str, user: str | None, password: str | 
         raise BadAcl(f"{entry} needs permissions: letters from 'cdrwa' (create, delete, read, write, admin).")
     ordered = "".join(letter for letter in PERMS if letter in perms)
     if user is None and password is None:
-        return Ace(scheme, id, ordered)
+        return AclEntry(scheme, id, ordered)
     if scheme != "digest" or id or not user or password is None:
         raise BadAcl(
             f"{entry} is not valid: user and password must be given together, with the scheme 'digest' and "
@@ -60,14 +60,14 @@ def written(scheme: str, id: str, perms: str, user: str | None, password: str | 
         )
     if ":" in user:
         raise BadAcl(f"{entry} has a username that contains ':', which ZooKeeper uses to separate the password.")
-    return Ace(scheme, digest_of(user, password), ordered)
+    return AclEntry(scheme, make_digest_id(user, password), ordered)
 
 
-def is_masked(ace: Ace) -> bool:
+def is_masked(ace: AclEntry) -> bool:
     return ace.scheme == "digest" and ace.id.endswith(MASK)
 
 
-def unmasked(acl: Sequence[Ace], present: Iterable[Ace]) -> list[Ace]:
+def unmasked(acl: Sequence[AclEntry], present: Iterable[AclEntry]) -> list[AclEntry]:
     """Replace each mask with the digest that the same user has in ``present``. Raise `BadAcl` if there is none."""
     digests: dict[str, set[str]] = {}
     for ace in present:
@@ -76,7 +76,7 @@ def unmasked(acl: Sequence[Ace], present: Iterable[Ace]) -> list[Ace]:
     return [_unmasked(ace, digests, place) if is_masked(ace) else ace for place, ace in enumerate(acl, 1)]
 
 
-def _unmasked(ace: Ace, digests: dict[str, set[str]], place: int) -> Ace:
+def _unmasked(ace: AclEntry, digests: dict[str, set[str]], place: int) -> AclEntry:
     found = digests.get(ace.id, set())
     entry = f"ACL entry {place} has a masked digest"
     if len(found) != 1:
@@ -89,10 +89,10 @@ def _unmasked(ace: Ace, digests: dict[str, set[str]], place: int) -> Ace:
     (known,) = found
     if not _DIGEST.fullmatch(known.rpartition(":")[2]):
         raise BadAcl(f"{entry} that ZooKeeper hides from Zooscope. Provide the password instead.")
-    return Ace(ace.scheme, known, ace.perms)
+    return AclEntry(ace.scheme, known, ace.perms)
 
 
-def _who(ace: Ace) -> str:
+def _who(ace: AclEntry) -> str:
     if (ace.scheme, ace.id) == ("world", "anyone"):
         return "Anyone"
     if ace.scheme == "digest":

@@ -13,12 +13,12 @@ from django.http import HttpRequest
 from msgspec.structs import replace
 
 from zkbridge.protocol.clusters import (
-    BadConfig,
     Cluster,
+    ConfigError,
     format_location,
     from_variables,
-    is_redis,
-    parse,
+    is_redis_url,
+    parse_clusters,
     reject_cluster_variables,
 )
 
@@ -62,7 +62,7 @@ def places(request: HttpRequest) -> dict[str, str]:
 
 def load(environ: Mapping[str, str], title: str, socket: Path, run: Path) -> tuple[Cluster, ...]:
     """The clusters in the file ZOOSCOPE_CONFIG, with sockets in ``run`` by default. Without a file, the cluster from
-    the environment, with the name ``title`` and the socket ``socket``. Raise `BadConfig`."""
+    the environment, with the name ``title`` and the socket ``socket``. Raise `ConfigError`."""
     file = environ.get("ZOOSCOPE_CONFIG", "").strip()
     if not file:
         return (replace(from_variables(environ, title, str(Path.cwd())), socket=str(socket)),)
@@ -73,12 +73,12 @@ def load(environ: Mapping[str, str], title: str, socket: Path, run: Path) -> tup
 
 
 def reject_variables_beside_file(environ: Mapping[str, str]) -> None:
-    """Raise `BadConfig` if the environment has cluster settings, which a configuration file does not inherit."""
+    """Raise `ConfigError` if the environment has cluster settings, which a configuration file does not inherit."""
     reject_cluster_variables(environ, "with a configuration file", "Set it in the file, for each cluster, or unset it.")
 
 
 def with_redis(cluster: Cluster, file: str = "") -> Cluster:
-    """``cluster`` with the address of its Redis from where it is kept. Raise `BadConfig`. ``file``: where the settings
+    """``cluster`` with the address of its Redis from where it is kept. Raise `ConfigError`. ``file``: where the settings
     are, if not where ZOOSCOPE_CONFIG says."""
     bridges = cluster.bridges
     key = next((key for key in ("redis_url_env", "redis_url_file", "redis_url") if getattr(bridges, key, "")), "")
@@ -93,30 +93,30 @@ def with_redis(cluster: Cluster, file: str = "") -> Cluster:
         }[key]().strip()
     except (OSError, UnicodeDecodeError) as error:
         words = getattr(error, "strerror", None) or "not a text file"
-        raise BadConfig(f"{where}: {bridges.redis_url_file} cannot be read: {words}.") from None
-    if not is_redis(address):
-        raise BadConfig(f"{where}: must contain a redis:// or rediss:// URL.")
+        raise ConfigError(f"{where}: {bridges.redis_url_file} cannot be read: {words}.") from None
+    if not is_redis_url(address):
+        raise ConfigError(f"{where}: must contain a redis:// or rediss:// URL.")
     if importlib.util.find_spec("redis") is None:
-        raise BadConfig(f"{where}: requires the redis extra: pip install 'zooscope[redis]'.")
+        raise ConfigError(f"{where}: requires the redis extra: pip install 'zooscope[redis]'.")
     return replace(cluster, bridges=replace(bridges, redis_url=address))
 
 
 def read(file: Path) -> tuple[Cluster, ...]:
-    """The clusters in a file, which is TOML or, if its name ends so, JSON. Raise `BadConfig`."""
+    """The clusters in a file, which is TOML or, if its name ends so, JSON. Raise `ConfigError`."""
     try:
         content = file.read_bytes()
         if len(content) > LARGEST:
-            raise BadConfig(f"{file} has {len(content)} bytes, but the limit is {LARGEST}.")
+            raise ConfigError(f"{file} has {len(content)} bytes, but the limit is {LARGEST}.")
         text = content.decode()
         document: Any = json.loads(text) if file.suffix == ".json" else tomllib.loads(text)
     except OSError as error:
-        raise BadConfig(f"{file} cannot be read: {error.strerror or error}.") from None
+        raise ConfigError(f"{file} cannot be read: {error.strerror or error}.") from None
     except UnicodeDecodeError:
-        raise BadConfig(f"{file} is not UTF-8 text.") from None
+        raise ConfigError(f"{file} is not UTF-8 text.") from None
     except tomllib.TOMLDecodeError as error:
-        raise BadConfig(f"{file} is not valid TOML: {error}.") from None
+        raise ConfigError(f"{file} is not valid TOML: {error}.") from None
     except (json.JSONDecodeError, RecursionError):
-        raise BadConfig(f"{file} is not valid JSON.") from None
+        raise ConfigError(f"{file} is not valid JSON.") from None
     if not isinstance(document, dict):
-        raise BadConfig(f"{file} must contain a JSON object.")
-    return parse(document, str(file), str(file.absolute().parent))
+        raise ConfigError(f"{file} must contain a JSON object.")
+    return parse_clusters(document, str(file), str(file.absolute().parent))

@@ -9,7 +9,7 @@ from django.db import Error, connection
 from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.recorder import MigrationRecorder
 
-from zkbridge.protocol import COMMAND
+from zkbridge.protocol import CLI_COMMAND
 
 
 class Unusable(Exception):
@@ -31,7 +31,7 @@ def check() -> None:
     if not applied:
         raise NotMigrated(_nothing())
     if not _newest() <= applied.keys():
-        raise NotMigrated(f"The database schema is out of date. Run '{COMMAND} migrate'.")
+        raise NotMigrated(f"The database schema is out of date. Run '{CLI_COMMAND} migrate'.")
 
 
 def explain(error: Error) -> str:
@@ -65,7 +65,7 @@ def _name() -> str:
 
 def _nothing() -> str:
     return (
-        f"The database {_name()} has not been initialized. For a new installation, run '{COMMAND} migrate'. "
+        f"The database {_name()} has not been initialized. For a new installation, run '{CLI_COMMAND} migrate'. "
         "For an existing one, check ZOOSCOPE_STATE_DIR and DATABASE_URL."
     )
 

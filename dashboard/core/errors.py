@@ -15,7 +15,7 @@ from django.shortcuts import render
 
 from dashboard.core import clusters
 from dashboard.core.assets import Assets, NotBuilt, load_assets
-from zkbridge.protocol import COMMAND
+from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.calls import PROBLEM_STATUS
 
@@ -116,7 +116,7 @@ def door(
         assets = Assets()
     cluster = clusters.of(request)
     title = "" if cluster.private else cluster.title  # anybody can open these pages
-    usual = {"title": title, "assets": assets, "status": status, "command": COMMAND, "sso_name": settings.OIDC_NAME}
+    usual = {"title": title, "assets": assets, "status": status, "command": CLI_COMMAND, "sso_name": settings.OIDC_NAME}
     shown = {**usual, **(context or {})}
     return render(request, f"door/{template}", shown, status=status)
 

@@ -9,7 +9,7 @@ from typing import Literal
 from dashboard.jobs.context import JobContext, Lost, Outcome, Report, Stopped, number, took_effect, znodes
 from dashboard.jobs.subtree import at, same_acl
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.editing import Ace, Op
+from zkbridge.protocol.editing import AclEntry, Operation
 
 STEP = 500
 LETTERS = "cdrwa"
@@ -26,7 +26,9 @@ class AclChange:
     effect, it is only reported.
     """
 
-    def __init__(self, context: JobContext, top: str, acl: Sequence[Ace], mode: Mode, *, force: bool = False) -> None:
+    def __init__(
+        self, context: JobContext, top: str, acl: Sequence[AclEntry], mode: Mode, *, force: bool = False
+    ) -> None:
         self._context, self._top, self._acl, self._mode, self._force = context, top, acl, mode, force
         self._shut: Counter[Held] = Counter()
         self._changed = self._seen = self._unlisted = 0
@@ -39,7 +41,7 @@ class AclChange:
             raise Stopped(Problem("no-znode", f"{self._top} does not exist.", "It may have been deleted."))
         self._context.total, self._unlisted = counted.znodes, counted.unlisted
         async for items, _ in self._context.asking.pages(self._top, data=False, up=True, in_place=True):
-            due: list[Op] = []
+            due: list[Operation] = []
             for item in items:
                 self._seen += 1
                 if item.acl is None:
@@ -62,7 +64,7 @@ class AclChange:
                         Problem("bad-acl", words, "Grant 'a' to at least one identity, or send \"force\": true."),
                     )
                 else:
-                    due.append(Op("acl", at(self._top, item.path), acl=list(wanted), version=item.aversion))
+                    due.append(Operation("acl", at(self._top, item.path), acl=list(wanted), version=item.aversion))
             for begin in range(0, len(due), STEP):
                 self._context.go_on()
                 await self._step(due[begin : begin + STEP])
@@ -83,7 +85,7 @@ class AclChange:
     def close(self) -> None:
         pass
 
-    async def _step(self, ops: Sequence[Op]) -> None:
+    async def _step(self, ops: Sequence[Operation]) -> None:
         applied = await self._context.step(ops)
         self._changed += applied.done
         self._report.counts["changed"] += applied.done
@@ -111,7 +113,7 @@ class AclChange:
         self._report.add("refused", path, [problem.code])
 
 
-def held(acl: Sequence[Ace]) -> Held:
+def held(acl: Sequence[AclEntry]) -> Held:
     """Whether the bridge can change such an ACL again."""
     holders = [ace.scheme for ace in acl if "a" in ace.perms]
     if "world" in holders or "auth" in holders:
@@ -119,7 +121,7 @@ def held(acl: Sequence[Ace]) -> Held:
     return "perhaps" if holders else "nobody"
 
 
-def changed(present: Sequence[Ace], acl: Sequence[Ace], mode: Mode) -> list[Ace]:
+def changed(present: Sequence[AclEntry], acl: Sequence[AclEntry], mode: Mode) -> list[AclEntry]:
     """The new ACL. Entries with the same scheme and id are combined, and letters are added or removed one by one."""
     if mode == "replace":
         return list(acl)
@@ -132,7 +134,7 @@ def changed(present: Sequence[Ace], acl: Sequence[Ace], mode: Mode) -> list[Ace]
         elif (ace.scheme, ace.id) in perms:
             perms[ace.scheme, ace.id] -= set(ace.perms)
     return [
-        Ace(scheme, name, "".join(letter for letter in LETTERS if letter in letters))
+        AclEntry(scheme, name, "".join(letter for letter in LETTERS if letter in letters))
         for (scheme, name), letters in perms.items()
         if letters
     ]

@@ -12,7 +12,7 @@ from dashboard.jobs.sources import Source
 from dashboard.jobs.subtree import Item, same_acl, side_by_side
 from dashboard.jobs.transfer import differences
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.editing import UNKNOWN
+from zkbridge.protocol.editing import UNKNOWN_ACL
 
 KINDS = ("same", "only-left", "only-right", "differs")
 
@@ -107,7 +107,7 @@ def changed(then: Item | None, now: Item | None) -> tuple[str, list[str]]:
             differs.append("written")
         elif then.data != now.data:
             differs.append("data")
-    known = then.acl is not None and now.acl is not None and list(UNKNOWN) not in (then.acl, now.acl)
+    known = then.acl is not None and now.acl is not None and list(UNKNOWN_ACL) not in (then.acl, now.acl)
     if known and not same_acl(then.acl or [], now.acl or []):
         differs.append("acl")
     return ("changed" if differs else ""), differs

@@ -13,8 +13,16 @@ from dashboard.jobs import subtree
 from dashboard.jobs.subtree import Item, has_parent
 from dashboard.live.bridge_connection import CallFailed
 from zkbridge.protocol.base import Message, Problem, Request
-from zkbridge.protocol.editing import Applied, Apply, Count, Op, Page, Paged, SubtreeCount
-from zkbridge.protocol.history import Differences, PastPage, PastPaged, ReadDifferences
+from zkbridge.protocol.editing import (
+    ApplyBatch,
+    BatchResult,
+    CountSubtree,
+    Operation,
+    ReadSubtreePage,
+    SubtreeCount,
+    SubtreePage,
+)
+from zkbridge.protocol.history import DiffPage, PastSubtreePage, ReadDiff, ReadPastSubtree
 
 PATIENCE = 20.0
 """Seconds for which a read is repeated while there is no connection. The election of a new leader takes some."""
@@ -45,27 +53,29 @@ class Asking:
         self._hub, self._who = hub, who
 
     async def count(self, path: str) -> SubtreeCount:
-        return await self._read("subtree.count", Count(path), SubtreeCount)
+        return await self._read("subtree.count", CountSubtree(path), SubtreeCount)
 
     async def one(self, path: str, *, acl: bool = False) -> Item | None:
         """A znode without its data; None if it does not exist. Its ACL is for a znode beside it or below it, so its
         digests are not masked."""
-        asked = Page(path, data=False, acl=acl, znodes=1)
-        entries = (await self._read("subtree.page", asked, Paged)).entries
+        asked = ReadSubtreePage(path, data=False, acl=acl, znodes=1)
+        entries = (await self._read("subtree.page", asked, SubtreePage)).entries
         return subtree.of(entries[0], path) if entries and entries[0].path == path else None
 
     async def pages(
         self, path: str, *, data: bool = True, acl: bool = True, up: bool = False, in_place: bool = False
-    ) -> AsyncIterator[tuple[list[Item], Paged]]:
+    ) -> AsyncIterator[tuple[list[Item], SubtreePage]]:
         """The pages of a subtree in order; nothing if it does not exist. For the root, ZooKeeper's own znodes are left
         out.
 
         Digests in ACLs are masked if the person may not export them, unless they stay ``in_place``.
         """
-        page = await self._page(Page(path, "", up, data, acl))
+        page = await self._page(ReadSubtreePage(path, "", up, data, acl))
         while True:
             # The next one is read while this one is worked on.
-            following = asyncio.create_task(self._page(Page(path, page.next, up, data, acl))) if page.next else None
+            following = (
+                asyncio.create_task(self._page(ReadSubtreePage(path, page.next, up, data, acl))) if page.next else None
+            )
             try:
                 entries = [each for each in page.entries if path != "/" or not is_system(each.path)]
                 masks = acl and not in_place and not await self._hub.exports(path)
@@ -82,11 +92,11 @@ class Asking:
             for each in items:
                 yield each
 
-    async def past(self, path: str, before: str) -> AsyncIterator[tuple[list[Item], PastPaged]]:
-        """The pages of a subtree as it was just before a change; see `zkbridge.protocol.history.PastPage`."""
+    async def past(self, path: str, before: str) -> AsyncIterator[tuple[list[Item], PastSubtreePage]]:
+        """The pages of a subtree as it was just before a change; see `zkbridge.protocol.history.ReadPastSubtree`."""
         last, after = None, ""
         while True:
-            page = await self._read("history.subtree", PastPage(path, before, after), PastPaged)
+            page = await self._read("history.subtree", ReadPastSubtree(path, before, after), PastSubtreePage)
             found = list[Item]()
             for item in (subtree.of(entry, path) for entry in page.entries if path != "/" or not is_system(entry.path)):
                 # Where the order of changes is not sure, a znode can seem to outlive its parent.
@@ -100,12 +110,12 @@ class Asking:
 
     async def differences(
         self, path: str, since: float, until: float
-    ) -> AsyncIterator[tuple[list[tuple[Item | None, Item | None]], Differences]]:
+    ) -> AsyncIterator[tuple[list[tuple[Item | None, Item | None]], DiffPage]]:
         """The znodes of a subtree that were others at a second moment, page by page."""
         after = ""
         while True:
-            asked = ReadDifferences(path, since, until, after)
-            page = await self._read("history.differences", asked, Differences)
+            asked = ReadDiff(path, since, until, after)
+            page = await self._read("history.differences", asked, DiffPage)
             pairs = [pair for pair in page.pairs if path != "/" or not is_system(pair.path)]
             sides = [
                 (pair.then and subtree.of(pair.then, path), pair.now and subtree.of(pair.now, path)) for pair in pairs
@@ -115,25 +125,25 @@ class Asking:
             if not after:
                 return
 
-    async def _page(self, asked: Page) -> Paged:
-        return await self._read("subtree.page", asked, Paged)
+    async def _page(self, asked: ReadSubtreePage) -> SubtreePage:
+        return await self._read("subtree.page", asked, SubtreePage)
 
-    async def check(self, op: Op) -> None:
+    async def check(self, op: Operation) -> None:
         """Raise `CallFailed` with the problem ``too-large`` if a server would refuse this operation. Nothing is
         changed."""
-        await self._read("subtree.check", Apply([op]), Applied)
+        await self._read("subtree.check", ApplyBatch([op]), BatchResult)
 
-    async def apply(self, ops: Sequence[Op], *, atomic: bool, closing: bool = False) -> Applied:
+    async def apply(self, ops: Sequence[Operation], *, atomic: bool, closing: bool = False) -> BatchResult:
         """Carry out one step, once. If the result is lost, the return value says this for the whole step. ``closing``:
         the step sets ACLs of znodes that were open for a moment, so the permission is not checked again."""
-        asked, hub = Apply(list(ops), atomic), self._hub.unasked if closing else self._hub
+        asked, hub = ApplyBatch(list(ops), atomic), self._hub.unasked if closing else self._hub
         try:
             value = await hub.call("subtree.apply", _plain(asked), self._who)
         except CallFailed as failed:
             if failed.problem.code != "unknown":
                 raise
-            return Applied(0, lost=len(ops))
-        return msgspec.convert(value, Applied)
+            return BatchResult(0, lost=len(ops))
+        return msgspec.convert(value, BatchResult)
 
     async def _read(self, method: str, asked: Request, kind: type[Value]) -> Value:
         give_up = asyncio.get_running_loop().time() + PATIENCE
@@ -202,7 +212,7 @@ class JobContext:
         if self.cancelling:
             raise Cancelled
 
-    async def step(self, ops: Sequence[Op]) -> Applied:
+    async def step(self, ops: Sequence[Operation]) -> BatchResult:
         """Have a step applied: in one transaction, or where that is refused and nothing was done, each by itself.
 
         ACLs are not changed in transactions.
@@ -228,13 +238,13 @@ class Steps:
         self.done = 0
         """Znodes that are as they were to be."""
         self._context = context
-        self._ops: list[Op] = []
+        self._ops: list[Operation] = []
         self._ends: list[bool] = []
-        self._acls: list[Op] = []
+        self._acls: list[Operation] = []
         self._acl_ends: list[bool] = []
         self._weight = 0
 
-    async def add(self, *ops: Op, ends: bool = True) -> None:
+    async def add(self, *ops: Operation, ends: bool = True) -> None:
         """The operations for one znode. After the last one the znode is finished, unless ``ends`` is false."""
         weight = sum(map(weight_of, ops))
         if len(self._ops) + len(self._acls) >= MOST_OPS or self._weight + weight > MOST_BYTES:
@@ -257,11 +267,11 @@ class Steps:
             self._acls, self._acl_ends = [], []  # not before: what was refused is still to be closed
         self._weight = 0
 
-    def closing(self) -> list[Op]:
+    def closing(self) -> list[Operation]:
         """The ACLs of opened znodes that have not been set."""
         return [op for op, ends in zip(self._acls, self._acl_ends, strict=True) if not ends]
 
-    async def _step(self, ops: Sequence[Op], ends: Sequence[bool]) -> None:
+    async def _step(self, ops: Sequence[Operation], ends: Sequence[bool]) -> None:
         applied = await self._context.step(ops)
         self.done += sum(ends[at] for at in took_effect(applied, len(ops)))
         if applied.lost:
@@ -270,12 +280,12 @@ class Steps:
             raise Stopped(min(applied.failed, key=lambda failed: failed.at).problem)
 
 
-def weight_of(op: Op) -> int:
+def weight_of(op: Operation) -> int:
     """The bytes of an operation in a request, or a few more."""
     return 150 + len(op.path.encode()) + len(op.data or b"") + sum(30 + len(ace.id.encode()) for ace in op.acl)
 
 
-def took_effect(applied: Applied, size: int) -> list[int]:
+def took_effect(applied: BatchResult, size: int) -> list[int]:
     """The numbers of the operations that were carried out. Those with a lost result are the last ones."""
     failed = {each.at for each in applied.failed}
     return [at for at in range(size) if at not in failed][: applied.done]

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from dashboard.jobs.context import JobContext, Lost, Outcome, Stopped, number, znodes
 from dashboard.jobs.subtree import Item, at
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.editing import Failed, Op
+from zkbridge.protocol.editing import Operation, OperationFailure
 
 STEP = 500
 """Znodes deleted in one transaction."""
@@ -103,7 +103,7 @@ class Deletion:
         return not seen
 
     async def _remove(self, part: Sequence[Item]) -> bool:
-        applied = await self._context.step([Op("delete", at(self._top, item.path)) for item in part])
+        applied = await self._context.step([Operation("delete", at(self._top, item.path)) for item in part])
         self.removed += applied.done
         self._context.done, self._context.words = self.removed, self.told()
         if applied.lost:
@@ -114,12 +114,12 @@ class Deletion:
         last = len(part) - 1
         return not part[last].path and (last not in kept or self._gone(applied.failed, last))
 
-    def _note(self, failed: Failed) -> None:
+    def _note(self, failed: OperationFailure) -> None:
         """Znodes that went meanwhile are as they should be, and of those with children the next round tells."""
         if failed.problem.code not in ("no-znode", "not-empty") and self._denied is None:
             self._denied = failed.problem
 
-    def _gone(self, failed: Sequence[Failed], last: int) -> bool:
+    def _gone(self, failed: Sequence[OperationFailure], last: int) -> bool:
         return any(each.at == last and each.problem.code == "no-znode" for each in failed)
 
 

@@ -10,15 +10,15 @@ from typing import Literal, TypeVar
 import msgspec
 
 from dashboard.jobs.subtree import Item, has_parent, place, secret
-from zkbridge.protocol.editing import LARGEST, Ace
-from zkbridge.protocol.topics import BadTopic, check_new
-from zkbridge.protocol.znodes import Kind
+from zkbridge.protocol.editing import MAX_DATA_BYTES, AclEntry
+from zkbridge.protocol.topics import InvalidTopicError, check_new_path
+from zkbridge.protocol.znodes import ZnodeKind
 
 FORMAT = 2
 KNOWN = (1, 2)
 """Formats that can be read. The first had no null data, and no znodes of more than 1 MB."""
 
-MAX_LINE = 3 * LARGEST
+MAX_LINE = 3 * MAX_DATA_BYTES
 """Bytes of the longest line. Data need at most two bytes for one, besides path and ACL."""
 
 MAX_ACL = 1_000_000
@@ -63,11 +63,11 @@ class Line(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_field
     ``unlisted``: how many of its children are missing, because they could not be listed."""
 
     path: str
-    kind: Kind = "persistent"
+    kind: ZnodeKind = "persistent"
     ttl: int = 0
     owner: str = ""
     acl: msgspec.Raw = NO_ACL
-    """A list of `Ace`, or null."""
+    """A list of `AclEntry`, or null."""
     text: str | None = None
     base64: bytes | None = None
     locked: bool = False
@@ -89,7 +89,7 @@ class End(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_fields
 
 
 _header, _line, _end = (msgspec.json.Decoder(kind) for kind in (Header, Line, End))
-_acl = msgspec.json.Decoder(list[Ace] | None)
+_acl = msgspec.json.Decoder(list[AclEntry] | None)
 _encoder = msgspec.json.Encoder()
 
 
@@ -225,14 +225,14 @@ class Reader:
 def check_relative(path: str, number: int) -> None:
     """Raise `BadExport` unless a znode can be created at this relative path; '' is the top itself."""
     try:
-        check_new(f"/{path}")
-    except BadTopic as bad:
+        check_new_path(f"/{path}")
+    except InvalidTopicError as bad:
         raise BadExport(number, f"invalid znode path. {bad.problem.message}") from None
 
 
 def check_length(data: bytes | None, number: int) -> None:
-    if data and len(data) > LARGEST:
-        raise BadExport(number, f"the data is {len(data):,} bytes, and the limit is {LARGEST:,}.")
+    if data and len(data) > MAX_DATA_BYTES:
+        raise BadExport(number, f"the data is {len(data):,} bytes, and the limit is {MAX_DATA_BYTES:,}.")
 
 
 def line(item: Item) -> Line:

@@ -133,7 +133,7 @@ def is_withheld(job: Job, cluster: Cluster) -> bool:
         return False
     values = (job.path, *json.loads(job.parameters or "{}").values())
     paths = [value for value in values if isinstance(value, str) and value.startswith("/")]
-    return any(prefixes.at(restricted, path) or prefixes.below(restricted, path) for path in paths)
+    return any(prefixes.is_covered(restricted, path) or prefixes.get_prefixes_under(restricted, path) for path in paths)
 
 
 def problem_text(problem: Problem | None) -> str:

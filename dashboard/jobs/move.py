@@ -27,7 +27,7 @@ from dashboard.jobs.sources import Subtree
 from dashboard.jobs.subtree import Item, at, parent_of, side_by_side
 from dashboard.jobs.transfer import WHY, Plan, Planner, Rules, Transfer, ops
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.editing import Op
+from zkbridge.protocol.editing import Operation
 
 Why = Literal["differs", "ephemeral", "locked", "below", "changed", "above"]
 
@@ -156,15 +156,15 @@ class Moving:
 
     async def _at_once(self) -> bool:
         """False where that cannot be; nothing was done then."""
-        made: list[Op] = []
-        removed: list[Op] = []
+        made: list[Operation] = []
+        removed: list[Operation] = []
         planner = Planner(self._rules)
         async for item in self._source.items():
             plan = planner.plan(item, None)
             if plan.what != "create":
                 return False
             made += ops(plan, None, self._to)
-            removed.append(Op("delete", at(self._path, item.path), version=item.version))
+            removed.append(Operation("delete", at(self._path, item.path), version=item.version))
         step = [*self._copy.parents, *made, *reversed(removed)]
         if len(made) > AT_ONCE or sum(map(weight_of, step)) > MOST_BYTES:
             return False
@@ -239,7 +239,7 @@ class Moving:
                 await self._step(due[begin : begin + STEP])
 
     async def _step(self, due: Sequence[Item]) -> None:
-        step = [Op("delete", at(self._path, item.path), version=item.version) for item in due]
+        step = [Operation("delete", at(self._path, item.path), version=item.version) for item in due]
         applied = await self._context.step(step)
         self._removed += applied.done
         self._context.done, self._context.words = self._removed, self.told()

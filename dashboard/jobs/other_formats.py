@@ -13,7 +13,7 @@ import msgspec
 
 from dashboard.jobs.export_format import BadExport, check_length, check_relative
 from dashboard.jobs.subtree import Item, at, parent_of, place
-from zkbridge.protocol.editing import Ace
+from zkbridge.protocol.editing import AclEntry
 
 MOST_BYTES, MOST_ZNODES = 32_000_000, 200_000
 """Limits for a file, unpacked. All of it is kept in memory to be sorted."""
@@ -128,7 +128,7 @@ def _zoonavigator(lines: Iterable[bytes]) -> list[Item]:
         above, tree = pending.pop()
         name = tree.h.path.rpartition("/")[2]
         path = f"{above}/{name}".strip("/")
-        acl = [Ace(ace.scheme, ace.id, "".join(word[0] for word in ace.permissions)) for ace in tree.h.acl]
+        acl = [AclEntry(ace.scheme, ace.id, "".join(word[0] for word in ace.permissions)) for ace in tree.h.acl]
         found.put(Item(path, data=tree.h.data, acl=acl, untold="null"), 1)
         pending += [(path, below) for below in tree.t]
     return found.whole()

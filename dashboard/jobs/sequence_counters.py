@@ -14,7 +14,7 @@ from typing import Any
 import msgspec
 
 from dashboard.jobs.subtree import Item
-from zkbridge.protocol.znodes import sequence_of
+from zkbridge.protocol.znodes import get_sequence_number
 
 MAX_LISTED = 20
 MAX_NAMED_IN_MESSAGE = 3
@@ -64,7 +64,7 @@ class SequenceCounterCheck:
         if path != "/" and parent.path == posixpath.dirname(path):
             parent.has_children = True
             parent.target_counter += is_created
-            if (number := sequence_of(posixpath.basename(path))) is not None:
+            if (number := get_sequence_number(posixpath.basename(path))) is not None:
                 parent.highest_in_source = max(parent.highest_in_source, number)
                 if will_exist:
                     parent.highest_in_target = max(parent.highest_in_target, number)

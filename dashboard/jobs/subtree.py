@@ -8,8 +8,8 @@ from typing import Literal, TypeVar
 import msgspec
 
 from dashboard.core.acl import is_masked, masked
-from zkbridge.protocol.editing import HIDDEN, Ace, Entry
-from zkbridge.protocol.znodes import Kind, Unseen
+from zkbridge.protocol.editing import HIDDEN_DIGEST_SUFFIX, AclEntry, SubtreeEntry
+from zkbridge.protocol.znodes import MissingDataReason, ZnodeKind
 
 
 class Item(msgspec.Struct, frozen=True, gc=False):
@@ -19,10 +19,10 @@ class Item(msgspec.Struct, frozen=True, gc=False):
     not say about it: whether its empty data are 'null', or 'all' except that it exists."""
 
     path: str
-    kind: Kind = "persistent"
+    kind: ZnodeKind = "persistent"
     ttl: int = 0
     data: bytes | None = b""
-    acl: list[Ace] | None = None
+    acl: list[AclEntry] | None = None
     locked: bool = False
     owner: str = ""
     version: int = -1
@@ -34,11 +34,11 @@ class Item(msgspec.Struct, frozen=True, gc=False):
     """The number of its next sequential child. For exports and the history, this is a lower bound."""
     is_drained: bool = False
     """Whether it has had children, but has none now."""
-    unseen: Unseen = ""
+    unseen: MissingDataReason = ""
     """Why a znode from the history is ``locked``."""
 
 
-def of(entry: Entry, top: str, *, masks: bool = False) -> Item:
+def of(entry: SubtreeEntry, top: str, *, masks: bool = False) -> Item:
     """A znode that was read at or below ``top``. ``masks``: whether to mask the digests in its ACL."""
     return Item(
         below(entry.path, top),
@@ -89,23 +89,23 @@ def place(path: str) -> str:
     return path.replace("/", "\0")
 
 
-def same_acl(left: Sequence[Ace], right: Sequence[Ace]) -> bool:
+def same_acl(left: Sequence[AclEntry], right: Sequence[AclEntry]) -> bool:
     """The order of entries and letters does not matter. A hidden or masked digest can be any."""
     hidden = any(map(secret, (left, right))) or any(map(withheld, (left, right)))
     return _meant(left, hidden) == _meant(right, hidden)
 
 
-def secret(acl: Sequence[Ace]) -> bool:
+def secret(acl: Sequence[AclEntry]) -> bool:
     """Whether the servers hide digests in it. They write 'x' if the session may not change the ACL."""
-    return any(ace.scheme == "digest" and ace.id.endswith(HIDDEN) for ace in acl)
+    return any(ace.scheme == "digest" and ace.id.endswith(HIDDEN_DIGEST_SUFFIX) for ace in acl)
 
 
-def withheld(acl: Sequence[Ace]) -> bool:
+def withheld(acl: Sequence[AclEntry]) -> bool:
     """Whether digests in it are masked, because the person may not export it."""
     return any(map(is_masked, acl))
 
 
-def _meant(acl: Sequence[Ace], hidden: bool) -> set[tuple[str, str, frozenset[str]]]:
+def _meant(acl: Sequence[AclEntry], hidden: bool) -> set[tuple[str, str, frozenset[str]]]:
     return {(ace.scheme, masked(ace).id if hidden else ace.id, frozenset(ace.perms)) for ace in acl}
 
 

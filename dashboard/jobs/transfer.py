@@ -34,9 +34,9 @@ from dashboard.jobs.subtree import Item, at, is_below, parent_of, same_acl, secr
 from dashboard.live.bridge_connection import CallFailed
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.editing import Ace, Op
-from zkbridge.protocol.topics import BadTopic, check_new
-from zkbridge.protocol.znodes import Kind, Unseen
+from zkbridge.protocol.editing import AclEntry, Operation
+from zkbridge.protocol.topics import InvalidTopicError, check_new_path
+from zkbridge.protocol.znodes import MissingDataReason, ZnodeKind
 
 # ACLs that are set once all that is below a znode is there, so that they do not shut out whoever makes it. Pure.
 
@@ -45,7 +45,7 @@ class Due(msgspec.Struct, frozen=True):
     """``op`` sets an ACL. ``opened``: until then, the znode was open for the bridge."""
 
     path: str
-    op: Op
+    op: Operation
     opened: bool
 
 
@@ -55,7 +55,7 @@ class Closing:
     def __init__(self) -> None:
         self._due: list[Due] = []
 
-    def defer(self, path: str, op: Op, *, opened: bool) -> None:
+    def defer(self, path: str, op: Operation, *, opened: bool) -> None:
         """Set this ACL when everything below ``path`` is finished."""
         self._due.append(Due(path, op, opened))
 
@@ -67,27 +67,27 @@ class Closing:
             self._due.pop()
 
 
-def split(op: Op, below: bool) -> tuple[Op, Op | None]:
+def split(op: Operation, below: bool) -> tuple[Operation, Operation | None]:
     """The operation that creates a znode, and a later one for its ACL if that would not allow children to be created
     ``below`` it."""
     if op.do != "create" or not below or not op.acl or lets_create(op.acl):
         return op, None
-    return msgspec.structs.replace(op, keep=True), Op("acl", op.path, acl=op.acl, version=0)
+    return msgspec.structs.replace(op, keep=True), Operation("acl", op.path, acl=op.acl, version=0)
 
 
-def lets_create(acl: Sequence[Ace]) -> bool:
+def lets_create(acl: Sequence[AclEntry]) -> bool:
     """Whether this ACL lets everybody create children."""
     return any(ace.scheme == "world" and "c" in ace.perms for ace in acl)
 
 
 # What has to be done to a znode so that it is as another one is. Pure.
 
-Difference = Literal["data", "acl", "kind", "locked", "ephemeral", "secret", "withheld", "digests", Unseen]
+Difference = Literal["data", "acl", "kind", "locked", "ephemeral", "secret", "withheld", "digests", MissingDataReason]
 """``secret``: the servers hide digests in the ACL, so Zooscope cannot copy it. ``withheld``: the person may not copy
 its digests. ``digests``: the ACL is the same except for its digests, and the person may not know whether these are the
 same."""
 
-_PLAIN: tuple[Kind, ...] = ("persistent", "container", "ttl")
+_PLAIN: tuple[ZnodeKind, ...] = ("persistent", "container", "ttl")
 
 
 WHY = {
@@ -165,7 +165,7 @@ class Planner:
         """The znode to be made; None where it is left out."""
         if source.locked or (source.kind == "ephemeral" and self._rules.ephemerals == "skip"):
             return None
-        kind: Kind = "persistent" if source.kind == "ephemeral" else source.kind
+        kind: ZnodeKind = "persistent" if source.kind == "ephemeral" else source.kind
         acl = source.acl if self._rules.acl else None
         return msgspec.structs.replace(source, kind=kind, owner="", acl=acl)
 
@@ -194,19 +194,19 @@ def _same_kind(left: Item, right: Item) -> bool:
     return (left.kind, left.ttl) == (right.kind, right.ttl)
 
 
-def ops(plan: Plan, there: Item | None, to: str) -> list[Op]:
+def ops(plan: Plan, there: Item | None, to: str) -> list[Operation]:
     """The operations for a plan. They have the versions that were read, so that nothing newer is overwritten."""
     path, wanted = at(to, plan.wanted.path), plan.wanted
     if plan.what == "create":
-        return [Op("create", path, wanted.data, wanted.kind, wanted.ttl, wanted.acl or [])]
+        return [Operation("create", path, wanted.data, wanted.kind, wanted.ttl, wanted.acl or [])]
     if plan.what != "overwrite":
         return []
     assert there is not None
-    found: list[Op] = []
+    found: list[Operation] = []
     if "data" in plan.differs:
-        found.append(Op("set", path, wanted.data, version=there.version))
+        found.append(Operation("set", path, wanted.data, version=there.version))
     if "acl" in plan.differs:
-        found.append(Op("acl", path, acl=wanted.acl or [], version=there.aversion))
+        found.append(Operation("acl", path, acl=wanted.acl or [], version=there.aversion))
     return found
 
 
@@ -264,7 +264,7 @@ class Transfer:
         self._context, self._source, self._to, self._rules = context, source, to, rules
         self._deed, self._dry, self._highest = deed, dry, highest
         self._on = f" on {cluster}" if cluster else ""
-        self.parents: list[Op] = []
+        self.parents: list[Operation] = []
         """What creates the missing parents, once `look_ahead` has found them."""
         self.counters = SequenceCounterCheck("/", 0)
         """Replaced and filled by `look_ahead`."""
@@ -307,7 +307,7 @@ class Transfer:
         parent_path = parent_of(self._to) or "/"
         parent = await self._context.asking.one(parent_path)
         self.counters = SequenceCounterCheck(parent_path, parent.sequence_counter if parent else 0)
-        heaviest: Op | None = None
+        heaviest: Operation | None = None
         async for plan, there in self._plans():
             is_created = plan.what in ("create", "no-acl") and there is None
             self.counters.add(at(self._to, plan.wanted.path), plan.wanted, there, is_created=is_created)
@@ -407,7 +407,7 @@ class Transfer:
             if source is not None and not (self._to == "/" and is_system(at("/", source.path))):
                 yield planner.plan(source, target), target
 
-    async def _missing_parents(self) -> list[Op]:
+    async def _missing_parents(self) -> list[Operation]:
         """What creates the parents that do not exist, the topmost first. They get the ACL of the znode above them."""
         missing: list[str] = []
         above = parent_of(self._to) or "/"
@@ -425,7 +425,7 @@ class Transfer:
                 "cannot fully read."
             )
             raise Stopped(Problem("bad-acl", words, "Create it first."))
-        return [Op("create", path, acl=found.acl or []) for path in missing]
+        return [Operation("create", path, acl=found.acl or []) for path in missing]
 
     def _check_parent(self, path: str) -> None:
         """Raise `Stopped` if a parent that does not exist may not be created."""
@@ -443,12 +443,12 @@ class Transfer:
 
     def _check_length(self, path: str) -> None:
         try:
-            check_new(at(self._to, path))
-        except BadTopic as bad:
+            check_new_path(at(self._to, path))
+        except InvalidTopicError as bad:
             text = f"{bad.problem.message} Nothing was changed."
             raise Stopped(Problem(bad.problem.code, text, "Choose a shorter path.")) from None
 
-    async def _check_weight(self, op: Op) -> None:
+    async def _check_weight(self, op: Operation) -> None:
         try:
             await self._context.asking.check(op)
         except CallFailed as failed:

@@ -21,11 +21,11 @@ from zkbridge.protocol.base import Ms, Problem, Request
 from zkbridge.protocol.calls import PATIENCE
 from zkbridge.protocol.clusters import Bridges, Cluster
 from zkbridge.protocol.frames import (
-    MAX_BRIDGE_FRAME,
-    MAX_HUB_FRAME,
-    MAX_SILENCE,
-    NO_PLACES,
-    PROTOCOL,
+    HEARTBEAT_TIMEOUT_SECONDS,
+    MAX_BRIDGE_FRAME_BYTES,
+    MAX_HUB_FRAME_BYTES,
+    NO_QUOTA_USAGE,
+    PROTOCOL_VERSION,
     Call,
     Delta,
     ErrorFrame,
@@ -33,8 +33,8 @@ from zkbridge.protocol.frames import (
     Hello,
     HubSubscribe,
     Limits,
-    Places,
-    Present,
+    Presence,
+    QuotaUsage,
     Result,
     Snapshot,
     Unsubscribe,
@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from dashboard.live.channel import Channel
 
 STEPS = 5
-"""`MAX_SILENCE` is counted in so many steps, of which a pause of this process itself takes only one."""
+"""`HEARTBEAT_TIMEOUT_SECONDS` is counted in so many steps, of which a pause of this process itself takes only one."""
 
 DEADLINE = 10.0
 """Seconds for a call. Afterwards its result is 'unknown'. Some calls have more time (`PATIENCE`)."""
@@ -106,7 +106,7 @@ class BridgeConnection:
         """Hears what the bridge publishes for all web processes."""
         self._hearing: asyncio.Task[None] | None = None
         self._viewers = 0
-        self._people: dict[str, Places] = {}
+        self._people: dict[str, QuotaUsage] = {}
 
     async def run(self) -> None:
         """Ends only when it is cancelled."""
@@ -136,7 +136,7 @@ class BridgeConnection:
         if self._channel is not None and self._channel.heard and not topic.startswith("search?"):
             self._channel.join(topic)
         else:
-            self._put(HubSubscribe(topic, turn=turn))
+            self._put(HubSubscribe(topic, priority=turn))
 
     def unsubscribe(self, topic: str) -> None:
         if self._topics.pop(topic, None) is not None:
@@ -144,14 +144,14 @@ class BridgeConnection:
             if self._channel is not None:
                 self._channel.leave(topic)
 
-    def present(self, viewers: int, people: dict[str, Places]) -> None:
+    def present(self, viewers: int, people: dict[str, QuotaUsage]) -> None:
         """Tell other web processes how many pages this one has, and what people have open here."""
         changed = {name: places for name, places in people.items() if self._people.get(name) != places}
-        changed |= dict.fromkeys(self._people.keys() - people.keys(), NO_PLACES)
+        changed |= dict.fromkeys(self._people.keys() - people.keys(), NO_QUOTA_USAGE)
         if viewers != self._viewers or changed:
             self._viewers, self._people = viewers, people
             for line in self._lines:  # a bridge that takes over knows it already
-                line.put(Present(viewers, changed))
+                line.put(Presence(viewers, changed))
 
     async def call(self, method: str, params: dict[str, Any], by: str) -> dict[str, Any]:
         """Send an action to the bridge, once. Raise `CallFailed` if it did not succeed."""
@@ -167,7 +167,7 @@ class BridgeConnection:
 
     def _take(self, line: _Line, frame: BridgeFrame, text: str) -> None:
         if isinstance(frame, Hello):
-            line.put(Present(self._viewers, self._people))
+            line.put(Presence(self._viewers, self._people))
         if line is self._used and not (
             isinstance(frame, Snapshot | Delta) and self._channel is not None and self._channel.has(frame.topic)
         ):
@@ -221,7 +221,7 @@ class BridgeConnection:
         from dashboard.live.channel import Channel  # its library is installed only where it is used
 
         def ask(topic: str) -> None:
-            self._put(HubSubscribe(topic, turn=self._topics[topic], published=True))
+            self._put(HubSubscribe(topic, priority=self._topics[topic], published=True))
 
         self._channel = Channel(self._redis, run, self._on_frame, ask, self._subscribe_all)
         self._hearing = asyncio.create_task(self._channel.run())
@@ -233,8 +233,8 @@ class BridgeConnection:
 
 def _enforces_visibility(hello: Hello, cluster: Cluster) -> bool:
     """The bridge removes hidden znodes and redacted data, so settings in the web process alone protect nothing."""
-    return all(prefixes.at(hello.hidden, path) for path in cluster.hidden) and all(
-        prefixes.at([*hello.hidden, *hello.redacted], path) for path in cluster.redacted
+    return all(prefixes.is_covered(hello.hidden, path) for path in cluster.hidden) and all(
+        prefixes.is_covered([*hello.hidden, *hello.redacted], path) for path in cluster.redacted
     )
 
 
@@ -306,8 +306,10 @@ class _Line:
         self._last_call += 1
         number = self._last_call
         frame = _encoder.encode(Call(number, method, params, by))
-        if len(frame) > MAX_HUB_FRAME:  # the bridge would close the connection, which all pages share
-            words = f"The request has {len(frame):,} bytes, but the limit is {MAX_HUB_FRAME:,}, so nothing was done."
+        if len(frame) > MAX_HUB_FRAME_BYTES:  # the bridge would close the connection, which all pages share
+            words = (
+                f"The request has {len(frame):,} bytes, but the limit is {MAX_HUB_FRAME_BYTES:,}, so nothing was done."
+            )
             raise CallFailed(Problem("too-large", words, "Send a smaller request."))
         future: asyncio.Future[Result] = asyncio.get_running_loop().create_future()
         self._calls[number] = future
@@ -346,7 +348,7 @@ class _Line:
     async def _open(self) -> ClientConnection:
         usual: dict[str, Any] = {
             "compression": None,
-            "max_size": MAX_BRIDGE_FRAME,
+            "max_size": MAX_BRIDGE_FRAME_BYTES,
             "open_timeout": HANDSHAKE,
             "close_timeout": 0.5,
             "user_agent_header": None,
@@ -370,7 +372,7 @@ class _Line:
                 return "connection closed"
             except (msgspec.DecodeError, RecursionError) as error:
                 return f"invalid frame, possibly from a different Zooscope version ({error})"
-            if isinstance(frame, Hello) and frame.protocol != PROTOCOL:
+            if isinstance(frame, Hello) and frame.protocol != PROTOCOL_VERSION:
                 return "protocol version mismatch. Run the same Zooscope version on both hosts"
             if isinstance(frame, Hello):
                 if not _enforces_visibility(frame, self._cluster):
@@ -417,7 +419,7 @@ async def _next(socket: ClientConnection) -> str:
     """The next frame. Raise TimeoutError if none comes."""
     for _ in range(STEPS):
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(MAX_SILENCE / STEPS):
+            async with asyncio.timeout(HEARTBEAT_TIMEOUT_SECONDS / STEPS):
                 return await socket.recv(decode=True)
     raise TimeoutError
 

@@ -13,7 +13,7 @@ from redis.asyncio.retry import Retry
 from redis.backoff import NoBackoff
 from redis.exceptions import RedisError
 
-from zkbridge.protocol.frames import MAX_SILENCE, Delta, Published, Snapshot, channel
+from zkbridge.protocol.frames import HEARTBEAT_TIMEOUT_SECONDS, Delta, Published, Snapshot, get_redis_channel
 
 PATIENCE = 2.0
 """Seconds that Redis may take for an answer."""
@@ -101,14 +101,14 @@ class Channel:
         self._on_turn()
 
     async def _hear(self, pubsub: PubSub) -> None:
-        await pubsub.subscribe(channel(self._run_id))
+        await pubsub.subscribe(get_redis_channel(self._run_id))
         ordering, beats = asyncio.create_task(self._order(pubsub)), 0
         try:
             while True:
-                message = await pubsub.get_message(timeout=MAX_SILENCE)
+                message = await pubsub.get_message(timeout=HEARTBEAT_TIMEOUT_SECONDS)
                 if message is None:
-                    raise Interrupted(f"no messages for {MAX_SILENCE:g} s")
-                topic = message["channel"].decode().removeprefix(channel(self._run_id))
+                    raise Interrupted(f"no messages for {HEARTBEAT_TIMEOUT_SECONDS:g} s")
+                topic = message["channel"].decode().removeprefix(get_redis_channel(self._run_id))
                 if message["type"] == "subscribe" and topic in self._topics:
                     self._ask(topic)  # only now would its value come here
                 elif message["type"] == "message":
@@ -127,7 +127,7 @@ class Channel:
         """If this fails, reading does too."""
         while True:
             topic, begins = await self._orders.get()
-            await (pubsub.subscribe if begins else pubsub.unsubscribe)(channel(self._run_id, topic))
+            await (pubsub.subscribe if begins else pubsub.unsubscribe)(get_redis_channel(self._run_id, topic))
 
     def _take_beat(self, beat: Published) -> None:
         if not self.heard:

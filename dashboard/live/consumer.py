@@ -22,8 +22,8 @@ from dashboard.core.sharing import Full
 from dashboard.live.hub import CROWDED, Hub
 from dashboard.live.open_page import OpenPage
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.frames import MAX_FRAME, Ack, ClientFrame, ErrorFrame, Subscribe
-from zkbridge.protocol.topics import BadTopic
+from zkbridge.protocol.frames import MAX_BROWSER_FRAME_BYTES, Ack, ClientFrame, ErrorFrame, Subscribe
+from zkbridge.protocol.topics import InvalidTopicError
 
 
 class Bucket:
@@ -137,8 +137,8 @@ class PageConsumer(AsyncWebsocketConsumer):  # type: ignore[misc]
         if page is None or page.close_code is not None:
             return
         size = len((text_data or "").encode()) if bytes_data is None else len(bytes_data)
-        if size > MAX_FRAME:
-            self.refuse(page, "too-large", f"The frame has {size} bytes, but the limit is {MAX_FRAME}.")
+        if size > MAX_BROWSER_FRAME_BYTES:
+            self.refuse(page, "too-large", f"The frame has {size} bytes, but the limit is {MAX_BROWSER_FRAME_BYTES}.")
             self.end(page, TOO_LARGE, "frame too large")
             return
         try:
@@ -164,7 +164,7 @@ class PageConsumer(AsyncWebsocketConsumer):  # type: ignore[misc]
     def subscribe(self, page: OpenPage, topic: str) -> None:
         try:
             self.hub.subscribe(page, topic)
-        except BadTopic as bad:
+        except InvalidTopicError as bad:
             self.hub.tell(page, bad.problem, topic)
 
     async def keep_checking(self, page: OpenPage) -> None:

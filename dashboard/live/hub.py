@@ -15,12 +15,12 @@ from dashboard.accounts import viewers
 from dashboard.core.sharing import Full, Person, Pool, Turns
 from dashboard.live.bridge_connection import BridgeConnection, BridgeFrame, CallFailed
 from dashboard.live.open_page import HubCounters, OpenPage
-from zkbridge.protocol import COMMAND
+from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import Message, Ms, Problem
 from zkbridge.protocol.calls import ALLOWED, READS
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.frames import (
-    MOST_PLACES,
+    USER_QUOTA,
     ClusterCondition,
     ClusterTitle,
     Delta,
@@ -28,11 +28,11 @@ from zkbridge.protocol.frames import (
     Heartbeat,
     Hello,
     Limits,
-    Places,
+    QuotaUsage,
     Snapshot,
 )
-from zkbridge.protocol.patch import Json, apply
-from zkbridge.protocol.topics import BadTopic, parse
+from zkbridge.protocol.patch import Json, apply_patch
+from zkbridge.protocol.topics import InvalidTopicError, parse_topic
 
 
 class Watching(Protocol):
@@ -110,7 +110,7 @@ LOOK = 0.01
 """Seconds between two checks whether a value has come."""
 
 MAX_PAGES, MAX_TOPICS, MAX_SEARCHES = 4_000, 4_000, 800
-MAX_USER_PAGES, MAX_USER_TOPICS, MAX_USER_SEARCHES = MOST_PLACES
+MAX_USER_PAGES, MAX_USER_TOPICS, MAX_USER_SEARCHES = USER_QUOTA
 """Limits for all users of this process, and for one user in all processes together (`dashboard.core.sharing`).
 A topic that
 several people look at counts once. Topics without parameters do not count, because there are few of them and every page
@@ -287,7 +287,7 @@ class Hub:
             self.unsubscribe(page, key)
 
     def subscribe(self, page: OpenPage, key: str) -> None:
-        """Start a topic for a page, or start it again. Raise `BadTopic`."""
+        """Start a topic for a page, or start it again. Raise `InvalidTopicError`."""
         person = page.person
         shown = self._shown.get(key) or self._begin(key, self._make_room(key, person))
         if self._pool(key).held(person) + 1 < shown.turn:
@@ -304,7 +304,7 @@ class Hub:
     def _make_room(self, key: str, person: Person) -> int:
         """Find a place for a topic that nobody shows yet. This may end another topic. Returns its turn at the
         bridge."""
-        if not parse(key).parameters:
+        if not parse_topic(key).parameters:
             return 0
         pool = self._pool(key)
         if pool.held(person) and not pool.has_room(person):
@@ -317,7 +317,7 @@ class Hub:
         try:
             gone = pool.take(key, person)
         except Full as full:
-            raise BadTopic(_ENOUGH if full.own else _NO_ROOM) from None
+            raise InvalidTopicError(_ENOUGH if full.own else _NO_ROOM) from None
         if gone is not None:
             self._end(gone, _text(ErrorFrame(_GAVE_WAY, gone)))
         return pool.held(person)
@@ -380,7 +380,7 @@ class Hub:
         elif isinstance(frame, Heartbeat):
             self._offset, self._elsewhere = frame.at - time.time() * 1000, frame.viewers
         elif isinstance(frame, Limits):
-            self._limit(frame.people)
+            self._limit(frame.users)
         elif isinstance(frame, Hello):
             self._limit({})
             self._offset = frame.at - time.time() * 1000
@@ -394,7 +394,7 @@ class Hub:
         elif isinstance(frame, ErrorFrame):
             self._take_trouble(frame, text)
 
-    def _limit(self, people: dict[str, Places]) -> None:
+    def _limit(self, people: dict[str, QuotaUsage]) -> None:
         """These people have as many places as one person may, in all web processes together. Take back what they may no
         longer have in this one."""
         for at, pool in enumerate((self._places, self._topics, self._searches)):
@@ -404,7 +404,7 @@ class Hub:
         for key in (*self._topics.trim(), *self._searches.trim()):
             self._end(key, _text(ErrorFrame(_GAVE_WAY, key)))
 
-    def _people(self) -> dict[str, Places]:
+    def _people(self) -> dict[str, QuotaUsage]:
         """What people have open in this process."""
         found: dict[str, list[int]] = {}
         for at, pool in enumerate((self._places, self._topics, self._searches)):
@@ -422,7 +422,7 @@ class Hub:
             self._connection.subscribe(frame.topic, shown.turn)
             return
         assert isinstance(frame.patch, dict)
-        shown.value, shown.seq, shown.snapshot = apply(shown.value, frame.patch), frame.seq, ""
+        shown.value, shown.seq, shown.snapshot = apply_patch(shown.value, frame.patch), frame.seq, ""
         self._send(frame.topic, shown, text)
 
     def _take_trouble(self, frame: ErrorFrame, text: str) -> None:
@@ -509,7 +509,7 @@ class Hub:
             self._since,
             viewers=len(self._pages) + self._elsewhere,
             states=self._board.states(visible),
-            command="" if self._bridge.run else f"{COMMAND} bridge --cluster {self._name}",
+            command="" if self._bridge.run else f"{CLI_COMMAND} bridge --cluster {self._name}",
             bridges_down=[at for at, state in self.addresses().items() if state == "down"] if role == "admin" else [],
         )
         return _text(beat)

@@ -133,7 +133,7 @@ def render() -> str:
         f"### `[clusters.NAME.{name}]`\n\n{_unwrap(struct.__doc__)}\n\n{_render_cluster_table(struct, name, {})}"
         for name, struct in clusters.SUBTABLES.items()
     ]
-    cluster_variables = {*clusters.cluster_variables(), "ZOOSCOPE_NAME"}
+    cluster_variables = {*clusters.list_cluster_variables(), "ZOOSCOPE_NAME"}
     option_rows = [
         (_code(flag), _code(variable), ", ".join(map(_code, commands)), _code(default), f"{_capitalize(summary)}.")
         for variable, (flag, summary, default, commands) in options.items()

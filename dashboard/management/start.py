@@ -24,20 +24,20 @@ from zkbridge.launcher import options, run_dir, site
 from zkbridge.launcher.terminal import Terminal
 from zkbridge.model import connect_string
 from zkbridge.model.observations import spell_address
-from zkbridge.protocol.alert_rules import DEFAULTS
+from zkbridge.protocol.alert_rules import DEFAULT_RULES
 from zkbridge.protocol.clusters import (
-    HISTORY_DAYS,
-    HISTORY_RETENTION_DAYS,
-    HISTORY_SIZE,
-    HISTORY_SIZES,
-    PREVIEW,
-    PREVIEWS,
-    BadConfig,
+    DEFAULT_HISTORY_SIZE_MB,
+    DEFAULT_PREVIEW_BYTES,
+    DEFAULT_RETENTION_DAYS,
+    HISTORY_SIZE_MB_RANGE,
+    PREVIEW_BYTES_RANGE,
+    RETENTION_DAYS_RANGE,
     Cluster,
+    ConfigError,
     Notifications,
     format_location,
     from_variables,
-    is_web,
+    is_valid_url,
 )
 from zkbridge.zookeeper import secret_files
 from zkbridge.zookeeper.auth import Identity
@@ -87,7 +87,7 @@ class SiteCommand(ZooscopeCommand):
                 run.remove()
                 raise
         except (
-            BadConfig,
+            ConfigError,
             run_dir.BadHome,
             connect_string.BadHosts,
             options.BadOption,
@@ -123,7 +123,13 @@ def add_trace_port_argument(parser: CommandParser) -> None:
 
 
 def add_preview_argument(parser: CommandParser) -> None:
-    add_option(parser, "--preview-bytes", "BYTES", "bytes of each znode's data to keep in memory for search", PREVIEW)
+    add_option(
+        parser,
+        "--preview-bytes",
+        "BYTES",
+        "bytes of each znode's data to keep in memory for search",
+        DEFAULT_PREVIEW_BYTES,
+    )
 
 
 def add_cluster_arguments(parser: CommandParser) -> None:
@@ -150,8 +156,10 @@ def add_cluster_arguments(parser: CommandParser) -> None:
         "directory for the change history and chart data",
         "history in Zooscope's data directory, charts in memory",
     )
-    add_option(parser, "--history-size-mb", "MB", "disk limit of the change history; 0 disables it", HISTORY_SIZE)
-    add_option(parser, "--history-retention-days", "DAYS", "retention of the change history", HISTORY_RETENTION_DAYS)
+    add_option(
+        parser, "--history-size-mb", "MB", "disk limit of the change history; 0 disables it", DEFAULT_HISTORY_SIZE_MB
+    )
+    add_option(parser, "--history-retention-days", "DAYS", "retention of the change history", DEFAULT_RETENTION_DAYS)
 
 
 def read_host(flag_value: str) -> str:
@@ -178,9 +186,9 @@ def one(
     allow_changes: bool = False,
     **_: Any,
 ) -> Cluster:
-    """The cluster from the options and the environment. Raise `BadConfig`, `BadHosts` or `BadOption`."""
+    """The cluster from the options and the environment. Raise `ConfigError`, `BadHosts` or `BadOption`."""
     where = connect_string.parse(zookeeper)
-    kept = options.parse_integer("--preview-bytes", preview_bytes, PREVIEWS) if preview_bytes else None
+    kept = options.parse_integer("--preview-bytes", preview_bytes, PREVIEW_BYTES_RANGE) if preview_bytes else None
     title = (name or os.environ.get("ZOOSCOPE_NAME", "").strip() or spell_address(*where.servers[0]))[:60]
     found = replace(from_variables(os.environ, title, str(Path.cwd())), zookeeper=zookeeper)
     if kept is not None:
@@ -189,11 +197,13 @@ def one(
         found = replace(found, history_dir=str(Path(history_dir).absolute()))
     if history_size_mb:
         size = (
-            0 if history_size_mb == "0" else options.parse_integer("--history-size-mb", history_size_mb, HISTORY_SIZES)
+            0
+            if history_size_mb == "0"
+            else options.parse_integer("--history-size-mb", history_size_mb, HISTORY_SIZE_MB_RANGE)
         )
         found = replace(found, history_size_mb=size)
     if history_retention_days:
-        days = options.parse_integer("--history-retention-days", history_retention_days, HISTORY_DAYS)
+        days = options.parse_integer("--history-retention-days", history_retention_days, RETENTION_DAYS_RANGE)
         found = replace(found, history_retention_days=days)
     if learner:
         found = replace(found, learner=learner)
@@ -201,7 +211,7 @@ def one(
 
 
 def reject_cluster_options(given: Mapping[str, Any], beside: str) -> None:
-    """Raise `BadConfig` if an option for one cluster is given, because the option ``beside`` would override it."""
+    """Raise `ConfigError` if an option for one cluster is given, because the option ``beside`` would override it."""
     for key in (
         "zookeeper",
         "name",
@@ -214,12 +224,12 @@ def reject_cluster_options(given: Mapping[str, Any], beside: str) -> None:
     ):
         if given.get(key):
             option = f"--{key.replace('_', '-')}"
-            raise BadConfig(f"{option} cannot be used with {beside}. Set it in the file, for each cluster.")
+            raise ConfigError(f"{option} cannot be used with {beside}. Set it in the file, for each cluster.")
 
 
 def chosen(*, config: str, zookeeper: str, **others: Any) -> tuple[Cluster, ...]:
     """The clusters from the file, or the one from the options and the environment. All their settings have been
-    checked. Raise `BadConfig`, `BadHosts` or `BadOption`."""
+    checked. Raise `ConfigError`, `BadHosts` or `BadOption`."""
     file = config or ("" if zookeeper else os.environ.get("ZOOSCOPE_CONFIG", "").strip())
     if file:
         reject_cluster_options({"zookeeper": zookeeper, **others}, "--config")
@@ -230,7 +240,7 @@ def chosen(*, config: str, zookeeper: str, **others: Any) -> tuple[Cluster, ...]
     else:
         zookeeper = zookeeper or os.environ.get("ZOOSCOPE_ZOOKEEPER", "").strip()
         if not zookeeper:
-            raise BadConfig("No cluster specified. Use --zookeeper host:port,host:port[/chroot] or --config FILE.")
+            raise ConfigError("No cluster specified. Use --zookeeper host:port,host:port[/chroot] or --config FILE.")
         found = (one(zookeeper=zookeeper, **others),)
     for cluster in found:
         examine(cluster, file)
@@ -240,12 +250,12 @@ def chosen(*, config: str, zookeeper: str, **others: Any) -> tuple[Cluster, ...]
 def monitoring(cluster: Cluster, alerts: str = "") -> Monitoring:
     """The settings for a bridge's plots and alerts, which are kept below the folder ``alerts``. Raise `BadSetting` if
     the webhook's address is not valid."""
-    rules = DEFAULTS if cluster.alerts is None else cluster.alerts
+    rules = DEFAULT_RULES if cluster.alerts is None else cluster.alerts
     webhook = cluster.webhook
     url = webhook.url if webhook is not None else ""
     if webhook is not None and webhook.url_env:
         url = secret_files.variable("webhook.url_env", webhook.url_env, os.environ)
-        if not is_web(url):
+        if not is_valid_url(url):
             raise BadSetting("webhook.url_env", f"{webhook.url_env} must be an http:// or https:// URL.")
     addresses = _addresses(cluster.notifications) if cluster.notifications is not None else ()
     book = str(_own(cluster, alerts)) if alerts else ""
@@ -283,7 +293,7 @@ def attempt(cluster: Cluster) -> None:
 
 
 def examine(cluster: Cluster, file: str) -> None:
-    """Raise `BadConfig` if a setting of a cluster cannot be used. ``file``: where the settings are."""
+    """Raise `ConfigError` if a setting of a cluster cannot be used. ``file``: where the settings are."""
     try:
         connect_string.parse(cluster.zookeeper)
         if cluster.tls is not None:
@@ -301,7 +311,7 @@ def examine(cluster: Cluster, file: str) -> None:
     except connect_string.BadHosts as bad:
         if not file:
             raise
-        raise BadConfig(f"{format_location(file, cluster.name, 'zookeeper')}: {bad}") from None
+        raise ConfigError(f"{format_location(file, cluster.name, 'zookeeper')}: {bad}") from None
     except BadSetting as bad:
         part, _, key = bad.key.rpartition(".")
-        raise BadConfig(f"{format_location(file, cluster.name, key, part)}: {bad.words}") from None
+        raise ConfigError(f"{format_location(file, cluster.name, key, part)}: {bad.words}") from None

@@ -8,9 +8,9 @@ from typing import Any, get_args
 import msgspec
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 
-from zkbridge.protocol.ensemble import SERVING, Role
-from zkbridge.protocol.groups import Condition, Groups
-from zkbridge.protocol.status import CURRENT, State
+from zkbridge.protocol.ensemble import SERVING_ROLES, Role
+from zkbridge.protocol.groups import GroupHealth, Groups
+from zkbridge.protocol.status import CURRENT_STATES, MirrorStatus
 
 SESSIONS = "sessions?limit=1"
 """All that is told of them here is how many there are."""
@@ -34,9 +34,9 @@ def families(clusters: Iterable[Seen]) -> Iterator[Metric]:
             _status(found, name, values["status"])
         if values.get("ensemble", {}).get("answered", True) and "ensemble" in values:
             _ensemble(found, name, values["ensemble"])
-        if SESSIONS in values and values.get("status", {}).get("state") in CURRENT:
+        if SESSIONS in values and values.get("status", {}).get("state") in CURRENT_STATES:
             _sessions(found, name, values[SESSIONS])
-        if "groups" in values and values.get("status", {}).get("state") in CURRENT:
+        if "groups" in values and values.get("status", {}).get("state") in CURRENT_STATES:
             _systems(found, name, msgspec.convert(values["groups"], Groups))
         if "alerts" in values:
             _alerts(found, name, values["alerts"])
@@ -62,13 +62,13 @@ class _Families:
 
 
 def _status(found: _Families, cluster: str, status: dict[str, Any]) -> None:
-    for state in get_args(State):
+    for state in get_args(MirrorStatus):
         words = "1 for the current state of the connection to the cluster."
         found.gauge("cluster_state", words, float(status["state"] == state), cluster=cluster, state=state)
     found.gauge(
         "session_epoch", "Connections made to the ensemble since the bridge started.", status["epoch"], cluster=cluster
     )
-    if status["state"] not in CURRENT:
+    if status["state"] not in CURRENT_STATES:
         return
     found.gauge("znodes", "Znodes in the tree, excluding hidden ones.", status.get("znodes", 0), cluster=cluster)
     words = "Znode changes in the last second."
@@ -114,7 +114,7 @@ def _server(found: _Families, labels: dict[str, str], server: dict[str, Any]) ->
     known = role not in ("down", "unknown", "looking")
     up = None if role == "unknown" else float(role != "down")
     found.gauge("server_up", "Whether the server is running.", up, **labels)
-    in_quorum = None if role == "unknown" else float(role in SERVING)
+    in_quorum = None if role == "unknown" else float(role in SERVING_ROLES)
     found.gauge("server_serving", "Whether the server is the leader or in sync with it.", in_quorum, **labels)
     if not known:
         return
@@ -153,12 +153,12 @@ def _systems(found: _Families, cluster: str, groups: Groups) -> None:
     )
     for group in known[:MOST_SYSTEMS]:
         labels = {"cluster": cluster, "application": group.layout, "name": group.name, "path": group.path}
-        for state in get_args(Condition):
+        for state in get_args(GroupHealth):
             words = "1 for the application's current state."
             found.gauge("application_state", words, float(group.state == state), **labels, state=state)
-        if group.kind in ("election", "lock") or group.leads:
+        if group.kind in ("election", "lock") or group.leader_name:
             words = "1 if the application has a leader, which the label identifies."
-            found.gauge("application_leader", words, float(bool(group.leads)), **labels, leader=group.leads)
+            found.gauge("application_leader", words, float(bool(group.leader_name)), **labels, leader=group.leader_name)
 
 
 def _alerts(found: _Families, cluster: str, alerts: dict[str, Any]) -> None:

@@ -21,9 +21,9 @@ from zkbridge.model.hidden import NOTHING, Hidden
 from zkbridge.model.observations import SessionFacts
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.alerts import Alert
-from zkbridge.protocol.topics import parse
+from zkbridge.protocol.topics import parse_topic
 
-RULES = {"stale": Rule("stale", hold=0, clear_for=0)}
+RULES = {"stale": Rule("stale", for_seconds=0, clear_for=0)}
 
 
 class Life:
@@ -68,13 +68,13 @@ async def test_a_message_is_on_disk_before_it_is_posted_and_survives_the_bridge(
     first.end()
     second = Life(tmp_path, history=history)
     assert second.messages == first.messages
-    value = msgspec.to_builtins(second.cluster_state.value(parse("alerts"), second.now))
+    value = msgspec.to_builtins(second.cluster_state.value(parse_topic("alerts"), second.now))
     assert value["firing"]["stale:"]["unknown"]
     await second.session("live")
     assert second.waiting == ["firing", "resolved"]
     second.end()
     third = Life(tmp_path, history=history)
-    assert not msgspec.to_builtins(third.cluster_state.value(parse("alerts"), third.now)).get("firing")
+    assert not msgspec.to_builtins(third.cluster_state.value(parse_topic("alerts"), third.now)).get("firing")
     assert third.messages == second.messages
     third.end()
 
@@ -178,7 +178,7 @@ async def test_rules_that_somebody_changed_go_on_after_a_restart_until_the_confi
     """What fired by a rule that is gone is over, and each message says the rule's own text."""
     first = Life(tmp_path)
     await first.session("stale")
-    await first.service.change({"lost": Rule("stale", hold=0, clear_for=0, text="Call Ann.")}, "bob")
+    await first.service.change({"lost": Rule("stale", for_seconds=0, clear_for=0, text="Call Ann.")}, "bob")
     await first.session("stale")
     assert [(one["alert"], one["state"]) for one in first.messages] == [
         ("stale", "firing"),
@@ -207,7 +207,7 @@ async def test_changed_rules_are_on_disk_before_anybody_is_told_so(tmp_path: Pat
 
 async def test_alerts_go_to_the_receivers_of_their_rule_alone(tmp_path: Path) -> None:
     life = Life(tmp_path)
-    await life.service.change({"stale": Rule("stale", hold=0, to=("oncall",))}, "bob")
+    await life.service.change({"stale": Rule("stale", for_seconds=0, to=("oncall",))}, "bob")
     await life.session("stale")
     assert life.service.receivers == ["webhook"] and not life.messages
     life.end()
@@ -215,7 +215,7 @@ async def test_alerts_go_to_the_receivers_of_their_rule_alone(tmp_path: Path) ->
 
 async def test_stored_alerts_about_a_newly_hidden_path_are_dropped(tmp_path: Path) -> None:
     first = Life(tmp_path)
-    await first.service.change({"few": Rule("members", path="/secret/workers", below=1, hold=0)}, "ann")
+    await first.service.change({"few": Rule("members", path="/secret/workers", below=1, for_seconds=0)}, "ann")
     for _ in range(2):
         await first.session("live")
     first.end()

@@ -13,7 +13,7 @@ from zkbridge.model.observations import Details, Member, Probe, SessionFacts, Ta
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.alerts import Alerts
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.topics import parse
+from zkbridge.protocol.topics import parse_topic
 
 
 class Watched(World):
@@ -62,7 +62,7 @@ class Watched(World):
 
 
 def test_no_quorum_with_when_it_began_and_its_end() -> None:
-    world = Watched({"quorum": Rule("no-quorum", "critical", hold=3, clear_for=2)}).nodes(0)
+    world = Watched({"quorum": Rule("no-quorum", "critical", for_seconds=3, clear_for=2)}).nodes(0)
     world.probe(s1="", s3="")
     world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
     began = world.now
@@ -83,7 +83,7 @@ def test_no_quorum_with_when_it_began_and_its_end() -> None:
 
 
 def test_each_server_that_is_down_has_an_alert_of_its_own() -> None:
-    world = Watched({"down": Rule("server-down", hold=2, clear_for=2)}).nodes(0)
+    world = Watched({"down": Rule("server-down", for_seconds=2, clear_for=2)}).nodes(0)
     world.probe(s1="")
     world.wait(4_000)
     world.probe(s3="")
@@ -95,7 +95,7 @@ def test_each_server_that_is_down_has_an_alert_of_its_own() -> None:
 
 
 def test_an_alert_says_that_it_is_over_though_it_has_to_stay_so_for_a_while() -> None:
-    world = Watched({"down": Rule("server-down", hold=2, clear_for=20)}).nodes(0)
+    world = Watched({"down": Rule("server-down", for_seconds=2, clear_for=20)}).nodes(0)
     world.probe(s1="")
     world.wait(4_000)
     world.probe(s1="follower")
@@ -108,7 +108,7 @@ def test_an_alert_says_that_it_is_over_though_it_has_to_stay_so_for_a_while() ->
 
 
 def test_a_server_that_is_no_member_any_more_is_not_down_for_ever() -> None:
-    world = Watched({"down": Rule("server-down", hold=2, clear_for=2)}).nodes(0)
+    world = Watched({"down": Rule("server-down", for_seconds=2, clear_for=2)}).nodes(0)
     world.probe(s1="")
     world.wait(4_000)
     assert len(world.said) == 1
@@ -119,7 +119,7 @@ def test_a_server_that_is_no_member_any_more_is_not_down_for_ever() -> None:
 
 
 def test_lag_with_a_lower_threshold_for_its_end() -> None:
-    world = Watched({"lag": Rule("lag", hold=2, clear_for=2, above=100, clear=10)})
+    world = Watched({"lag": Rule("lag", for_seconds=2, clear_for=2, above=100, clear=10)})
     world.seconds(5, zxid={"1": 850})
     assert world.said == ["Server 1 is 150 transactions behind the leader, more than 100."]
     world.seconds(10, zxid={"1": 950})
@@ -129,7 +129,7 @@ def test_lag_with_a_lower_threshold_for_its_end() -> None:
 
 
 def test_latency_that_no_server_tells_is_not_known() -> None:
-    world = Watched({"slow": Rule("latency", hold=0, clear_for=0, above=50)})
+    world = Watched({"slow": Rule("latency", for_seconds=0, clear_for=0, above=50)})
     world.seconds(2)
     assert world.alerts.rules["slow"].state == "unknown" and world.said == []
     world.seconds(2, latency=80.5)
@@ -145,7 +145,7 @@ def test_latency_that_no_server_tells_is_not_known() -> None:
 
 
 def test_latency_of_late_goes_before_the_average_since_the_server_began() -> None:
-    world = Watched({"slow": Rule("latency", hold=0, clear_for=0, above=50)})
+    world = Watched({"slow": Rule("latency", for_seconds=0, clear_for=0, above=50)})
     count, total = 1_000_000, 400_000.0
 
     def asked(requests: int, each: float, outstanding: int = 0) -> None:
@@ -177,7 +177,7 @@ def test_latency_of_late_goes_before_the_average_since_the_server_began() -> Non
 
 
 def test_members_of_a_group() -> None:
-    world = Watched({"workers": Rule("members", hold=0, clear_for=0, path="/workers", below=2)})
+    world = Watched({"workers": Rule("members", for_seconds=0, clear_for=0, path="/workers", below=2)})
     world.wait(1_000)
     assert world.said == ["/workers has 0 members, fewer than 2."]
     world.put("/workers/a", owner=1)
@@ -194,14 +194,14 @@ def test_members_of_a_group() -> None:
 
 
 def test_the_bridges_own_connection() -> None:
-    world = Watched({"stale": Rule("stale", hold=2, clear_for=0)})
+    world = Watched({"stale": Rule("stale", for_seconds=2, clear_for=0)})
     world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
     world.wait(4_000)
     assert world.said == ["Zooscope has lost its connection to the ensemble, so its data is stale."]
     world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
     world.wait(1_500)
     assert world.said == []
-    fresh = Watched({"stale": Rule("stale", hold=2, clear_for=0)}, live=False)
+    fresh = Watched({"stale": Rule("stale", for_seconds=2, clear_for=0)}, live=False)
     fresh.wait(5_000)
     assert fresh.said == [] and fresh.alerts.rules["stale"].state == "unknown"
     fresh.cluster_state.on_session(
@@ -230,13 +230,13 @@ def test_at_rest_nothing_changes() -> None:
         "outside-quorum",
         "separate-installations",
     }
-    before = world.cluster_state.stamp(parse("alerts"))
+    before = world.cluster_state.stamp(parse_topic("alerts"))
     world.wait(20_000)
-    assert world.cluster_state.stamp(parse("alerts")) == before
+    assert world.cluster_state.stamp(parse_topic("alerts")) == before
 
 
 def test_what_fired_in_an_earlier_life_goes_on_and_ends_when_it_is_seen_to_be_over() -> None:
-    rules = {"down": Rule("server-down", hold=2, clear_for=2)}
+    rules = {"down": Rule("server-down", for_seconds=2, clear_for=2)}
     before = Watched(rules).nodes(0)
     before.probe(s1="")
     before.wait(4_000)

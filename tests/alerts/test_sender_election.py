@@ -18,12 +18,12 @@ from zkbridge.model.hidden import NOTHING
 from zkbridge.model.observations import SessionFacts
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.alert_rules import Rule
-from zkbridge.protocol.topics import parse as parse_topic
+from zkbridge.protocol.topics import parse_topic as parse_topic
 from zkbridge.zookeeper.connection import Done
 from zkbridge.zookeeper.requests import Sent
 from zkbridge.zookeeper.session import Session
 
-RULES = {"stale": Rule("stale", hold=0, clear_for=0)}
+RULES = {"stale": Rule("stale", for_seconds=0, clear_for=0)}
 
 
 class Ensemble:

@@ -723,7 +723,7 @@ def test_a_collection_that_cannot_be_read_says_nothing_of_the_overseer() -> None
     grow(tree, "/solr/collections/c/state.json", Znode(data=b'{"c":1}', data_length=7))
     finder = find(tree)
     group = finder.get("/solr")
-    assert group is not None and (group.state, group.leads) == ("unknown", "a")
+    assert group is not None and (group.state, group.leader_name) == ("unknown", "a")
     assert group.message == "a is the overseer. Analyzing this application failed. See the bridge's log."
     tree.apply({"/solr/collections/c/state.json": None})
     finder.note([Change(1, 0.0, "deleted", "/solr/collections/c/state.json")])
@@ -747,7 +747,7 @@ def test_a_znode_that_no_session_holds_is_no_member_and_no_session() -> None:
         grow(tree, path, Znode(owner=owner, data=data, data_length=len(data)))
     finder = find(tree)
     group = finder.get("/db")
-    assert group is not None and [(one.called, one.note) for one in group.members] == [("pg1", "replica")]
+    assert group is not None and [(one.display_name, one.note) for one in group.members] == [("pg1", "replica")]
     group = finder.get("/y")
     assert finder.get("/x") is None and group is not None and group.message == "2 sessions own ephemeral znodes here."
 

@@ -13,9 +13,9 @@ from hypothesis import strategies as st
 from zkbridge.applications.detector import MOST_MEMBERS, Finder, Index
 from zkbridge.applications.registry import KNOWN
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.znode import CONTAINER_OWNER, Znode, parent_of, sequence_of
+from zkbridge.model.znode import CONTAINER_OWNER, Znode, parent_of
 from zkbridge.protocol.groups import Group
-from zkbridge.protocol.znodes import Change
+from zkbridge.protocol.znodes import Change, get_sequence_number
 
 HEX = "0123456789abcdef0123456789abcdef"
 UUID = "c9c0fe03-1e4d-4f2b-9d3c-0a3b5f1d2e4f"
@@ -224,13 +224,13 @@ def test_the_lowest_number_leads_however_names_sort(numbers: list[int], shuffle:
 
 @given(st.integers(-(2**31), 2**31 - 1))
 def test_a_number_is_read_back_as_zookeeper_writes_it(number: int) -> None:
-    assert sequence_of(f"c_{number:010d}") == number
+    assert get_sequence_number(f"c_{number:010d}") == number
     if number >= 0:
-        assert sequence_of(f"lock-{number:010d}") == number
+        assert get_sequence_number(f"lock-{number:010d}") == number
 
 
 def test_names_without_a_sequence_have_no_number() -> None:
-    assert [sequence_of(name) for name in ("host-123456789", "c_", "rs,1797639612040", "")] == [None] * 4
+    assert [get_sequence_number(name) for name in ("host-123456789", "c_", "rs,1797639612040", "")] == [None] * 4
 
 
 def test_nobody_leads_behind_a_znode_that_no_session_holds() -> None:

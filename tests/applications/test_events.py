@@ -56,13 +56,13 @@ LED = [case for case in CASES if any(name.startswith("*") for name in case.membe
 @pytest.mark.parametrize("case", LED, ids=[case.title for case in LED])
 def test_a_failover_is_told_in_the_words_of_the_system(case: Case) -> None:
     world = lay(case)
-    before = group(world, case).leads
+    before = group(world, case).leader_name
     world.delete(*sorted(world.tree.owners[A]))
-    later = "" if group(world, case).leads else " 1.2 s later"
+    later = "" if group(world, case).leader_name else " 1.2 s later"
     world.wait(1_200)
     take_over(world, case)
     known = group(world.wait(20_000), case)
-    end = f"(1) and {known.leads} became the {known.role} of {known.name}{later} (2)."
+    end = f"(1) and {known.leader_name} became the {known.role} of {known.name}{later} (2)."
     if later:
         end += " The election took 1.2 s. If the previous leader crashed, detection took additional time,"
         end += " which is unknown and not included."
@@ -249,7 +249,7 @@ def test_how_a_session_ended_is_told_where_servers_tell_of_sessions() -> None:
     for case, title in ((patroni, "orders-db"), (hbase, "hbase")):
         for silent, words in ((0, "{} closed its session (1)"), (TIMEOUT, "{}'s session expired (1)")):
             world = lay(case)
-            name = group(world, case).leads
+            name = group(world, case).leader_name
             heard = world.now
             hear(world, seen(A, heard))
             world.now += silent
@@ -326,7 +326,7 @@ def test_who_writes_no_name_is_called_by_the_host_that_servers_list() -> None:
     world.put(line, owner=C)
     hear(world, *sessions, SessionSeen(C, "10.0.0.8:50123", TIMEOUT))
     world.wait(200)
-    names = [one.called for one in group(world, spark).members]
+    names = [one.display_name for one in group(world, spark).members]
     assert names == ["10.0.0.7", "10.0.0.8", f"session {hexadecimal(C)}"]
     world.delete(*sorted(world.tree.owners[A]))
     world.wait(10_000)

@@ -36,7 +36,7 @@ def list_names(world: World, case: Case) -> tuple[set[str], set[str]]:
     group: Group | None = world.value("groups").groups.get(case.path)
     if group is None:
         return set(), set()
-    return {member.called for member in group.members}, {member.name for member in group.missing}
+    return {member.display_name for member in group.members}, {member.name for member in group.missing}
 
 
 LEADER_CASES = [case for case in CASES if any(map(is_leader_znode, case.before))]

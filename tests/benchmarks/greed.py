@@ -29,7 +29,7 @@ from tests.support.caller import Caller
 from tests.support.person import Person
 from tests.support.stack import Page, Stack
 from tests.support.strangers import sending, unfinished
-from zkbridge.protocol.topics import spell
+from zkbridge.protocol.topics import format_topic
 
 SECONDS = 8.0
 """For which changes are timed."""
@@ -45,7 +45,7 @@ LARGEST = 2_000_000
 WIDE = 500
 """Znodes of which some change all the time."""
 
-SEEN = spell("znode", path="/seen")
+SEEN = format_topic("znode", path="/seen")
 YAML = "".join(f"k{n}: [a, b, {{c: {n}}}]\n" for n in range(36_000))
 """0.9 MB."""
 
@@ -102,7 +102,7 @@ def many_topics(page: int) -> list[str]:
 
 
 def slow_searches(page: int) -> list[str]:
-    return [spell("search", q=f"(.?){{{400 - 2 * page - n}}}Q", how="regex", **{"in": "data"}) for n in range(2)]
+    return [format_topic("search", q=f"(.?){{{400 - 2 * page - n}}}Q", how="regex", **{"in": "data"}) for n in range(2)]
 
 
 @contextlib.asynccontextmanager

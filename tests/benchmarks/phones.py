@@ -22,7 +22,7 @@ from tests.benchmarks.figures import Figure, percentile
 from tests.benchmarks.running import Rounds, main
 from tests.browser.conftest import ARGUMENTS, CHROMIUM, WIDE
 from tests.support.commands import Command
-from zkbridge.protocol.patch import apply
+from zkbridge.protocol.patch import apply_patch
 
 PHONES, ASLEEP = 300, 100
 AT_A_TIME = 25
@@ -123,7 +123,7 @@ class Class:
         if frame["type"] == "snapshot":
             self.value = frame["data"]
         elif frame["type"] == "delta":
-            self.value = apply(self.value, frame["patch"])
+            self.value = apply_patch(self.value, frame["patch"])
 
     def until(self, what: str, question: Callable[[], object], seconds: float = 120) -> float:
         """How many seconds it took."""

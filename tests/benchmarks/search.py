@@ -28,7 +28,7 @@ from zkbridge.model.znode import Znode, join, pack
 from zkbridge.protocol.base import Message, Ms
 from zkbridge.protocol.frames import Call, Hello, Result
 from zkbridge.protocol.search import Search
-from zkbridge.protocol.topics import Topic, parse
+from zkbridge.protocol.topics import Topic, parse_topic
 from zkbridge.runtime.server import StreamServer
 from zkbridge.runtime.subscriptions import Values
 from zkbridge.znodes.search import Look, Searches
@@ -111,7 +111,7 @@ def paths(tree: Tree) -> Iterator[str]:
 def alone(tree: Tree, where: str, how: str, q: str) -> tuple[float, float, float, Search]:
     """Seconds to the first hit, to the end, and of the longest slice, with the rests between slices."""
     searches = Searches(Ticking(), tree, 1_024, lambda: None)
-    topic = parse(f"search?in={where}&mode={how}&limit=1000&q={quote(q, safe='')}")
+    topic = parse_topic(f"search?in={where}&mode={how}&limit=1000&q={quote(q, safe='')}")
     began = last = time.perf_counter()
     first, longest = 0.0, 0.0
     value = searches.value(topic, 0)

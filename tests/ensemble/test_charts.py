@@ -11,8 +11,8 @@ from tests.support.simulated_cluster import World
 from zkbridge.model.observations import Details, Member, Probe, SessionFacts, Tally
 from zkbridge.protocol.charts import Charts
 from zkbridge.protocol.frames import Delta
-from zkbridge.protocol.patch import difference
-from zkbridge.protocol.topics import BadTopic, parse
+from zkbridge.protocol.patch import create_patch
+from zkbridge.protocol.topics import InvalidTopicError, parse_topic
 
 
 class Measured(World):
@@ -133,7 +133,7 @@ def test_a_page_gets_little_each_second_however_much_it_shows(servers: int, most
     for _ in range(20):
         world.second()
         value = msgspec.to_builtins(world.plots())
-        patch = difference(before, value)
+        patch = create_patch(before, value)
         assert len(patch["rows"]) == 2 and set(patch) == {"rows"}, "one comes and one goes"
         sent += len(msgspec.json.encode(Delta("charts?span=10m", 1, 100_000, patch)))
         before = value
@@ -146,10 +146,10 @@ def test_longer_spans_rest_in_between() -> None:
     stamps = set()
     for _ in range(120):
         world.second()
-        stamps.add(world.cluster_state.stamp(parse("charts?span=24h")))
+        stamps.add(world.cluster_state.stamp(parse_topic("charts?span=24h")))
     assert len(stamps) <= 3
 
 
 def test_a_span_that_there_is_not() -> None:
-    with pytest.raises(BadTopic, match="'span' of topic 'charts' cannot be '3d'"):
+    with pytest.raises(InvalidTopicError, match="'span' of topic 'charts' cannot be '3d'"):
         World().value("charts?span=3d")

@@ -9,7 +9,7 @@ from zkbridge.model.observations import Member, Probe, SessionFacts
 from zkbridge.protocol.alerts import Alerts
 from zkbridge.protocol.charts import Charts
 from zkbridge.protocol.ensemble import Ensemble, Servers
-from zkbridge.protocol.topics import parse
+from zkbridge.protocol.topics import parse_topic
 
 PORTS = {"1": 23181, "2": 23182, "3": 23183}
 
@@ -162,7 +162,7 @@ def test_plots_have_no_line_of_a_name_that_lasts_until_the_configuration_is_read
     world = Foreign()
     before_the_configuration(world)
     world.seconds(3, **UP)
-    plots = world.cluster_state.value(parse("charts?span=10m"), world.now)
+    plots = world.cluster_state.value(parse_topic("charts?span=10m"), world.now)
     assert isinstance(plots, Charts)
     assert {line.server for line in plots.lines} == {"", "1", "2", "3"}
 

@@ -14,7 +14,7 @@ from zkbridge.znodes.stat_descriptions import OVERFLOWED, explain
 
 @pytest.mark.parametrize("path", ["/app", "/app/workers"])
 def test_members_rule_has_no_data_for_an_unreadable_group(path: str) -> None:
-    world = Watched({"workers": Rule("members", hold=0, path=path, below=3)})
+    world = Watched({"workers": Rule("members", for_seconds=0, path=path, below=3)})
     world.tree.apply({"/app": Znode(locked=True)})
     world.wait(2_000)
     assert world.alerts.rules["workers"].state == "unknown"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.support.simulated_cluster import World
-from zkbridge.protocol.base import Refused
+from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.ensemble import RollingRestart
 
 
@@ -45,7 +45,7 @@ def test_it_waits_while_another_server_is_missing_or_behind() -> None:
     assert told(world).message == "Server 1 is not serving. Restarting server 3 now would lose the quorum."
     world.wait(2_000).probe(s1="follower")
     assert told(world).safe
-    with pytest.raises(Refused, match="is not pending"):
+    with pytest.raises(CommandError, match="is not pending"):
         world.cluster_state.restart_plan.skip("1", world.ensemble, world.now)
     world.cluster_state.restart_plan.end(world.now)
     assert told(world).ended_at == world.now
@@ -63,10 +63,10 @@ def test_nobody_gets_an_alert_of_a_server_that_is_restarted_unless_it_stays_away
 def test_a_quorum_that_needs_every_server_is_given_up_only_on_purpose() -> None:
     world = World(lab=False)
     world.modes = {"1": "standalone"}
-    with pytest.raises(Refused, match="only one voter"):
+    with pytest.raises(CommandError, match="only one voter"):
         begun(world)
     assert told(begun(world, force=True)).message == "Restart server 1 now."
     world = World(lab=False)
     world.modes["3"] = ""
-    with pytest.raises(Refused, match="Server 3 is not serving"):
+    with pytest.raises(CommandError, match="Server 3 is not serving"):
         begun(world, force=True)

@@ -8,10 +8,10 @@ import pytest
 
 from tests.support.simulated_cluster import World
 from zkbridge.events.names import MOST, Names
-from zkbridge.protocol.groups import Group, Kind, Member
+from zkbridge.protocol.groups import Group, GroupKind, Member
 
 
-def group(path: str, kind: Kind, name: str, *, lasting: bool = False) -> Group:
+def group(path: str, kind: GroupKind, name: str, *, lasting: bool = False) -> Group:
     return Group(path, kind, "", [Member(f"{path}/m", "0x1", label=name)], stable_names=lasting)
 
 

@@ -27,7 +27,7 @@ from zkbridge.model.hidden import Hidden
 from zkbridge.model.transactions import Missed, Transaction, Unusual, Write
 from zkbridge.model.znode import TTL_OWNER, Znode, pack
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.editing import Ace
+from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.znodes import Change
 
 
@@ -185,7 +185,7 @@ async def test_the_leader_tells_more_than_watches(tmp_path: Path) -> None:
     heard([Missed(0, 2), write(3, b"1", 1), write(4, b"2", 2)], "/zoo", lambda acl: True)
     recorded.recorder.on_changes([Change(2, 5.0, "data", "/a", "0x4", version=2, writes=2)])
     heard([write(5, b"3", 3)], "/zoo", lambda acl: True)
-    acl = Write("acl", "/zoo/a", 1, acl=(Ace("digest", "ann:c2VjcmV0", "r"),))
+    acl = Write("acl", "/zoo/a", 1, acl=(AclEntry("digest", "ann:c2VjcmV0", "r"),))
     heard([Transaction(6, 5.0, 7, (acl,))], "/zoo", lambda acl: False)
     *found, last = (await recorded.found())[2:]
     assert found == [("b", b"b", ""), *(("a", data, "node-7") for data in (b"1", b"2", b"3"))]
@@ -235,12 +235,12 @@ async def test_what_the_leader_tells_later_leaves_no_gap(tmp_path: Path) -> None
 
 async def test_the_leader_tells_acls_and_ttls_of_before(tmp_path: Path) -> None:
     recorded = Recorded(tmp_path)
-    acl = (Ace("ip", "127.0.0.1", "r"),)
+    acl = (AclEntry("ip", "127.0.0.1", "r"),)
     missed = Missed(0, 2, unusual={"/zoo/a": Unusual(acl, 0)}, owners={"/zoo/a": TTL_OWNER | 5_000})
     recorded.recorder.on_transactions([missed], "/zoo", lambda acl: True)
     await until(lambda: recorded.recorder._complete and recorded.recorder._ruled is None)
     _, znode = (await recorded.recorder.read_subtree(ReadSubtree("/", (9, 0)))).znodes
-    assert (znode.kind, znode.ttl, msgspec.json.decode(znode.acl, type=tuple[Ace, ...])) == ("ttl", 5_000, acl)
+    assert (znode.kind, znode.ttl, msgspec.json.decode(znode.acl, type=tuple[AclEntry, ...])) == ("ttl", 5_000, acl)
     await recorded.end()
 
 

@@ -19,7 +19,7 @@ from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.hidden import NOTHING
 from zkbridge.model.observations import SessionFacts
 from zkbridge.model.znode import Znode
-from zkbridge.protocol.base import Problem, Refused
+from zkbridge.protocol.base import CommandError, Problem
 from zkbridge.protocol.recording import ReadOverview
 from zkbridge.runtime.subscriptions import Values
 
@@ -121,7 +121,7 @@ async def test_where_nothing_is_recorded_the_overview_says_so(tmp_path: Path) ->
     world = World()
     off = Recording(Kept(), Values(world.cluster_state), NOTHING, lambda: world.now, lambda problem: None, lab=True)
     assert not (await off.overview(ReadOverview())).enabled
-    with pytest.raises(Refused, match="Recording is disabled"):
+    with pytest.raises(CommandError, match="Recording is disabled"):
         await off.read(world.now)
 
 
@@ -159,7 +159,7 @@ async def test_without_room_it_says_so_and_goes_on_later(tmp_path: Path, monkeyp
     running = asyncio.create_task(recorded.recording.run())
     await recorded.until(told=True)
     assert recorded.told[0] is not None and "Time travel data is not being recorded: " in recorded.told[0].message
-    with pytest.raises(Refused, match="cannot be read"):
+    with pytest.raises(CommandError, match="cannot be read"):
         await recorded.recording.read(recorded.world.now)
     (tmp_path / "file").unlink()
     await recorded.until(told=False)

@@ -16,8 +16,8 @@ from zkbridge.history.queries import Rights
 from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.hidden import Hidden
 from zkbridge.model.znode import Znode, name_of, pack, parent_of
-from zkbridge.protocol.base import Refused
-from zkbridge.protocol.topics import spell
+from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.topics import format_topic
 
 
 def row(ms: int, kind: str, path: str, data: bytes | None = None, **more: Any) -> Row:
@@ -48,7 +48,7 @@ class Past:
         self.calls = MomentCommand(Recorder(), rights, Lines, lambda session: "").calls  # type: ignore[arg-type]
 
     async def ask(self, topic: str, at: int, **parameters: str | int) -> Any:
-        found: Any = await self.calls["history.topic"]({"topic": spell(topic, **parameters), "at": at})
+        found: Any = await self.calls["history.topic"]({"topic": format_topic(topic, **parameters), "at": at})
         return found.value
 
 
@@ -83,7 +83,7 @@ async def test_a_moment_before_the_record_and_other_topics_are_refused(past: Pas
         ("diagram", 9, "bad-request"),
         ("znode", 9, "bad-request"),
     ):
-        with pytest.raises(Refused) as refused:
+        with pytest.raises(CommandError) as refused:
             await past.ask(topic, at, **({"path": "/"} if topic == "children" else {}))
         assert refused.value.problem.code == code
 

@@ -12,8 +12,8 @@ from zkbridge.history.queries import HistoryCommand, Rights
 from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.hidden import Hidden
 from zkbridge.model.znode import Znode, join, pack
-from zkbridge.protocol.base import Refused
-from zkbridge.protocol.editing import UNKNOWN, Ace, Entry
+from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.editing import UNKNOWN_ACL, AclEntry, SubtreeEntry
 from zkbridge.protocol.history import PastChange
 
 
@@ -52,7 +52,7 @@ class History:
         hidden = Hidden(["/hidden"], ["/secret"])
         self._command = HistoryCommand(Recorder(), Rights(tree, hidden, look))  # type: ignore[arg-type]
 
-    async def subtree(self) -> dict[str, Entry]:
+    async def subtree(self) -> dict[str, SubtreeEntry]:
         page = await self._command.subtree({"path": "/", "before": "0x9"})
         return {entry.path: entry for entry in page.entries}
 
@@ -90,7 +90,7 @@ async def test_read_continues_from_a_change_id() -> None:
     assert [change.id for change in changes] == ["2-0", "30-0", "30-ffffffff"]
     assert history.asked[0].after == (0x1F, END)
     for wrong in ({"after": "x"}, {"before": "1"}, {"limit": 0}, {"path": "a"}, {"unknown": 1}):
-        with pytest.raises(Refused):
+        with pytest.raises(CommandError):
             await history.read(**wrong)
 
 
@@ -103,7 +103,7 @@ async def test_a_past_subtree_has_only_what_may_be_read_today_and_no_acl_that_is
     assert {path: entry.data for path, entry in found.items() if not entry.locked} == {"/open": b"old", "/told": b"old"}
     assert {path for path, entry in found.items() if entry.locked} == {"/locked", "/secret", "/closed", "/long"}
     assert [found[path].unseen for path in ("/locked", "/secret", "/long")] == ["acl-denied", "redacted", "over-budget"]
-    assert found["/open"].acl == list(UNKNOWN) and found["/told"].acl == [Ace("world", "anyone", "r")]
+    assert found["/open"].acl == list(UNKNOWN_ACL) and found["/told"].acl == [AclEntry("world", "anyone", "r")]
     assert (found["/told"].kind, found["/told"].owner, found["/open"].kind) == ("ephemeral", "0x7", "persistent")
-    with pytest.raises(Refused):
+    with pytest.raises(CommandError):
         await History(row(1, "open"), live=False).subtree()

@@ -14,7 +14,7 @@ from zkbridge.ensemble.time_series import Row
 from zkbridge.history import time_series_store
 from zkbridge.history.time_series_store import Folder, PlotKeeper, UnusableFolder, folder_of
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.charts import LENGTHS, STEPS
+from zkbridge.protocol.charts import BUCKET_MS_BY_SPAN, DURATION_MS_BY_SPAN
 
 LINES = (("rate", ""), ("latency", "1"))
 
@@ -49,7 +49,7 @@ def test_a_torn_line_and_spoilt_ones_are_skipped_and_what_follows_is_whole(folde
 
 
 def test_it_is_bounded_and_keeps_at_least_the_span(folder: Folder) -> None:
-    size = LENGTHS["10m"] // STEPS["10m"]
+    size = DURATION_MS_BY_SPAN["10m"] // BUCKET_MS_BY_SPAN["10m"]
     for first in range(0, 5 * size, 100):
         folder.append(rows(first, 100))
     kept = [row.number for _, row in folder.read()]
@@ -60,7 +60,7 @@ def test_it_is_bounded_and_keeps_at_least_the_span(folder: Folder) -> None:
 
 def test_a_clock_that_was_set_back_costs_nothing_that_is_kept(folder: Folder) -> None:
     """The file that was written last may have the earlier date."""
-    size = LENGTHS["10m"] // STEPS["10m"]
+    size = DURATION_MS_BY_SPAN["10m"] // BUCKET_MS_BY_SPAN["10m"]
     folder.append(rows(0, size))
     folder.append(rows(size, 50))
     for date, file in enumerate(sorted(folder.path.glob("10m.*"))):

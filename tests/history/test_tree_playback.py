@@ -18,15 +18,15 @@ from zkbridge.history.tree_playback import CHANGES, PastTreeCommand
 from zkbridge.model.hidden import NOTHING
 from zkbridge.model.znode import Znode, join, pack
 from zkbridge.protocol.base import Sources
-from zkbridge.protocol.editing import OPEN, Ace
-from zkbridge.protocol.patch import apply
-from zkbridge.protocol.topics import spell
+from zkbridge.protocol.editing import OPEN_ACL, AclEntry
+from zkbridge.protocol.patch import apply_patch
+from zkbridge.protocol.topics import format_topic
 from zkbridge.protocol.tree_playback import RecordedTree
 from zkbridge.zookeeper.command_client import Answer
 from zkbridge.zookeeper.requests import NO_NODE
 from zkbridge.zookeeper.session import ZooKeeperError
 
-ANYONE = msgspec.json.encode(OPEN).decode()
+ANYONE = msgspec.json.encode(OPEN_ACL).decode()
 
 
 class Shared(Past):
@@ -35,7 +35,7 @@ class Shared(Past):
     def __init__(self, folder: Path) -> None:
         super().__init__(folder)
         self.store.add([Row(0, END, 5, "gap")], 1)
-        self.acls: dict[str, list[Ace]] = {}
+        self.acls: dict[str, list[AclEntry]] = {}
         self.gone: set[str] = set()
         self.acl_versions: dict[str, int] = {}
         store = self.store
@@ -59,7 +59,7 @@ class Shared(Past):
                 return [
                     ZooKeeperError(NO_NODE)
                     if one.path in self.gone
-                    else Answer((self.acls.get(one.path, list(OPEN)), stat(one.path)), 0)
+                    else Answer((self.acls.get(one.path, list(OPEN_ACL)), stat(one.path)), 0)
                     for one in wanted
                 ]
 
@@ -77,7 +77,7 @@ def at(frames: list[Any], moment: int) -> dict[str, Any]:
     values: dict[str, Any] = {}
     for frame in frames:
         if frame["at"] <= moment:
-            values[frame["topic"]] = frame.get("data") or apply(values[frame["topic"]], frame["patch"])
+            values[frame["topic"]] = frame.get("data") or apply_patch(values[frame["topic"]], frame["patch"])
     return values
 
 
@@ -112,11 +112,11 @@ async def test_a_file_has_the_values_of_each_moment(tmp_path: Path, seed: int) -
         values = at(frames, moment)
         for path in ("/", "/a", "/a/b", "/e", "/e/n_0000000001"):
             live = msgspec.to_builtins(await shared.ask("children", moment, path=path))
-            made = values.get(spell("children", path=path), {"exists": False})
+            made = values.get(format_topic("children", path=path), {"exists": False})
             assert live["exists"] == made["exists"]
             if made["exists"]:
                 assert live == {**made, "order": sorted(made["rows"])}, moment
-                shown = values[spell("znode", path=path)]
+                shown = values[format_topic("znode", path=path)]
                 assert msgspec.to_builtins(await shared.ask("znode", moment, path=path)) == shown, moment
         listed = [one["at"] for one in values[CHANGES]["changes"].values()]
         assert listed == [one.ms for one in rows if 20_500 < one.ms <= moment]
@@ -124,7 +124,7 @@ async def test_a_file_has_the_values_of_each_moment(tmp_path: Path, seed: int) -
 
 async def test_what_not_everybody_may_read_is_left_out(tmp_path: Path) -> None:
     """Also of a znode whose ACL was never known: its name is as public as its parent, but its data are not."""
-    shared, mine = Shared(tmp_path), [Ace("ip", "10.0.0.1", "r")]
+    shared, mine = Shared(tmp_path), [AclEntry("ip", "10.0.0.1", "r")]
     closed = msgspec.json.encode(mine).decode()
     shared.acls, shared.gone = {"/now": mine}, {"/then", "/open/unknown", "/beside/unknown", "/earlier"}
     open_ones = ("/", "/open", "/now", "/beside", "/group")
@@ -155,7 +155,7 @@ async def test_what_not_everybody_may_read_is_left_out(tmp_path: Path) -> None:
 
 async def test_data_is_excluded_if_an_acl_change_may_have_been_missed(tmp_path: Path) -> None:
     shared = Shared(tmp_path)
-    private = msgspec.json.encode([Ace("ip", "10.0.0.1", "r")]).decode()
+    private = msgspec.json.encode([AclEntry("ip", "10.0.0.1", "r")]).decode()
     shared.gone = {"/observed", "/unobserved", "/protected-later"}
     shared.acl_versions = {"/reopened": 2, "/opened": 1}
     rows = [row(10, "created", "/", acl=ANYONE)]

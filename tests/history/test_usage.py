@@ -10,7 +10,7 @@ from zkbridge.history.usage import RECORD, UsageCommand
 from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.hidden import Hidden
 from zkbridge.model.znode import Znode, pack
-from zkbridge.protocol.base import Refused
+from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.sessions import Session
 from zkbridge.protocol.usage import SubtreeUsage
 
@@ -25,7 +25,7 @@ class Recorder:
     async def add_up(self, wanted: AddUp) -> AddedUp:
         self.asked.append(wanted)
         if not self.history:
-            raise Refused("unsupported", "History is disabled.")
+            raise CommandError("unsupported", "History is disabled.")
         return AddedUp(wanted.first, Written("/", 900, 2, 1, []), self.places)
 
 
@@ -75,7 +75,7 @@ async def test_many_who_ask_at_once_cost_one_reading() -> None:
     for hours in range(module.KEPT + 1):
         await asked.read({"hours": hours})
     assert (await asked.read({"hours": 24})) is not first
-    with pytest.raises(Refused):
+    with pytest.raises(CommandError):
         await asked.read({"hours": -1})
 
 

@@ -10,17 +10,17 @@ import msgspec
 from dashboard.live.bridge_connection import CallFailed
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.editing import (
-    OPEN,
-    Ace,
-    Applied,
-    Apply,
-    Count,
-    Entry,
-    Failed,
-    Op,
-    Page,
-    Paged,
+    OPEN_ACL,
+    AclEntry,
+    ApplyBatch,
+    BatchResult,
+    CountSubtree,
+    Operation,
+    OperationFailure,
+    ReadSubtreePage,
     SubtreeCount,
+    SubtreeEntry,
+    SubtreePage,
 )
 
 
@@ -28,7 +28,7 @@ class Node(msgspec.Struct):
     data: bytes | None = b""
     kind: str = "persistent"
     ttl: int = 0
-    acl: list[Ace] = []
+    acl: list[AclEntry] = []
     owner: str = ""
     version: int = 0
     aversion: int = 0
@@ -42,17 +42,17 @@ class Forest:
     """``before`` is called with each step before it is applied. ``page``: the most znodes in one page."""
 
     def __init__(self, *paths: str, page: int = 4) -> None:
-        self.nodes: dict[str, Node] = {"/": Node(acl=list(OPEN)), "/zookeeper": Node(acl=list(OPEN))}
+        self.nodes: dict[str, Node] = {"/": Node(acl=list(OPEN_ACL)), "/zookeeper": Node(acl=list(OPEN_ACL))}
         self.zxid = 1
         self.page = page
         self.exporting = True
         """Whether the person may export. For tests of jobs without the web process."""
         self.room = 1_000_000
         """The most bytes of data that a server accepts."""
-        self.steps: list[tuple[list[Op], bool]] = []
-        self.before: Callable[[list[Op]], None] = lambda ops: None
-        self.losing: Callable[[list[Op]], bool] = lambda ops: False
-        self.denied: Callable[[Op], bool] = lambda op: False
+        self.steps: list[tuple[list[Operation], bool]] = []
+        self.before: Callable[[list[Operation]], None] = lambda ops: None
+        self.losing: Callable[[list[Operation]], bool] = lambda ops: False
+        self.denied: Callable[[Operation], bool] = lambda op: False
         self.calls: list[tuple[str, dict[str, Any], str]] = []
         for path in paths:
             self.plant(path)
@@ -62,7 +62,7 @@ class Forest:
         if parent not in self.nodes:
             self.plant(parent)
         self.zxid += 1
-        self.nodes[path] = Node(data, **{"acl": list(OPEN), "mzxid": self.zxid, **more})
+        self.nodes[path] = Node(data, **{"acl": list(OPEN_ACL), "mzxid": self.zxid, **more})
 
     def set(self, path: str, data: bytes | None) -> None:
         self.zxid += 1
@@ -75,7 +75,7 @@ class Forest:
         found = [path for path in self.nodes if path == top or path.startswith(prefix)]
         return sorted(found, key=lambda path: [part for part in path.split("/") if part])
 
-    def contents(self, top: str) -> dict[str, tuple[bytes | None, str, list[Ace]]]:
+    def contents(self, top: str) -> dict[str, tuple[bytes | None, str, list[AclEntry]]]:
         found = {path[len(top) :]: self.nodes[path] for path in self.below(top)}
         return {path: (node.data, node.kind, node.acl) for path, node in found.items()}
 
@@ -102,13 +102,13 @@ class Forest:
             await before()
         self.calls.append((method, params, by))
         if method == "subtree.count":
-            value: Any = self._count(msgspec.convert(params, Count).path)
+            value: Any = self._count(msgspec.convert(params, CountSubtree).path)
         elif method == "subtree.page":
-            value = self._page(msgspec.convert(params, Page))
+            value = self._page(msgspec.convert(params, ReadSubtreePage))
         elif method == "subtree.check":
-            value = self._check(msgspec.convert(params, Apply).ops)
+            value = self._check(msgspec.convert(params, ApplyBatch).ops)
         elif method == "subtree.apply":
-            value = self._apply(msgspec.convert(params, Apply))
+            value = self._apply(msgspec.convert(params, ApplyBatch))
         else:
             raise AssertionError(method)
         plain: dict[str, Any] = msgspec.to_builtins(value)
@@ -128,7 +128,7 @@ class Forest:
             zxid=hex(self.zxid),
         )
 
-    def _page(self, asked: Page) -> Paged:
+    def _page(self, asked: ReadSubtreePage) -> SubtreePage:
         paths = self.below(asked.path)
         if asked.up:
             paths.reverse()
@@ -146,11 +146,11 @@ class Forest:
         size = min(asked.znodes, self.page)
         page = paths[:size]
         entries = [self._entry(path, asked) for path in page]
-        return Paged(entries, page[-1] if len(paths) > size else "", hex(self.zxid))
+        return SubtreePage(entries, page[-1] if len(paths) > size else "", hex(self.zxid))
 
-    def _entry(self, path: str, asked: Page) -> Entry:
+    def _entry(self, path: str, asked: ReadSubtreePage) -> SubtreeEntry:
         node = self.nodes[path]
-        return Entry(
+        return SubtreeEntry(
             path,
             node.kind,
             node.version,
@@ -168,27 +168,27 @@ class Forest:
             node.sequence_counter,
         )
 
-    def _check(self, ops: Sequence[Op]) -> Applied:
+    def _check(self, ops: Sequence[Operation]) -> BatchResult:
         if any(len(op.data or b"") > self.room for op in ops):
             raise CallFailed(Problem("too-large", "host:2181 would reject it."))
-        return Applied(0)
+        return BatchResult(0)
 
-    def _apply(self, asked: Apply) -> Applied:
+    def _apply(self, asked: ApplyBatch) -> BatchResult:
         ops = asked.ops
         self.steps.append((list(ops), asked.atomic))
         self.before(list(ops))
         kept = {path: msgspec.structs.replace(node) for path, node in self.nodes.items()}
-        failed = [Failed(at, problem) for at, op in enumerate(ops) if (problem := self._do(op))]
+        failed = [OperationFailure(at, problem) for at, op in enumerate(ops) if (problem := self._do(op))]
         if asked.atomic and sum(len(op.data or b"") for op in ops) > self.room:
-            failed = [Failed(0, Problem("too-large", "host:2181 would reject it."))]
+            failed = [OperationFailure(0, Problem("too-large", "host:2181 would reject it."))]
         if asked.atomic and failed:
             self.nodes = kept
-            return Applied(0, failed=failed[:1])
+            return BatchResult(0, failed=failed[:1])
         if self.losing(list(ops)):
             raise CallFailed(Problem("unknown", "The connection to the cluster broke."))
-        return Applied(len(ops) - len(failed), failed=failed, zxid=hex(self.zxid))
+        return BatchResult(len(ops) - len(failed), failed=failed, zxid=hex(self.zxid))
 
-    def _do(self, op: Op) -> Problem | None:
+    def _do(self, op: Operation) -> Problem | None:
         node, parent = self.nodes.get(op.path), self.nodes.get(op.path.rpartition("/")[0] or "/")
         if self.denied(op):
             return Problem("acl-denied", f"{op.path} is denied.")
@@ -199,8 +199,8 @@ class Forest:
                 return Problem("no-znode", f"Nothing is above {op.path}.")
             if not any("c" in ace.perms for ace in parent.acl if ace.scheme in ("world", "ip")):
                 return Problem("acl-denied", f"Above {op.path} nobody may create.")
-            own = [Ace("ip", "127.0.0.1", "ca")] if op.keep else []
-            self.plant(op.path, op.data, kind=op.kind, ttl=op.ttl, acl=[*(op.acl or OPEN), *own])
+            own = [AclEntry("ip", "127.0.0.1", "ca")] if op.keep else []
+            self.plant(op.path, op.data, kind=op.kind, ttl=op.ttl, acl=[*(op.acl or OPEN_ACL), *own])
             return None
         if node is None:
             return Problem("no-znode", f"{op.path} is not there.")
@@ -218,5 +218,5 @@ class Forest:
         return None
 
 
-def deleted(steps: Sequence[tuple[list[Op], bool]]) -> list[str]:
+def deleted(steps: Sequence[tuple[list[Operation], bool]]) -> list[str]:
     return [op.path for ops, _ in steps for op in ops if op.do == "delete"]

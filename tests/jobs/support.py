@@ -12,11 +12,11 @@ from dashboard.jobs.export_format import FORMAT, Header, Writer
 from dashboard.jobs.sources import Export, Subtree
 from dashboard.jobs.transfer import Rules, Transfer
 from tests.jobs.forest import Forest
-from zkbridge.protocol.editing import Ace
+from zkbridge.protocol.editing import AclEntry
 
 SMALL = ("/a/b/c", "/a/b/d", "/a/e", "/a/f/g/h", "/other")
 SESSION = "0x100000f0a0001"
-READ_ONLY = [Ace("world", "anyone", "r")]
+READ_ONLY = [AclEntry("world", "anyone", "r")]
 
 
 def working(forest: Forest) -> JobContext:

@@ -13,8 +13,8 @@ from dashboard.jobs.sources import Subtree
 from dashboard.jobs.subtree import Item
 from tests.jobs.forest import Forest, Node
 from tests.jobs.support import READ_ONLY, SESSION, SMALL, copying, stopped, working
-from zkbridge.protocol.editing import OPEN, UNKNOWN, Entry
-from zkbridge.protocol.history import Differences, Pair
+from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, SubtreeEntry
+from zkbridge.protocol.history import DiffPage, ZnodeDiff
 
 
 async def test_two_subtrees_are_compared() -> None:
@@ -29,7 +29,7 @@ async def test_two_subtrees_are_compared() -> None:
     assert (await compare("/a", "/copy")).words == "No differences in 8 znodes."
     forest.set("/copy/e", b"1")
     forest.nodes["/copy/f"].acl = READ_ONLY
-    forest.nodes["/copy/b"] = Node(kind="ephemeral", owner=SESSION, acl=list(OPEN))
+    forest.nodes["/copy/b"] = Node(kind="ephemeral", owner=SESSION, acl=list(OPEN_ACL))
     forest.plant("/copy/more")
     forest.nodes.pop("/a/f/g/h")
     outcome = await compare("/a", "/copy")
@@ -71,7 +71,7 @@ def test_a_report_has_so_many_characters_of_paths_at_the_most() -> None:
 
 
 def test_what_is_not_known_of_two_moments_is_no_difference() -> None:
-    znode = Item("a", data=b"1", acl=list(OPEN), mzxid=5)
+    znode = Item("a", data=b"1", acl=list(OPEN_ACL), mzxid=5)
 
     def became(**more: object) -> tuple[str, list[str]]:
         return changed(znode, replace(znode, **more))
@@ -81,12 +81,18 @@ def test_what_is_not_known_of_two_moments_is_no_difference() -> None:
     assert became(mzxid=6, data=b"2") == ("changed", ["data"])
     assert became(mzxid=6, data=None, acl=None, locked=True) == ("changed", ["written"])
     assert became(data=None, acl=None, locked=True) == ("", []), "it was not written"
-    assert became(acl=list(UNKNOWN)) == ("", []) and became(acl=READ_ONLY) == ("changed", ["acl"])
+    assert became(acl=list(UNKNOWN_ACL)) == ("", []) and became(acl=READ_ONLY) == ("changed", ["acl"])
 
 
 async def test_two_moments_are_compared_page_by_page() -> None:
-    old, new = Entry("/a/b", "persistent", 0, -1, "", "0x5", data=b"1"), Entry("/a/c", "persistent", 0, -1, "", "0x6")
-    pages = {"": Differences([Pair("/a/b", old)], [(1.0, 2.0)], "/a/b"), "/a/b": Differences([Pair("/a/c", None, new)])}
+    old, new = (
+        SubtreeEntry("/a/b", "persistent", 0, -1, "", "0x5", data=b"1"),
+        SubtreeEntry("/a/c", "persistent", 0, -1, "", "0x6"),
+    )
+    pages = {
+        "": DiffPage([ZnodeDiff("/a/b", old)], [(1.0, 2.0)], "/a/b"),
+        "/a/b": DiffPage([ZnodeDiff("/a/c", None, new)]),
+    }
 
     class Hub(Forest):
         async def call(self, method: str, params: dict[str, Any], by: str, before: Any = None) -> dict[str, Any]:

@@ -7,7 +7,7 @@ import pytest
 from dashboard.jobs.context import Cancelled, Lost, Stopped
 from tests.jobs.forest import Forest
 from tests.jobs.support import READ_ONLY, SESSION, SMALL, copying, stopped
-from zkbridge.protocol.editing import OPEN, Ace, Op
+from zkbridge.protocol.editing import OPEN_ACL, AclEntry, Operation
 
 
 async def test_a_copy_is_the_same_and_a_second_one_changes_nothing() -> None:
@@ -97,7 +97,7 @@ async def test_nothing_newer_is_overwritten() -> None:
     await copying(forest).run()
     forest.set("/copy/e", b"theirs")
 
-    def interfere(ops: list[Op]) -> None:
+    def interfere(ops: list[Operation]) -> None:
         if any(op.do == "set" for op in ops) and forest.nodes["/copy/e"].version == 1:
             forest.set("/copy/e", b"newer")
 
@@ -108,7 +108,7 @@ async def test_nothing_newer_is_overwritten() -> None:
 
 async def test_digests_that_are_hidden_cannot_be_copied() -> None:
     forest = Forest(*SMALL)
-    forest.nodes["/a/e"].acl = [Ace("digest", "bob:x", "cdrwa")]
+    forest.nodes["/a/e"].acl = [AclEntry("digest", "bob:x", "cdrwa")]
     with pytest.raises(Stopped) as stop:
         await copying(forest).run()
     words = "The ACL of 1 znode cannot be copied, because password digests are hidden from Zooscope."
@@ -118,7 +118,7 @@ async def test_digests_that_are_hidden_cannot_be_copied() -> None:
         and forest.steps == []
     )
     assert (await copying(forest, acl=False).run()).state == "done"
-    assert forest.nodes["/copy/e"].acl == list(OPEN)
+    assert forest.nodes["/copy/e"].acl == list(OPEN_ACL)
 
 
 async def test_what_may_not_be_read_is_skipped_with_what_is_below() -> None:
@@ -172,7 +172,7 @@ async def test_after_a_lost_step_nothing_stays_open_or_that_is_told(back: bool) 
 
 async def test_missing_parents_are_made_with_the_acl_above_them() -> None:
     forest = Forest(*SMALL)
-    forest.nodes["/other"].acl = mine = [Ace("world", "anyone", "cr"), Ace("digest", "ann:abc", "cdrwa")]
+    forest.nodes["/other"].acl = mine = [AclEntry("world", "anyone", "cr"), AclEntry("digest", "ann:abc", "cdrwa")]
     assert await stopped(copying(forest, "/other/x/y/z").run()) == "no-znode"
     assert await stopped(copying(forest, "/other/x/y/z", highest="/other/x/y").run()) == "not-permitted"
     assert forest.steps == []
@@ -187,5 +187,5 @@ async def test_missing_parents_are_made_with_the_acl_above_them() -> None:
 
 async def test_an_acl_that_is_not_known_is_not_given_to_parents() -> None:
     forest = Forest(*SMALL)
-    forest.nodes["/other"].acl = [Ace("world", "anyone", "cr"), Ace("digest", "ann:x", "cdrwa")]
+    forest.nodes["/other"].acl = [AclEntry("world", "anyone", "cr"), AclEntry("digest", "ann:x", "cdrwa")]
     assert await stopped(copying(forest, "/other/x/y", highest="/other").run()) == "bad-acl"

@@ -12,11 +12,11 @@ from hypothesis import strategies as st
 from dashboard.jobs import export_format
 from dashboard.jobs.export_format import FORMAT, BadExport, Header, Reader, Writer
 from dashboard.jobs.subtree import Item, at, below, place
-from zkbridge.protocol.editing import LARGEST, Ace
+from zkbridge.protocol.editing import MAX_DATA_BYTES, AclEntry
 
 HEADER = Header("export", FORMAT, "/app", "tested", "2026-01-02T03:04:05Z", "0x1")
 aces = st.builds(
-    Ace,
+    AclEntry,
     st.sampled_from(["world", "digest", "ip"]),
     st.text(max_size=8),
     st.sets(st.sampled_from("cdrwa")).map(lambda letters: "".join(sorted(letters))),
@@ -154,12 +154,12 @@ def test_a_line_without_end_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_the_largest_data_that_is_written_can_be_read_again() -> None:
-    for data in (b'"' * LARGEST, b"\xff" * LARGEST):
+    for data in (b'"' * MAX_DATA_BYTES, b"\xff" * MAX_DATA_BYTES):
         assert [item.data for item in read(written([Item("", data=data)]))] == [data]
-    too_long = b"x" * (LARGEST + 1)
-    with pytest.raises(BadExport, match=f"{LARGEST + 1:,} bytes"):
+    too_long = b"x" * (MAX_DATA_BYTES + 1)
+    with pytest.raises(BadExport, match=f"{MAX_DATA_BYTES + 1:,} bytes"):
         written([Item("", data=too_long)])
-    assert f"{LARGEST + 1:,} bytes" in why(GOOD[0] + b'{"path":"","text":"' + too_long + b'"}\n')
+    assert f"{MAX_DATA_BYTES + 1:,} bytes" in why(GOOD[0] + b'{"path":"","text":"' + too_long + b'"}\n')
 
 
 @given(st.sampled_from(["/", "/a", "/a/b"]), st.sampled_from(["", "c", "c/d"]))

@@ -14,7 +14,7 @@ from dashboard.jobs import other_formats, sources
 from dashboard.jobs.context import Stopped
 from tests.jobs.forest import Forest
 from tests.jobs.support import READ_ONLY, SMALL, exported, importing
-from zkbridge.protocol.editing import OPEN
+from zkbridge.protocol.editing import OPEN_ACL
 
 ZKUI = rb"""#App Config Dashboard (ACD) dump created on :Tue Dec 01 10:00:00 UTC 2026
 /app/db=password=SOPA/PIPA BLACKLISTED VALUE
@@ -79,7 +79,7 @@ async def test_znodes_of_zoonavigator_come_with_their_acls() -> None:
         forest = Forest()
         assert (await importing(forest, text, "/new").run()).state == "done"
         assert forest.contents("/new") == {
-            "": (b"", "persistent", list(OPEN)),
+            "": (b"", "persistent", list(OPEN_ACL)),
             "/a": (b"", "persistent", READ_ONLY),
             "/b": (b"\0\xff", "persistent", READ_ONLY),
             "/b/a": (b"x", "persistent", READ_ONLY),

@@ -10,7 +10,7 @@ from dashboard.jobs.move import Moving
 from dashboard.jobs.transfer import Rules
 from tests.jobs.forest import Forest
 from tests.jobs.support import READ_ONLY, SESSION, SMALL, stopped, working
-from zkbridge.protocol.editing import Op
+from zkbridge.protocol.editing import Operation
 
 
 async def move(forest: Forest, **rules: Any) -> Moving:
@@ -55,7 +55,7 @@ async def test_what_fits_into_no_transaction_is_moved_in_steps() -> None:
 async def test_what_changes_meanwhile_is_not_lost(steps_or_not: str) -> None:
     forest = Forest(*SMALL)
 
-    def interfere(ops: list[Op]) -> None:
+    def interfere(ops: list[Operation]) -> None:
         if any(op.do == "delete" for op in ops) and forest.nodes["/a/e"].version == 0:
             forest.set("/a/e", b"news")
 
@@ -72,7 +72,7 @@ async def test_what_is_locked_after_it_was_compared_stays(monkeypatch: pytest.Mo
     monkeypatch.setattr("dashboard.jobs.move.AT_ONCE", 0)
     forest = Forest(*SMALL)
 
-    def lock(ops: list[Op]) -> None:
+    def lock(ops: list[Operation]) -> None:
         if any(op.do == "delete" for op in ops):
             forest.nodes["/a/b"].locked = True
             forest.nodes["/a/b/c"].aversion = 1

@@ -15,16 +15,16 @@ from dashboard.jobs.move import Moving, Staying
 from dashboard.jobs.subtree import same_acl
 from dashboard.jobs.transfer import Rules
 from tests.jobs.forest import Forest, Node
-from zkbridge.protocol.editing import OPEN, Ace
+from zkbridge.protocol.editing import OPEN_ACL, AclEntry
 
 SESSION = "0x100000f0a0001"
-READ_ONLY = [Ace("world", "anyone", "r")]
+READ_ONLY = [AclEntry("world", "anyone", "r")]
 PATHS = ["", "/a", "/a/x", "/a/x/y", "/b", "/b/x", "/c"]
 
 nodes = st.fixed_dictionaries(
     {
         "data": st.sampled_from([b"", b"1", b"2"]),
-        "acl": st.sampled_from([OPEN, READ_ONLY]),
+        "acl": st.sampled_from([OPEN_ACL, READ_ONLY]),
         "kind": st.sampled_from(["persistent", "persistent", "persistent", "container", "ephemeral"]),
         "locked": st.sampled_from([False, False, False, True]),
     }

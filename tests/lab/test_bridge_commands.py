@@ -13,7 +13,7 @@ from zkbridge.lab.client import LabError
 from zkbridge.model.process_log import Record
 from zkbridge.protocol.base import Message, Ms, Problem
 from zkbridge.protocol.calls import ALLOWED, CHANGES, READS
-from zkbridge.protocol.editing import Whole
+from zkbridge.protocol.editing import ZnodeContents
 from zkbridge.protocol.ensemble import Ensemble, Quorum, Server
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.groups import Diagram, Node
@@ -169,7 +169,7 @@ async def test_a_bridge_that_may_change_nothing_refuses_whoever_asks() -> None:
     def handler(method: str) -> Any:
         async def carry_out(params: dict[str, Any]) -> Message:
             asked.append(method)
-            return Whole("/a", False)
+            return ZnodeContents("/a", False)
 
         return carry_out
 

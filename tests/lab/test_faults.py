@@ -16,7 +16,7 @@ from zkbridge.lab.links import LinkState
 from zkbridge.lab.network import Network, NoNetwork
 from zkbridge.launcher.readiness import until
 from zkbridge.model.process_log import TIME_LIMIT, Record
-from zkbridge.protocol.base import Refused
+from zkbridge.protocol.base import CommandError
 
 CUT = LinkState(cut=True)
 
@@ -69,10 +69,10 @@ class Keeper:
 
     async def start_server(self, name: str) -> str:
         if name in self.running:
-            raise Refused("invalid-state", f"{name} is running.")
+            raise CommandError("invalid-state", f"{name} is running.")
         if self.broken:
             self.broken -= 1
-            raise Refused("failed", f"{name} could not be started.")
+            raise CommandError("failed", f"{name} could not be started.")
         self.running.add(name)
         self.faults.started(name)
         return name
@@ -130,9 +130,9 @@ async def test_cut_and_slow_at_once_are_both(keeper: Keeper) -> None:
     await keeper.faults.slow("node-1", "server-1", True, None, "ann", slow)
     await keeper.faults.cut("node-1", "server-1", False, None, "ann")
     assert keeper.network.states == {"node-1>server-1": LinkState(cut=True, latency=100), "server-1>node-1": slow}
-    with pytest.raises(Refused, match="latency"):
+    with pytest.raises(CommandError, match="latency"):
         await keeper.faults.slow("node-1", "server-1", True, None, "ann", LinkState(latency=1e9))
-    with pytest.raises(Refused, match="at least one nonzero setting"):
+    with pytest.raises(CommandError, match="at least one nonzero setting"):
         await keeper.faults.slow("node-1", "server-1", True, None, "ann", LinkState())
 
 
@@ -153,7 +153,7 @@ async def test_a_part_is_healed_and_the_rest_stays_cut_as_long(keeper: Keeper) -
     }
     await keeper.faults.heal("node-1", "server-1", False, "ann")
     assert keys(keeper.network.states) == {"server-1>node-1", "node-1>server-3", "server-3>node-1"}
-    with pytest.raises(Refused, match="has no fault"):
+    with pytest.raises(CommandError, match="has no fault"):
         await keeper.faults.heal("node-2", ENSEMBLE, True, "ann")
 
 
@@ -168,14 +168,14 @@ async def test_a_part_is_healed_and_the_rest_stays_cut_as_long(keeper: Keeper) -
     ],
 )
 async def test_links_that_are_none(keeper: Keeper, origin: str, to: str, code: str) -> None:
-    with pytest.raises(Refused) as refused:
+    with pytest.raises(CommandError) as refused:
         await keeper.faults.cut(origin, to, True, None, "ann")
     assert refused.value.problem.code == code and keeper.said == []
 
 
 async def test_without_a_network_no_link_is_cut() -> None:
     keeper = Keeper()
-    with pytest.raises(Refused) as refused:
+    with pytest.raises(CommandError) as refused:
         await Faults(keeper).cut("node-1", ENSEMBLE, True, None, "ann")
     assert refused.value.problem.code == "unsupported"
 
@@ -242,7 +242,7 @@ async def test_the_newest_word_on_a_process_holds(keeper: Keeper) -> None:
 
 async def test_a_word_that_cannot_be_leaves_the_one_before(keeper: Keeper) -> None:
     keeper.faults.paused("node-1", 30, "ann")
-    with pytest.raises(Refused, match="seconds"):
+    with pytest.raises(CommandError, match="seconds"):
         keeper.faults.paused("node-1", 0, "bob")
     assert [fault.by for fault in keeper.faults.going] == ["ann"]
 
@@ -282,7 +282,7 @@ async def test_all_else_is_healed_where_something_cannot_be(keeper: Keeper) -> N
     keeper.faults.paused("node-2", None, "ann")
     keeper.running -= {"server-2", "server-3"}
     keeper.network.trouble, keeper.broken = "The lab's relay did not answer within 3 s.", 1
-    with pytest.raises(Refused) as refused:
+    with pytest.raises(CommandError) as refused:
         await keeper.faults.heal_all("bob")
     problem = refused.value.problem
     assert problem.code == "unknown" and problem.message == (
@@ -302,7 +302,7 @@ async def test_a_server_that_still_ends_is_healed_when_it_has(keeper: Keeper) ->
 
 @pytest.mark.parametrize("seconds", [0, 0.5, 3_601, -1])
 async def test_times_are_bounded(keeper: Keeper, seconds: float) -> None:
-    with pytest.raises(Refused, match="seconds"):
+    with pytest.raises(CommandError, match="seconds"):
         await keeper.faults.cut("node-1", ENSEMBLE, True, seconds, "ann")
 
 

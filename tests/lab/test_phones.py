@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from zkbridge.lab.classroom.nicknames import NAMES
 from zkbridge.lab.classroom.phones import choose
-from zkbridge.protocol.classroom import MOST
+from zkbridge.protocol.classroom import MAX_PARTICIPANTS
 
 
 def test_a_login_gets_the_same_name_again_unless_another_phone_has_it() -> None:
@@ -15,6 +15,6 @@ def test_a_login_gets_the_same_name_again_unless_another_phone_has_it() -> None:
 
 def test_there_are_enough_names_for_a_full_class() -> None:
     taken: set[str] = set()
-    for number in range(MOST):
+    for number in range(MAX_PARTICIPANTS):
         taken.add(choose(f"viewer-{number}", taken))
-    assert len(taken) == MOST < len(set(NAMES)) == len(NAMES)
+    assert len(taken) == MAX_PARTICIPANTS < len(set(NAMES)) == len(NAMES)

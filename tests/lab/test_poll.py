@@ -9,8 +9,8 @@ import pytest
 
 from zkbridge.lab.classroom import phones
 from zkbridge.lab.classroom.poll import Poll
-from zkbridge.protocol.base import Refused
-from zkbridge.protocol.classroom import Answer, Ask, Close, Question
+from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.classroom import AnswerQuestion, AskQuestion, CloseVoting, Question
 
 
 def asked(poll: Poll) -> Question:
@@ -21,54 +21,54 @@ def asked(poll: Poll) -> Question:
 
 def test_an_answer_can_be_changed_until_it_happens_and_only_then_the_right_one_is_told() -> None:
     poll = Poll()
-    poll.ask(Ask("Who is the next leader?", ["The newest", "The next lowest number"]))
+    poll.ask(AskQuestion("Who is the next leader?", ["The newest", "The next lowest number"]))
     ident = asked(poll).id
     for login, option in (("ann", "a"), ("ann", "b"), ("ben", "a"), ("a viewer without a phone", "b")):
-        poll.answer(Answer(login, ident, option))
+        poll.answer(AnswerQuestion(login, ident, option))
     question = asked(poll)
     assert (question.answers, question.participant_count, question.open) == ({"a": 1, "b": 2}, 4, True)
     assert poll.answer_of("ann") == (ident, "b") and poll.answer_of("cem") == ("", "")
 
-    poll.close(Close())
-    with pytest.raises(Refused, match="closed"):
-        poll.answer(Answer("ben", ident, "b"))
+    poll.close(CloseVoting())
+    with pytest.raises(CommandError, match="closed"):
+        poll.answer(AnswerQuestion("ben", ident, "b"))
     assert not asked(poll).correct
-    poll.close(Close("b", "Nobody votes."))
+    poll.close(CloseVoting("b", "Nobody votes."))
     assert (asked(poll).correct, asked(poll).explanation, asked(poll).answers) == (
         "b",
         "Nobody votes.",
         {"a": 1, "b": 2},
     )
 
-    poll.ask(Ask("And now?", ["Yes", "No"]))
+    poll.ask(AskQuestion("And now?", ["Yes", "No"]))
     assert not asked(poll).answers and not asked(poll).correct
-    with pytest.raises(Refused, match="closed"):
-        poll.answer(Answer("ben", ident, "a"))
+    with pytest.raises(CommandError, match="closed"):
+        poll.answer(AnswerQuestion("ben", ident, "a"))
     poll.skip()
     assert poll.value([]) is None
 
 
 @pytest.mark.parametrize("options", [["One"], ["Yes", " "], ["x"] * 7, ["Yes", "N" * 200]])
 def test_a_question_needs_a_few_short_answers(options: list[str]) -> None:
-    with pytest.raises(Refused):
-        Poll().ask(Ask("Which?", options))
+    with pytest.raises(CommandError):
+        Poll().ask(AskQuestion("Which?", options))
 
 
 def test_no_field_of_an_open_question_could_tell_the_answer() -> None:
     poll = Poll()
-    poll.ask(Ask("Which?", ["Yes", "No"], source="scenario"))
+    poll.ask(AskQuestion("Which?", ["Yes", "No"], source="scenario"))
     assert set(msgspec.to_builtins(asked(poll))) == {"id", "text", "options", "participant_count", "open", "source"}
 
 
 async def test_closed_class_accepts_votes_only_from_admitted_participants(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(phones, "ONCE", 0)
     line = phones.Line(Mock(session=lambda: Mock(run=AsyncMock(), close=AsyncMock())))
-    question_id = line.poll.ask(Ask("Which?", ["Yes", "No"]))
+    question_id = line.poll.ask(AskQuestion("Which?", ["Yes", "No"]))
 
     def can_vote(login: str) -> bool:
         try:
-            line.vote(Answer(login, question_id, "a"))
-        except Refused:
+            line.vote(AnswerQuestion(login, question_id, "a"))
+        except CommandError:
             return False
         return True
 

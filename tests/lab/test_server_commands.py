@@ -12,7 +12,7 @@ from zkbridge.lab import server_commands
 from zkbridge.lab.client import LabError
 from zkbridge.lab.server_commands import LabServerCommands
 from zkbridge.model.dynamic_config import Configuration, read
-from zkbridge.protocol.base import Problem, Refused
+from zkbridge.protocol.base import CommandError, Problem
 from zkbridge.protocol.ensemble import Ensemble, Preview, Quorum, Reconfigure, Reconfigured, ServerSpec
 
 THREE = "".join(f"server.{n}=127.0.0.1:{3000 + n}:{4000 + n}:participant;127.0.0.1:{2000 + n}\n" for n in (1, 2, 3))
@@ -42,7 +42,7 @@ class World:
     async def configuration(self) -> Configuration:
         if self.cut_off:
             self.cut_off -= 1
-            raise Refused("not-live", "The bridge has no live connection.")
+            raise CommandError("not-live", "The bridge has no live connection.")
         return read(self.config + "version=5\n")
 
     async def preview(self, wanted: Reconfigure) -> Preview:
@@ -52,7 +52,7 @@ class World:
         await asyncio.sleep(0)
         self.done.append("reconfig " + " ".join([*(spec.id for spec in wanted.add), *wanted.remove]))
         if self.refuses is not None:
-            raise Refused(self.refuses.code, self.refuses.message)
+            raise CommandError(self.refuses.code, self.refuses.message)
         return Reconfigured("0x6", [], "4 servers")
 
     async def hear(self, spec: ServerSpec) -> JoiningServer:
@@ -80,7 +80,7 @@ def quick(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 async def refused(doing: Callable[[], object]) -> Problem:
-    with pytest.raises(Refused) as error:
+    with pytest.raises(CommandError) as error:
         await doing()  # type: ignore[misc]
     return error.value.problem
 

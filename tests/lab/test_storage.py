@@ -19,7 +19,7 @@ from zkbridge.lab.node_programs import NodeMaker
 from zkbridge.lab.variants import CHAIN, HERD
 from zkbridge.launcher.supervisor import Program
 from zkbridge.model.process_log import Record
-from zkbridge.protocol.base import Refused
+from zkbridge.protocol.base import CommandError
 
 
 def write(token: int, by: str = "node-1", election: str = "/election") -> bytes:
@@ -113,7 +113,7 @@ def test_a_maker_of_nodes_knows_variants(tmp_path) -> None:  # type: ignore[no-u
     (herd,) = maker.next(1, 1, None, "herd")
     assert (usual.group, herd.group) == ("", HERD.election)
     assert "--variant" not in usual.command and herd.command[-2:] == ["--variant", "herd"]
-    with pytest.raises(Refused, match="Unknown node variant 'flock'"):
+    with pytest.raises(CommandError, match="Unknown node variant 'flock'"):
         maker.next(2, 1, None, "flock")
 
 

@@ -28,7 +28,7 @@ TWO = Cluster(
     sasl=Sasl("DIGEST-MD5", "u", password_env="PASSWORD"),  # noqa: S106
     webhook=Webhook(url_env="HOOK"),
     history_dir="/kept",
-    alerts={"slow": Rule("latency", "info", hold=3, above=5), "none": Rule("no-quorum")},
+    alerts={"slow": Rule("latency", "info", for_seconds=3, above=5), "none": Rule("no-quorum")},
 )
 
 

@@ -17,7 +17,7 @@ from websockets.exceptions import ConnectionClosed
 from dashboard.live.open_page import OpenPage
 from zkbridge.protocol.base import Message
 from zkbridge.protocol.frames import Call, Heartbeat, Hello, HubFrame, Result, Subscribe, Unsubscribe
-from zkbridge.protocol.patch import apply
+from zkbridge.protocol.patch import apply_patch
 
 SCALE = float(os.environ.get("ZOOSCOPE_TIMEOUT_SCALE", "1"))
 
@@ -121,7 +121,7 @@ class Page:
         elif frame["type"] == "delta":
             epoch, seq = self.seqs[topic]
             assert place == (epoch, seq + 1), f"{topic}: {place} after {(epoch, seq)}"
-            self.values[topic], self.seqs[topic] = apply(self.values[topic], frame["patch"]), place
+            self.values[topic], self.seqs[topic] = apply_patch(self.values[topic], frame["patch"]), place
 
     async def _close(self, code: int, reason: str) -> None:
         self.closed = code

@@ -24,7 +24,7 @@ from tests.runtime.test_subscriptions import ClusterState
 from tests.zookeeper.certificates import Authority
 from zkbridge.launcher.readiness import free_ports
 from zkbridge.protocol.clusters import Bridges, Cluster
-from zkbridge.protocol.frames import MAX_SILENCE, Call, Hello, Result
+from zkbridge.protocol.frames import HEARTBEAT_TIMEOUT_SECONDS, Call, Hello, Result
 from zkbridge.runtime import server as publisher
 from zkbridge.runtime.server import CannotListen, StreamServer
 from zkbridge.runtime.subscriptions import Values
@@ -124,7 +124,7 @@ async def test_all_web_processes_use_the_bridge_that_has_answered_longest(folder
     first = await start(folder, "again", bridges, ports[0])
     hubs[1].start()
     await until("all use the second one", lambda: all_use(f"run-{ports[1]}"))
-    second._woken -= MAX_SILENCE * 1000 + 1  # as if its process had been paused
+    second._woken -= HEARTBEAT_TIMEOUT_SECONDS * 1000 + 1  # as if its process had been paused
     second.wake()
     await until("all use the first one", lambda: all_use("again"))
     for hub in hubs:
@@ -156,7 +156,7 @@ async def test_a_web_process_that_was_paused_itself_keeps_its_bridge(both: tuple
     page = Page()
     await hub.heard(5 * SCALE)
     hub.join(page.opened)
-    time.sleep(MAX_SILENCE + 0.1)  # noqa: ASYNC251 - as if the machine had no time for it
+    time.sleep(HEARTBEAT_TIMEOUT_SECONDS + 0.1)  # noqa: ASYNC251 - as if the machine had no time for it
     await until("more beats", lambda: len(page.of("heartbeat")) > 3)
     assert len(page.of("hello")) == 1 and {beat.get("bridge", "up") for beat in page.of("heartbeat")} == {"up"}
 

@@ -29,7 +29,7 @@ from dashboard.live.hub import Hub
 from tests.live.support import SCALE, FakeBridge, until
 from zkbridge.protocol.calls import METHODS, VIEW
 from zkbridge.protocol.frames import Delta, Snapshot
-from zkbridge.protocol.topics import MAX_NAME, MAX_PATH, spell
+from zkbridge.protocol.topics import MAX_PATH_BYTES, MAX_TOPIC_KEY_LENGTH, format_topic
 
 pytestmark = pytest.mark.usefixtures("database")
 
@@ -261,8 +261,8 @@ async def test_malformed_frames_are_refused_and_the_socket_lives(opened: Socket,
 
 
 async def test_the_longest_path_that_is_made_can_be_shown(opened: Socket, bridge: FakeBridge) -> None:
-    path = "/" + "a" * (MAX_PATH - 3)
-    topic = spell("children", path=path, offset=100_000, limit=500, order="newest", filter="é" * 100)
+    path = "/" + "a" * (MAX_PATH_BYTES - 3)
+    topic = format_topic("children", path=path, offset=100_000, limit=500, order="newest", filter="é" * 100)
     await opened.frame()
     await opened.say(f'{{"op":"subscribe","topic":"{topic}"}}')
     await until("the bridge was asked", lambda: bridge.asked == [topic])
@@ -270,7 +270,7 @@ async def test_the_longest_path_that_is_made_can_be_shown(opened: Socket, bridge
 
 async def test_a_topic_that_is_too_long_is_refused_by_its_name(opened: Socket, bridge: FakeBridge) -> None:
     """It was cut, so that the page did not know which, and waited for ever."""
-    topic = spell("znode", path="/" + "a" * MAX_NAME)
+    topic = format_topic("znode", path="/" + "a" * MAX_TOPIC_KEY_LENGTH)
     await opened.frame()
     await opened.say(f'{{"op":"subscribe","topic":"{topic}"}}')
     trouble = await opened.frame()

@@ -16,8 +16,16 @@ from dashboard.live.hub import MAX_USER_SEARCHES, SILENT, TOO_SLOW, Hub
 from dashboard.live.open_page import BEHIND_BYTES, BEHIND_FRAMES
 from tests.live.support import FakeBridge, Page, until
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.frames import MAX_HUB_FRAME, MAX_SILENCE, Call, Delta, ErrorFrame, Result, Snapshot
-from zkbridge.protocol.topics import BadTopic
+from zkbridge.protocol.frames import (
+    HEARTBEAT_TIMEOUT_SECONDS,
+    MAX_HUB_FRAME_BYTES,
+    Call,
+    Delta,
+    ErrorFrame,
+    Result,
+    Snapshot,
+)
+from zkbridge.protocol.topics import InvalidTopicError
 
 
 async def up(hub: Hub) -> None:
@@ -252,7 +260,7 @@ async def test_a_bridge_that_stops_beating_is_silent(bridge: FakeBridge, hub: Hu
     page = Page()
     await shown(bridge, hub, page)
     bridge.beating = False
-    await until("told", lambda: page.of("heartbeat")[-1].get("bridge") == "unresponsive", MAX_SILENCE + 1)
+    await until("told", lambda: page.of("heartbeat")[-1].get("bridge") == "unresponsive", HEARTBEAT_TIMEOUT_SECONDS + 1)
     bridge.beating = True
     await until("up again", lambda: "bridge" not in page.of("heartbeat")[-1])
 
@@ -290,7 +298,7 @@ async def test_topics_are_checked(bridge: FakeBridge, hub: Hub) -> None:
     await up(hub)
     hub.join(page.opened)
     for key in ("nonsense", "children?path=%2F..", "status?a=b", "znode?path=%2Fa%00"):
-        with pytest.raises(BadTopic):
+        with pytest.raises(InvalidTopicError):
             hub.subscribe(page.opened, key)
     assert "nonsense" not in hub._shown
 
@@ -328,7 +336,7 @@ async def test_a_call_too_large_for_the_bridge_is_refused_and_costs_nobody_the_l
     bridge: FakeBridge, hub: Hub
 ) -> None:
     with pytest.raises(CallFailed) as failed:
-        await hub.call("subtree.apply", {"data": "x" * MAX_HUB_FRAME}, "ann")
+        await hub.call("subtree.apply", {"data": "x" * MAX_HUB_FRAME_BYTES}, "ann")
     assert failed.value.problem.code == "too-large" and "nothing was done" in failed.value.problem.message
     assert await hub.call("node.add", {}, "ann") == {} and len(bridge.calls) == 1
 
@@ -380,7 +388,7 @@ async def test_one_has_few_searches_and_the_bridge_hears_at_once_when_one_ends(b
         hub.join(each.opened)
     for key in keys[:-1]:
         hub.subscribe(page.opened, key)
-    with pytest.raises(BadTopic) as refused:
+    with pytest.raises(InvalidTopicError) as refused:
         hub.subscribe(page.opened, keys[-1])
     assert refused.value.problem.code == "too-many"
     hub.subscribe(other.opened, keys[0])
@@ -467,7 +475,7 @@ async def test_topics_that_were_closed_make_room_for_new_ones(bridge: FakeBridge
     assert page.of("error") == [] and len(hub._shown) <= 11
     for n in range(5):
         hub.subscribe(page.opened, f"znode?path=%2Fmore-{n}")
-    with pytest.raises(BadTopic):
+    with pytest.raises(InvalidTopicError):
         hub.subscribe(page.opened, "znode?path=%2Ftoo-many")
 
 

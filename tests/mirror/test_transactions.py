@@ -11,17 +11,17 @@ from zkbridge.mirror.transactions import Heard, Update
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.transactions import Missed, Transaction, Write
 from zkbridge.model.znode import CONTAINER_OWNER, TTL_OWNER, Znode, kind_shown, parent_of
-from zkbridge.protocol.editing import OPEN, Ace
+from zkbridge.protocol.editing import OPEN_ACL, AclEntry
 
 PATHS = ("/a", "/a/b", "/a/b/c", "/a/d", "/e")
-ANN = (Ace("digest", "ann:x", "cdrwa"),)
-ANN_AND_ALL = (*ANN, *OPEN)
+ANN = (AclEntry("digest", "ann:x", "cdrwa"),)
+ANN_AND_ALL = (*ANN, *OPEN_ACL)
 
 States = dict[str, Znode]
 
 
 def apply(tree: Tree, *transactions: Transaction, preview: int = 4) -> Update:
-    update = Update(tree.get, "", preview, lambda acl: OPEN[0] in acl, 1_000.0)
+    update = Update(tree.get, "", preview, lambda acl: OPEN_ACL[0] in acl, 1_000.0)
     for transaction in transactions:
         update.add(transaction)
     tree.apply(update.states, transactions[-1].zxid)
@@ -31,7 +31,7 @@ def apply(tree: Tree, *transactions: Transaction, preview: int = 4) -> Update:
 def act(states: States, path: str, data: int) -> Write | None:
     """A write that the ensemble would accept: creations, and then writes or, without data, deletions."""
     if path not in states:
-        return Write("created", path, 0, b"", acl=OPEN) if parent_of(path) in states else None
+        return Write("created", path, 0, b"", acl=OPEN_ACL) if parent_of(path) in states else None
     if data:
         return Write("data", path, data, b"x" * data)
     return None if states[path].num_children else Write("deleted", path)
@@ -78,7 +78,7 @@ def test_a_tree_that_was_read_later_ends_in_the_same_state(
 def test_a_znode_has_all_that_a_read_would_show() -> None:
     tree = Tree()
     tree.apply({"/": Znode()})
-    made = Write("created", "/c", 0, b"12345", acl=OPEN, znode_kind="container")
+    made = Write("created", "/c", 0, b"12345", acl=OPEN_ACL, znode_kind="container")
     update = apply(tree, Transaction(5, 50, 7, (made, Write("created", "/c/e", 0, None, znode_kind="ephemeral"))))
     assert tree.get("/c") == Znode(5, 5, 5, 50, 50, 0, 1, 0, CONTAINER_OWNER, 5, 1, b"1234")
     assert tree.get("/c/e") == Znode(5, 5, 5, 50, 50, owner=7, null=True)

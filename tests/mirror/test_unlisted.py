@@ -12,7 +12,7 @@ from zkbridge.mirror.unlisted import UnlistedNames
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.transactions import Transaction, Write
 from zkbridge.model.znode import Znode
-from zkbridge.protocol.editing import OPEN
+from zkbridge.protocol.editing import OPEN_ACL
 
 
 class Bench:
@@ -21,7 +21,7 @@ class Bench:
         self.tree.apply({"/": Znode(), "/app": Znode(1), "/app/child": Znode(2)})
         self.protected: list[str] = []
         self.names = UnlistedNames(
-            self.tree, lambda acl: acl == OPEN, lambda revocation: self.protected.extend(revocation.protected)
+            self.tree, lambda acl: acl == OPEN_ACL, lambda revocation: self.protected.extend(revocation.protected)
         )
 
     def read(self, states: dict[str, Znode]) -> list[str]:
@@ -53,8 +53,8 @@ def test_only_requested_children_of_a_protected_znode_are_added(bench: Bench) ->
 
 
 def test_transactions_below_a_protected_znode_are_only_counted(bench: Bench) -> None:
-    writes = [Write("created", "/vault", 0, unread=True, acl=ANN), Write("created", "/vault/a", 0, acl=OPEN)]
-    assert bench.commit(5, *writes, Write("created", "/vault/a/b", 0, acl=OPEN)) == ["/vault"]
+    writes = [Write("created", "/vault", 0, unread=True, acl=ANN), Write("created", "/vault/a", 0, acl=OPEN_ACL)]
+    assert bench.commit(5, *writes, Write("created", "/vault/a/b", 0, acl=OPEN_ACL)) == ["/vault"]
     assert (bench.tree.get("/vault") or Znode()).num_children == 1
     assert bench.commit(6, *(Write("deleted", path) for path in ("/vault/a/b", "/vault/a", "/vault"))) == ["/vault"]
 

@@ -17,7 +17,7 @@ from zkbridge.model.observations import ListedWatches, Member, Probe, hexadecima
 from zkbridge.model.seen_clients import SeenClient
 from zkbridge.protocol.classroom import Classroom, Phone
 from zkbridge.protocol.groups import Failover
-from zkbridge.protocol.topics import parse
+from zkbridge.protocol.topics import parse_topic
 
 LED = 5 << 32
 """zxid of a leader of the epoch that is."""
@@ -450,10 +450,10 @@ def test_a_phone_is_silent_on_the_stage_exactly_while_the_class_says_so() -> Non
     world.cluster_state.on_probes((probe,), world.now)
     assert states() == dict.fromkeys(paths.values(), ("alive", ""))
 
-    before = world.cluster_state.stamp(parse("diagram?group=%2Fclass"))
+    before = world.cluster_state.stamp(parse_topic("diagram?group=%2Fclass"))
     crashed = phones | {"ember": Phone("silent", world.now, 0, reason="crashed")}
     world.cluster_state.on_class(Classroom("open", TIMEOUT, crashed, "ember"))
-    assert world.cluster_state.stamp(parse("diagram?group=%2Fclass")) != before, "pages are told"
+    assert world.cluster_state.stamp(parse_topic("diagram?group=%2Fclass")) != before, "pages are told"
     assert states() == {paths["ember"]: ("silent", "crashed"), paths["basil"]: ("alive", "")}
 
     world.delete(paths["ember"])

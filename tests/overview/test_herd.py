@@ -5,7 +5,7 @@ from __future__ import annotations
 from tests.support.simulated_cluster import World
 from zkbridge.model.observations import hexadecimal
 from zkbridge.protocol.groups import Diagram
-from zkbridge.protocol.topics import parse, spell
+from zkbridge.protocol.topics import format_topic, parse_topic
 
 HERD = "/election_herd"
 
@@ -27,7 +27,7 @@ def herd(world: World, *names: str) -> None:
 
 
 def stage_of(world: World) -> Diagram:
-    value = world.cluster_state.value(parse(spell("diagram", group=HERD)), world.now)
+    value = world.cluster_state.value(parse_topic(format_topic("diagram", group=HERD)), world.now)
     assert isinstance(value, Diagram)
     return value
 

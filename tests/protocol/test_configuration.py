@@ -11,14 +11,14 @@ import pytest
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.clusters import (
     MAX_CLUSTERS,
-    BadConfig,
     Cluster,
+    ConfigError,
     Notifications,
     Sasl,
     Tls,
     Webhook,
     from_variables,
-    parse,
+    parse_clusters,
 )
 
 WHOLE = """
@@ -49,7 +49,7 @@ zookeeper = "zk9"
 
 
 def test_everything_that_can_be_said() -> None:
-    prod, test = parse(tomllib.loads(WHOLE), "zooscope.toml", "/etc/zooscope")
+    prod, test = parse_clusters(tomllib.loads(WHOLE), "zooscope.toml", "/etc/zooscope")
     assert prod == Cluster(
         "prod",
         "zk1:2281,zk2:2281/app",
@@ -87,12 +87,12 @@ def test_what_the_documents_show_is_understood(example: str) -> None:
     document = tomllib.loads(example)
     for cluster in document["clusters"].values():
         cluster.setdefault("zookeeper", "zk")
-    parse(document, "an example", "/")
+    parse_clusters(document, "an example", "/")
 
 
 def wrong(text: str) -> str:
-    with pytest.raises(BadConfig) as caught:
-        parse(tomllib.loads(text), "z.toml", "/")
+    with pytest.raises(ConfigError) as caught:
+        parse_clusters(tomllib.loads(text), "z.toml", "/")
     said = str(caught.value)
     assert said.startswith("z.toml") and "\n" not in said
     return said
@@ -234,7 +234,7 @@ def test_secrets_may_stand_in_variables() -> None:
     ],
 )
 def test_a_variable_that_cannot_be_used_is_named(variable: str, value: str) -> None:
-    with pytest.raises(BadConfig, match=r"^ZOOSCOPE_\w+: ") as caught:
+    with pytest.raises(ConfigError, match=r"^ZOOSCOPE_\w+: ") as caught:
         from_variables({variable: value}, "a", "/")
     assert variable.rpartition("_")[0] in str(caught.value) and value not in str(caught.value)
 
@@ -267,17 +267,21 @@ urls_file = "people"
 
 
 def test_rules_of_alerts() -> None:
-    (found,) = parse(tomllib.loads(RULES), "z.toml", "/etc/zoo")
+    (found,) = parse_clusters(tomllib.loads(RULES), "z.toml", "/etc/zoo")
     assert found.alerts == {
         "slow": Rule("latency", "critical", 60, 0, 50, 20.5),
         "few workers": Rule("members", path="/workers", below=3),
     }
     assert found.webhook == Webhook(url_env="HOOK") and found.history_dir == "/etc/zoo/plots"
     assert found.notifications == Notifications("/etc/zoo/people") and found.election_path == "/zooscope"
-    assert (found.alerts["slow"].over, found.alerts["few workers"].over, Rule("lag", above=100).over) == (20.5, 3, 80)
-    (silent,) = parse({"clusters": {"a": {"zookeeper": "zk", "alerts": {}}}}, "z.toml", "/")
+    assert (
+        found.alerts["slow"].clear_threshold,
+        found.alerts["few workers"].clear_threshold,
+        Rule("lag", above=100).clear_threshold,
+    ) == (20.5, 3, 80)
+    (silent,) = parse_clusters({"clusters": {"a": {"zookeeper": "zk", "alerts": {}}}}, "z.toml", "/")
     assert silent.alerts == {}
-    (usual,) = parse({"clusters": {"a": {"zookeeper": "zk"}}}, "z.toml", "/")
+    (usual,) = parse_clusters({"clusters": {"a": {"zookeeper": "zk"}}}, "z.toml", "/")
     assert usual.alerts is None and usual.webhook is None
 
 

@@ -13,9 +13,19 @@ from dashboard.core.errors import HTTP_STATUS
 from dashboard.live import consumer, hub, open_page
 from zkbridge.protocol import topics
 from zkbridge.protocol.calls import METHODS
-from zkbridge.protocol.frames import MAX_FRAME, Call, ClientFrame, Delta, ErrorFrame, Heartbeat, Hello, Result, Snapshot
-from zkbridge.protocol.patch import apply
-from zkbridge.protocol.schema import schema
+from zkbridge.protocol.frames import (
+    MAX_BROWSER_FRAME_BYTES,
+    Call,
+    ClientFrame,
+    Delta,
+    ErrorFrame,
+    Heartbeat,
+    Hello,
+    Result,
+    Snapshot,
+)
+from zkbridge.protocol.patch import apply_patch
+from zkbridge.protocol.schema import build_schema
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = [*sorted(ROOT.glob("*.md")), *sorted(ROOT.glob("docs/**/*.md"))]
@@ -29,7 +39,7 @@ def sections(name: str) -> dict[str, str]:
 
 SECTIONS = sections("reference/protocol.md")
 API = sections("reference/api.md")
-DEFINITIONS: dict[str, Any] = schema()["definitions"]
+DEFINITIONS: dict[str, Any] = build_schema()["definitions"]
 
 
 @pytest.mark.parametrize("name", DEFINITIONS)
@@ -61,9 +71,9 @@ def test_the_frames_of_hubs(frame: type) -> None:
 
 def test_every_topic_and_parameter() -> None:
     rows = dict(re.findall(r"^\| `(\w+)` \|(.*)\| \[", SECTIONS["Topics"], re.MULTILINE))
-    assert rows.keys() == topics.PARAMETERS.keys()
-    for name, parameters in topics.PARAMETERS.items():
-        told = set(re.findall(r"`(\w+)`", rows[name])) & set().union(*topics.PARAMETERS.values())
+    assert rows.keys() == topics.TOPIC_PARAMETERS.keys()
+    for name, parameters in topics.TOPIC_PARAMETERS.items():
+        told = set(re.findall(r"`(\w+)`", rows[name])) & set().union(*topics.TOPIC_PARAMETERS.values())
         assert parameters <= told, name
 
 
@@ -88,7 +98,7 @@ def test_close_codes_and_limits() -> None:
     ):
         assert re.search(rf"^\| {code} \|", SECTIONS["Codes"], re.MULTILINE), code
     rules = SECTIONS["Rules"]
-    assert f"{MAX_FRAME:,} bytes" in rules
+    assert f"{MAX_BROWSER_FRAME_BYTES:,} bytes" in rules
     assert f"more than {open_page.BEHIND_FRAMES} frames or {open_page.BEHIND_BYTES // 1024} KiB" in rules
     assert f"all but {open_page.CAUGHT_UP} frames" in rules and f"After {hub.SILENT:g} s" in rules
     for most, each, what in (
@@ -117,7 +127,7 @@ def test_the_example_is_a_possible_conversation() -> None:
         elif isinstance(strict, Delta):
             epoch, seq, value = values[strict.topic]
             assert (strict.epoch, strict.seq) == (epoch, seq + 1)
-            values[strict.topic] = (epoch, strict.seq, apply(value, strict.patch))  # type: ignore[arg-type]
+            values[strict.topic] = (epoch, strict.seq, apply_patch(value, strict.patch))  # type: ignore[arg-type]
     assert received == 9 and values["children?path=%2F"][2]["order"] == []
 
 

@@ -8,7 +8,7 @@ import msgspec
 from hypothesis import given
 from hypothesis import strategies as st
 
-from zkbridge.protocol.patch import apply, difference
+from zkbridge.protocol.patch import apply_patch, create_patch
 
 floats = st.floats(allow_nan=False, allow_infinity=False, width=16).map(lambda number: number + 0.0)  # no -0.0
 scalars = st.booleans() | st.integers(-3, 3) | floats | st.text(max_size=3)
@@ -22,31 +22,31 @@ objects = st.recursive(
 
 @given(objects, objects)
 def test_applying_the_difference_gives_the_new_value(old: dict[str, Any], new: dict[str, Any]) -> None:
-    patch = difference(old, new)
-    assert canonical(apply(old, patch)) == canonical(new)
+    patch = create_patch(old, new)
+    assert canonical(apply_patch(old, patch)) == canonical(new)
 
 
 @given(objects, objects)
 def test_it_survives_the_wire(old: dict[str, Any], new: dict[str, Any]) -> None:
-    patch = msgspec.json.decode(msgspec.json.encode(difference(old, new)))
-    assert canonical(apply(msgspec.json.decode(msgspec.json.encode(old)), patch)) == canonical(new)
+    patch = msgspec.json.decode(msgspec.json.encode(create_patch(old, new)))
+    assert canonical(apply_patch(msgspec.json.decode(msgspec.json.encode(old)), patch)) == canonical(new)
 
 
 def test_values_that_python_alone_holds_for_equal_differ() -> None:
-    assert difference({"a": [False, 1]}, {"a": [0, 1.0]}) == {"a": [0, 1.0]}
-    assert difference({"a": [{"b": True}]}, {"a": [{"b": 1}]}) == {"a": [{"b": 1}]}
-    assert difference({"a": [1, "x"]}, {"a": [1, "x"]}) == {}
+    assert create_patch({"a": [False, 1]}, {"a": [0, 1.0]}) == {"a": [0, 1.0]}
+    assert create_patch({"a": [{"b": True}]}, {"a": [{"b": 1}]}) == {"a": [{"b": 1}]}
+    assert create_patch({"a": [1, "x"]}, {"a": [1, "x"]}) == {}
 
 
 @given(objects)
 def test_equal_values_have_no_difference(value: dict[str, Any]) -> None:
-    assert difference(value, msgspec.json.decode(msgspec.json.encode(value))) == {}
+    assert create_patch(value, msgspec.json.decode(msgspec.json.encode(value))) == {}
 
 
 @given(objects, objects)
 def test_neither_side_is_changed(old: dict[str, Any], new: dict[str, Any]) -> None:
     before, after = canonical(old), canonical(new)
-    apply(old, difference(old, new))
+    apply_patch(old, create_patch(old, new))
     assert (canonical(old), canonical(new)) == (before, after)
 
 

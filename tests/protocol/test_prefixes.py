@@ -8,7 +8,7 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from zkbridge.protocol import prefixes
-from zkbridge.protocol.topics import BadTopic, check_path
+from zkbridge.protocol.topics import InvalidTopicError, check_path
 
 NAMES = st.text(min_size=1, max_size=6).filter(lambda name: "/" not in name) | st.sampled_from(
     ["a", "ab", "A", "..", ".", "zookeeper", "zookeeper ", "%2F", "\u00e9", "e\u0301", "\u200b", "\uff41"]
@@ -19,7 +19,7 @@ PATHS = st.lists(NAMES, max_size=4).map(lambda names: "/" + "/".join(names))
 def sound(path: str) -> bool:
     try:
         check_path(path)
-    except BadTopic:
+    except InvalidTopicError:
         return False
     return True
 
@@ -31,7 +31,7 @@ def sound(path: str) -> bool:
 def test_a_prefix_covers_whole_segments(prefix: str, path: str) -> None:
     names, wanted = [name for name in path.split("/") if name], [name for name in prefix.split("/") if name]
     assert prefixes.covers(prefix, path) == (names[: len(wanted)] == wanted)
-    assert prefixes.at([prefix], path) == (prefixes.below([path], prefix) != [])
+    assert prefixes.is_covered([prefix], path) == (prefixes.get_prefixes_under([path], prefix) != [])
 
 
 @given(st.text() | PATHS | st.lists(st.sampled_from(["/zookeeper", "/", "/.", "/..", "a", "/a"])).map("".join))

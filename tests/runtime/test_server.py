@@ -22,8 +22,8 @@ from websockets.exceptions import ConnectionClosed
 from tests.live.support import until
 from tests.runtime.test_subscriptions import ClusterState
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.editing import LARGEST
-from zkbridge.protocol.frames import MAX_HUB_FRAME, Call, Hello, Result
+from zkbridge.protocol.editing import MAX_DATA_BYTES
+from zkbridge.protocol.frames import MAX_HUB_FRAME_BYTES, Call, Hello, Result
 from zkbridge.runtime.server import MAX_CALLS, CannotListen, StreamServer, bind
 from zkbridge.runtime.subscriptions import Values
 
@@ -158,14 +158,14 @@ async def test_a_topic_of_a_long_name_is_refused_by_all_of_it(bench: Bench, path
 async def test_a_frame_over_the_limit_closes_the_socket(bench: Bench, path: Path) -> None:
     async with await connect(path) as hub:
         await receive(hub)
-        hub.transport.write(struct.pack("!BBQI", 0x81, 0xFF, MAX_HUB_FRAME + 1, 0))  # its announcement is enough
+        hub.transport.write(struct.pack("!BBQI", 0x81, 0xFF, MAX_HUB_FRAME_BYTES + 1, 0))  # its announcement is enough
         with pytest.raises(ConnectionClosed) as closed:
             await receive(hub, "never")
         assert closed.value.rcvd is not None and closed.value.rcvd.code == 1009
 
 
 async def test_a_call_carries_as_much_data_as_a_znode_can_have(bench: Bench, path: Path) -> None:
-    data = base64.b64encode(bytes(LARGEST)).decode()
+    data = base64.b64encode(bytes(MAX_DATA_BYTES)).decode()
     async with await connect(path) as hub:
         await receive(hub)
         await hub.send(msgspec.json.encode(Call(1, "znode.set", {"data": data, "path": "/" + "a" * 4_000})), text=True)
@@ -192,7 +192,7 @@ async def test_an_answer_that_a_hub_would_not_take_is_a_problem(
     bench: Bench, path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Its hub closed the line, and all pages lost the picture."""
-    monkeypatch.setattr("zkbridge.runtime.writer.MAX_BRIDGE_FRAME", 10)
+    monkeypatch.setattr("zkbridge.runtime.writer.MAX_BRIDGE_FRAME_BYTES", 10)
     async with await connect(path) as hub:
         await hub.send(msgspec.json.encode(Call(1, "node.add", {}, "ann")), text=True)
         assert (await receive(hub, "result"))["problem"]["code"] == "too-large"
@@ -202,7 +202,7 @@ async def test_a_topic_that_is_too_long_leaves_the_others_alone(
     bench: Bench, path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Its hub closed the line, connected again, and got the same again: no page of the cluster got anything."""
-    monkeypatch.setattr("zkbridge.runtime.writer.MAX_BRIDGE_FRAME", 400)
+    monkeypatch.setattr("zkbridge.runtime.writer.MAX_BRIDGE_FRAME_BYTES", 400)
     bench.cluster_state.put("ensemble", a=1)
     async with await connect(path) as hub:
         for topic in ("status", "ensemble"):

@@ -11,8 +11,8 @@ import pytest
 from tests.benchmarks.figures import percentile
 from zkbridge.protocol.base import Message, Ms
 from zkbridge.protocol.frames import Delta, ErrorFrame, Snapshot
-from zkbridge.protocol.patch import apply
-from zkbridge.protocol.topics import BadTopic, Topic
+from zkbridge.protocol.patch import apply_patch
+from zkbridge.protocol.topics import InvalidTopicError, Topic
 from zkbridge.runtime.subscriptions import INTERVAL, HubSubscriptions, Values
 
 
@@ -68,7 +68,7 @@ def test_a_snapshot_then_deltas_that_rebuild_the_value(cluster_state: ClusterSta
     (delta,), _ = subscriptions.step(2000, 1)
     assert delta == Delta("status", 1, snapshot.seq + 1, {"numbers": {"a": None, "b": 2}, "note": "x"})
     assert isinstance(snapshot.data, dict) and isinstance(delta.patch, dict)
-    assert apply(snapshot.data, delta.patch) == msgspec.to_builtins(cluster_state.values["status"])
+    assert apply_patch(snapshot.data, delta.patch) == msgspec.to_builtins(cluster_state.values["status"])
 
 
 def test_who_joins_gets_the_value_with_a_seq_that_the_others_have(cluster_state: ClusterState) -> None:
@@ -174,7 +174,7 @@ def test_hubs_share_one_computation_and_differ_in_pace(cluster_state: ClusterSta
     assert cluster_state.asked == 6
     (delta,), _ = slow.step(1000, 1)
     assert isinstance(delta, Delta)
-    rebuilt = apply({"numbers": {"a": 1}}, delta.patch)  # type: ignore[arg-type]
+    rebuilt = apply_patch({"numbers": {"a": 1}}, delta.patch)  # type: ignore[arg-type]
     assert rebuilt == {"numbers": {"a": 5}}
     assert cluster_state.asked == 6
 
@@ -214,7 +214,7 @@ def test_a_view_that_fails_is_told_once_and_recovers(cluster_state: ClusterState
 def test_bad_topics_are_refused(cluster_state: ClusterState) -> None:
     subscriptions = HubSubscriptions(Values(cluster_state))
     for key in ("nonsense", "znode", "znode?path=%2Fa%2F%2Fb", "status?x=1"):
-        with pytest.raises(BadTopic):
+        with pytest.raises(InvalidTopicError):
             subscriptions.subscribe(key)
 
 

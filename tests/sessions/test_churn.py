@@ -15,7 +15,7 @@ LEADER = "2"
 
 @pytest.fixture
 def world() -> Watched:
-    world = Watched({"churn": Rule("sessions", hold=0, clear_for=0, above=100)})
+    world = Watched({"churn": Rule("sessions", for_seconds=0, clear_for=0, above=100)})
     world.probe()
     return world
 

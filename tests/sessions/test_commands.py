@@ -17,8 +17,8 @@ from zkbridge.model.observations import Member, hexadecimal
 from zkbridge.model.process_log import Record
 from zkbridge.model.visibility import Visibility
 from zkbridge.model.znode import Znode
-from zkbridge.protocol.base import Problem, Refused
-from zkbridge.protocol.sessions import ExpiryPreview, GroupImpact, Session, Tells
+from zkbridge.protocol.base import CommandError, Problem
+from zkbridge.protocol.sessions import ExpiryPreview, GroupImpact, Session, SessionCoverage
 from zkbridge.sessions import commands as ensemble_state
 from zkbridge.sessions.commands import SessionExpiryCommands, parse_session_id
 from zkbridge.sessions.registry import WatchCounts, mark
@@ -50,7 +50,7 @@ class CommandClient:
 
     def need_live(self, *, reading: bool = False) -> None:
         if not self.live:
-            raise Refused("no-quorum", "The ensemble takes no changes now.")
+            raise CommandError("no-quorum", "The ensemble takes no changes now.")
 
 
 class Tree:
@@ -63,7 +63,7 @@ class ClusterState:
         self.there = {A, B, OWN}
         self.on = ""
         self.mark = mark([5], [])
-        self.tells: Tells = "all"
+        self.tells: SessionCoverage = "all"
 
     def parting(self, ident: str) -> ExpiryPreview:
         session = parse_session_id(ident)
@@ -122,7 +122,7 @@ class Bench:
         return await self.expiring.expire({"id": hexadecimal(session), "by": "ann", **more})
 
     async def refused(self, session: int, **more: Any) -> Problem:
-        with pytest.raises(Refused) as caught:
+        with pytest.raises(CommandError) as caught:
             await self.expire(session, **more)
         return caught.value.problem
 
@@ -203,7 +203,7 @@ async def test_where_something_is_hidden_no_session_is_ended(monkeypatch: pytest
 @pytest.mark.parametrize("ident", ["", "7", "0x", "0xzz", "0x0", "0x" + "1" * 17, "-0x1", "0x-1"])
 async def test_what_is_no_id(monkeypatch: pytest.MonkeyPatch, ident: str) -> None:
     bench = Bench(monkeypatch)
-    with pytest.raises(Refused) as caught:
+    with pytest.raises(CommandError) as caught:
         await bench.expiring.expire({"id": ident})
     assert caught.value.problem.code == "bad-request"
 
@@ -260,7 +260,7 @@ async def test_without_a_record_nothing_is_done(monkeypatch: pytest.MonkeyPatch)
 async def test_what_became_of_one_whose_end_was_lost(monkeypatch: pytest.MonkeyPatch) -> None:
     bench = Bench(monkeypatch)
     lost = {"id": hexadecimal(A), "at": bench.asker.now}
-    with pytest.raises(Refused) as caught:
+    with pytest.raises(CommandError) as caught:
         await bench.expiring.verdict(lost)
     assert caught.value.problem.code == "invalid-state", "it may end yet"
     bench.asker.now += 11_000
@@ -282,7 +282,7 @@ async def test_what_became_of_one_whose_end_was_lost(monkeypatch: pytest.MonkeyP
     ],
 )
 async def test_a_session_that_nobody_tells_of_is_not_said_to_be_gone(
-    monkeypatch: pytest.MonkeyPatch, tells: Tells, owned: int, at_once: str, in_the_end: str
+    monkeypatch: pytest.MonkeyPatch, tells: SessionCoverage, owned: int, at_once: str, in_the_end: str
 ) -> None:
     bench = Bench(monkeypatch)
     bench.cluster_state.tells = tells
@@ -292,7 +292,7 @@ async def test_a_session_that_nobody_tells_of_is_not_said_to_be_gone(
     if at_once:
         assert (await bench.expiring.verdict(lost)).verdict == at_once
     else:
-        with pytest.raises(Refused) as caught:
+        with pytest.raises(CommandError) as caught:
             await bench.expiring.verdict(lost)
         assert caught.value.problem.code == "invalid-state"
     bench.asker.now += 11_000
@@ -326,7 +326,7 @@ async def test_watches_on_one_znode_or_of_one_session() -> None:
     assert list((await ensemble_state.read({"path": "/b"})).sessions) == [hexadecimal(A)]
     assert list((await ensemble_state.read({"session": hexadecimal(B)})).paths) == ["/a"]
     for wrong in ({"path": "b"}, {"session": "7"}, {"other": 1}):
-        with pytest.raises(Refused):
+        with pytest.raises(CommandError):
             await ensemble_state.read(wrong)
 
 

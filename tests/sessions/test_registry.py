@@ -17,7 +17,7 @@ from zkbridge.events.log import Log
 from zkbridge.events.names import Names
 from zkbridge.model.observations import Member, Probe, SessionFacts, SessionSeen, hexadecimal
 from zkbridge.protocol.sessions import ExpiryPreview, Sessions
-from zkbridge.protocol.topics import BadTopic, parse
+from zkbridge.protocol.topics import InvalidTopicError, parse_topic
 from zkbridge.sessions.expiry_impact import roles_by_session
 from zkbridge.sessions.registry import FRESH, SHOWN, Known, Rate, SessionRegistry, WatchCounts, since
 
@@ -285,7 +285,7 @@ def test_it_is_sorted_filtered_and_comes_in_windows() -> None:
     ],
 )
 def test_what_cannot_be_asked(topic: str) -> None:
-    with pytest.raises(BadTopic):
+    with pytest.raises(InvalidTopicError):
         World().value(topic)
 
 
@@ -418,11 +418,11 @@ def test_the_timeline_tells_why_a_session_ended_as_soon_as_the_servers_do() -> N
         return {one.label for one in world.timeline.events.values()}
 
     assert any("session ended" in label for label in labels()), labels()
-    before = world.cluster_state.stamp(parse("timeline"))
+    before = world.cluster_state.stamp(parse_topic("timeline"))
     leader = probe("2", mode="leader", expiries={B: 0}, now=world.now)
     world.cluster_state.on_probes((leader,), world.now)
     assert any("closed its session" in label for label in labels()), labels()
-    assert world.cluster_state.stamp(parse("timeline")) > before
+    assert world.cluster_state.stamp(parse_topic("timeline")) > before
 
 
 def test_requests_are_counted_over_some_seconds() -> None:

@@ -18,7 +18,7 @@ from websockets.exceptions import ConnectionClosed, InvalidHandshake, InvalidMes
 from tests.soak.logbook import Logbook
 from tests.support.ensemble import SCALE
 from tests.support.stack import Stack
-from zkbridge.protocol.patch import apply
+from zkbridge.protocol.patch import apply_patch
 
 _CLOSED = (OSError, TimeoutError, ConnectionClosed, InvalidHandshake, InvalidMessage, EOFError)
 
@@ -156,7 +156,7 @@ class Follower:
                 self.wrong.append(f"C: a delta of {topic} at {place} after {before}")
                 return
             news = frame["patch"]
-            self.values[topic] = apply(self.values[topic], news)
+            self.values[topic] = apply_patch(self.values[topic], news)
         self._places[topic] = place
         if topic == "status":
             zxid = int(self.values[topic].get("zxid") or "0", 16)

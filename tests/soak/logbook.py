@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Protocol
 
-from zkbridge.protocol.topics import spell
+from zkbridge.protocol.topics import format_topic
 
 
 class Asking(Protocol):
@@ -42,12 +42,12 @@ class Logbook:
     """``parts``: paths that together contain everything that changes. If the latest 1,000 entries leave a gap, the
     entries of each path are requested."""
 
-    WHOLE = spell("changes", limit=1_000)
+    WHOLE = format_topic("changes", limit=1_000)
 
     def __init__(self, parts: list[str]) -> None:
         self.runs: list[Run] = []
         self.wrong: list[str] = []
-        self._parts = [spell("changes", limit=1_000, prefix=path) for path in parts]
+        self._parts = [format_topic("changes", limit=1_000, prefix=path) for path in parts]
         self._asked: set[str] = set()
         self._hole = False
 

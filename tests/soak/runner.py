@@ -23,7 +23,7 @@ from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
 from tests.support.mirroring import fresh
 from tests.support.proxy import Proxy, proxied
 from zkbridge.model.znode import Znode
-from zkbridge.protocol.topics import spell
+from zkbridge.protocol.topics import format_topic
 
 LEAST = 100 / SCALE
 """Writes a second. A run with fewer writes proves nothing."""
@@ -210,7 +210,7 @@ class Battery:
         }
         self.wrong += [f"{words} (in a page that was there all the time)" for words in checks.same_windows(real, old)]
         for path in FOLLOWED:
-            shown = stats.values[spell("znode", path=path)]
+            shown = stats.values[format_topic("znode", path=path)]
             self.wrong += checks.same_shown(path, real.get(path), shown)
         for page in (self._page, *self._others):
             self.wrong += page.wrong
@@ -301,7 +301,7 @@ async def battery(
         book = Logbook([*TOPS, "/zookeeper"])
         page = Follower(stack, ["status", "ensemble", book.WHOLE], book)
         tree = Follower(stack, [walk.window(path) for path in WINDOWS])
-        stats = Follower(stack, [spell("znode", path=path) for path in FOLLOWED])
+        stats = Follower(stack, [format_topic("znode", path=path) for path in FOLLOWED])
         for follower in (page, tree, stats):
             await rest.enter_async_context(follower)
         made = Battery(Field(ensemble, relays, stack, page), writers, page, [tree, stats], book, kept)

@@ -10,7 +10,7 @@ from tests.soak import checks
 from tests.soak.follower import Follower
 from tests.support.stack import Stack
 from zkbridge.model.znode import Znode, join
-from zkbridge.protocol.topics import spell
+from zkbridge.protocol.topics import format_topic
 
 AT_ONCE = 60
 """The topics of one page at a time. The limit is 64."""
@@ -20,7 +20,7 @@ FOR_ONE = 280
 
 
 def window(path: str) -> str:
-    return spell("children", path=path, limit=500)
+    return format_topic("children", path=path, limit=500)
 
 
 async def rows(stack: Stack) -> tuple[dict[str, list[dict[str, Any]]], list[str]]:
@@ -41,9 +41,9 @@ async def rows(stack: Stack) -> tuple[dict[str, list[dict[str, Any]]], list[str]
 async def stats(stack: Stack, truth: Mapping[str, Znode], paths: Sequence[str]) -> list[str]:
     """The errors in the topics 'znode' of ``paths``."""
     wrong: list[str] = []
-    values = await _values(stack, [spell("znode", path=path) for path in paths], wrong)
+    values = await _values(stack, [format_topic("znode", path=path) for path in paths], wrong)
     for path in paths:
-        wrong += checks.same_shown(path, truth.get(path), values[spell("znode", path=path)])
+        wrong += checks.same_shown(path, truth.get(path), values[format_topic("znode", path=path)])
     return wrong
 
 

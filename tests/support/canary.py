@@ -29,7 +29,7 @@ from dashboard.api import api
 from tests.support.ensemble import SCALE
 from tests.support.person import Person
 from tests.support.stack import Page
-from zkbridge.protocol.topics import PARAMETERS, spell
+from zkbridge.protocol.topics import TOPIC_PARAMETERS, format_topic
 
 Outputs = dict[str, bytes]
 """What was received, by URL, topic or file name."""
@@ -79,8 +79,8 @@ def _combinations(names: Iterable[str], arguments: Arguments) -> Iterator[dict[s
 def list_topics(arguments: Arguments) -> list[str]:
     """Return every topic with every combination of the arguments that it takes."""
     return [
-        spell(name, **values)
-        for name, parameters in PARAMETERS.items()
+        format_topic(name, **values)
+        for name, parameters in TOPIC_PARAMETERS.items()
         for values in _combinations(sorted(parameters), arguments)
     ]
 

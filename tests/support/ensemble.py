@@ -21,7 +21,7 @@ from kazoo.security import make_acl, make_digest_acl
 from zkbridge.lab.credentials import draw, set_acl
 from zkbridge.lab.java import find
 from zkbridge.lab.servers import HEAP, HOST, EnsemblePlan, plan
-from zkbridge.protocol.ensemble import Vote
+from zkbridge.protocol.ensemble import PeerType
 
 BOB = "bob:secret"
 """The user for whom tests lock znodes."""
@@ -114,7 +114,7 @@ class RunningEnsemble(Running):
         acl = [make_acl("world", "anyone", read=True, write=True)]
         set_acl(self.hosts, self.super_user, "/zookeeper/config", acl)
 
-    def grow(self, role: Vote = "participant") -> str:
+    def grow(self, role: PeerType = "participant") -> str:
         """Start one more server, which follows but is not a member yet. Returns its line of the configuration."""
         with self.client() as client:
             config = client.get("/zookeeper/config")[0].decode()

@@ -27,7 +27,7 @@ from zkbridge.model.observations import LabFacts
 from zkbridge.protocol.events import Summary
 from zkbridge.protocol.groups import Diagram
 from zkbridge.protocol.status import Status
-from zkbridge.protocol.topics import parse
+from zkbridge.protocol.topics import parse_topic
 from zkbridge.protocol.workload import Workload
 from zkbridge.zookeeper.command_client import CommandClient
 
@@ -95,19 +95,19 @@ class Labour:
 
     @property
     def stage(self) -> Diagram:
-        value = self.cluster_state.value(parse("diagram"), clock())
+        value = self.cluster_state.value(parse_topic("diagram"), clock())
         assert isinstance(value, Diagram)
         return value
 
     @property
     def workload(self) -> Workload:
-        value = self.cluster_state.value(parse("workload"), clock())
+        value = self.cluster_state.value(parse_topic("workload"), clock())
         assert isinstance(value, Workload)
         return value
 
     @property
     def told(self) -> list[str]:
-        story = self.cluster_state.value(parse("summary"), clock())
+        story = self.cluster_state.value(parse_topic("summary"), clock())
         assert isinstance(story, Summary)
         return [plain(story.entries[ident].parts) for ident in story.order]
 

@@ -21,7 +21,7 @@ from zkbridge.model.connect_string import parse
 from zkbridge.model.hidden import NOTHING
 from zkbridge.model.observations import SessionFacts
 from zkbridge.model.znode import Znode, join
-from zkbridge.protocol.clusters import PREVIEW
+from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES
 from zkbridge.protocol.znodes import Change
 from zkbridge.zookeeper.session import Session
 
@@ -99,7 +99,11 @@ class Mirroring:
 
 @contextlib.asynccontextmanager
 async def mirroring(
-    hosts: str, session: float = 6.0, preview: int = PREVIEW, clock: Callable[[], float] = clock, **coming: Any
+    hosts: str,
+    session: float = 6.0,
+    preview: int = DEFAULT_PREVIEW_BYTES,
+    clock: Callable[[], float] = clock,
+    **coming: Any,
 ) -> AsyncIterator[Mirroring]:
     """A running mirror, whose session is closed at the end. ``coming``: how the session connects and authenticates
     itself."""
@@ -153,7 +157,7 @@ def fresh(client: KazooClient, top: str = "/") -> dict[str, Znode]:
                 stat.ephemeralOwner,
                 stat.dataLength,
                 stat.numChildren,
-                data[:PREVIEW],
+                data[:DEFAULT_PREVIEW_BYTES],
             )
         lists = [(path, client.get_children_async(path)) for path in level if found[path].num_children]
         level = [join(path, name) for path, names in lists for name in names.get()]

@@ -10,7 +10,7 @@ from tests.support.ensemble import SCALE
 from tests.support.person import Person
 from tests.support.stack import Page
 from zkbridge.history.frame_recorder import MEASURED
-from zkbridge.protocol.patch import apply
+from zkbridge.protocol.patch import apply_patch
 
 Value = dict[str, Any]
 
@@ -35,7 +35,7 @@ def moments(person: Person, since: float) -> Iterator[tuple[float, str, Value]]:
         values: dict[str, Value] = {}
         for frame in stretch["frames"]:
             topic = frame["topic"]
-            values[topic] = frame["data"] if "data" in frame else apply(values[topic], frame["patch"])
+            values[topic] = frame["data"] if "data" in frame else apply_patch(values[topic], frame["patch"])
             yield frame["at"], topic, values[topic]
 
 
@@ -46,7 +46,7 @@ def shown(page: Page) -> Iterator[tuple[float, str, Value]]:
     for frame, arrived in zip(page.frames, page.arrived, strict=False):
         if frame["type"] in ("snapshot", "delta"):
             topic = frame["topic"]
-            values[topic] = frame["data"] if frame["type"] == "snapshot" else apply(values[topic], frame["patch"])
+            values[topic] = frame["data"] if frame["type"] == "snapshot" else apply_patch(values[topic], frame["patch"])
             yield (arrived + offset) * 1000, topic, values[topic]
 
 

@@ -16,8 +16,8 @@ from zkbridge.model.znode import Znode, join, parent_of
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.events import Summary, SummaryEntry, Timeline
 from zkbridge.protocol.groups import Diagram
-from zkbridge.protocol.scenarios import PlayState, Scenario, ScenarioRun, Scenarios, Step
-from zkbridge.protocol.topics import parse
+from zkbridge.protocol.scenarios import RunState, Scenario, ScenarioRun, Scenarios, Step
+from zkbridge.protocol.topics import parse_topic
 
 START = 1_000_000_000_000.0
 TIMEOUT = 4_000
@@ -180,7 +180,7 @@ class World:
 
     # a scenario
 
-    def play(self, state: PlayState, *words: str, group: str = "") -> None:
+    def play(self, state: RunState, *words: str, group: str = "") -> None:
         """Record the ``state`` of a scenario's run, and the results of its steps. ``group``: what it is about."""
         known = Scenario("shown", "Shown", "", "")
         began = self.scenarios.current.started_at if self.scenarios.current is not None else self.now
@@ -195,7 +195,7 @@ class World:
     # what is shown
 
     def value(self, topic: str) -> Any:
-        return self.cluster_state.value(parse(topic), self.now)
+        return self.cluster_state.value(parse_topic(topic), self.now)
 
     @property
     def stage(self) -> Diagram:

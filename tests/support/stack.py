@@ -27,7 +27,7 @@ from websockets.exceptions import ConnectionClosed
 from tests.support.ensemble import SCALE, Running, wait_for
 from zkbridge.launcher.readiness import free_ports
 from zkbridge.launcher.site import MAX_SENT
-from zkbridge.protocol.patch import apply
+from zkbridge.protocol.patch import apply_patch
 
 ROOT = Path(__file__).resolve().parents[2]
 MANAGE = [sys.executable, str(ROOT / "manage.py")]
@@ -235,4 +235,4 @@ class Page:
         elif frame["type"] == "delta":
             epoch, seq = self.places[topic]
             assert (frame["epoch"], frame["seq"]) == (epoch, seq + 1), f"a gap in {topic}"
-            self.values[topic], self.places[topic] = apply(self.values[topic], frame["patch"]), (epoch, seq + 1)
+            self.values[topic], self.places[topic] = apply_patch(self.values[topic], frame["patch"]), (epoch, seq + 1)

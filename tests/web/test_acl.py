@@ -12,13 +12,13 @@ from hypothesis import strategies as st
 
 from dashboard.api.schemas import Data
 from dashboard.core.acl import MASK, BadAcl, is_masked, masked, unmasked, words, written
-from zkbridge.protocol.editing import Ace, digest_of
+from zkbridge.protocol.editing import AclEntry, make_digest_id
 
 names = st.text(st.characters(exclude_categories=["Cs"], exclude_characters=":"), min_size=1, max_size=8)
 perms = st.sets(st.sampled_from("cdrwa"), min_size=1).map(lambda found: "".join(x for x in "cdrwa" if x in found))
 secrets = st.binary(min_size=20, max_size=20).map(lambda secret: base64.b64encode(secret).decode())
-digests = st.builds(lambda user, secret, perms: Ace("digest", f"{user}:{secret}", perms), names, secrets, perms)
-others = st.builds(Ace, st.sampled_from(["world", "ip", "auth", "sasl", "x509", "custom"]), names, perms)
+digests = st.builds(lambda user, secret, perms: AclEntry("digest", f"{user}:{secret}", perms), names, secrets, perms)
+others = st.builds(AclEntry, st.sampled_from(["world", "ip", "auth", "sasl", "x509", "custom"]), names, perms)
 
 
 @pytest.mark.parametrize(
@@ -38,38 +38,38 @@ others = st.builds(Ace, st.sampled_from(["world", "ip", "auth", "sasl", "x509", 
     ],
 )
 def test_schemes_in_words(scheme: str, id: str, perms: str, sentence: str) -> None:
-    assert words(Ace(scheme, id, perms)) == sentence
+    assert words(AclEntry(scheme, id, perms)) == sentence
 
 
 def test_a_digest_is_zookeepers() -> None:
     # As DigestAuthenticationProvider.generateDigest("super:test") has it in ZooKeeper's own tests.
-    assert digest_of("super", "test") == "super:D/InIHSb7yEEbrWz8b9l71RjZJU="
-    assert written("digest", "", "wr", "super", "test", 1) == Ace("digest", digest_of("super", "test"), "rw")
+    assert make_digest_id("super", "test") == "super:D/InIHSb7yEEbrWz8b9l71RjZJU="
+    assert written("digest", "", "wr", "super", "test", 1) == AclEntry("digest", make_digest_id("super", "test"), "rw")
 
 
 @given(digests)
-def test_no_mask_and_no_sentence_has_the_digest(ace: Ace) -> None:
+def test_no_mask_and_no_sentence_has_the_digest(ace: AclEntry) -> None:
     secret = ace.id.rpartition(":")[2]
-    for spelled in (ace, Ace(ace.scheme, f"{ace.id}:", ace.perms)):  # ZooKeeper keeps both
+    for spelled in (ace, AclEntry(ace.scheme, f"{ace.id}:", ace.perms)):  # ZooKeeper keeps both
         shown = masked(spelled)
         assert is_masked(shown)
         assert not [text for text in (shown.id, words(spelled), words(shown)) if secret in text]
 
 
 @given(st.lists(others | digests, max_size=6, unique_by=lambda ace: (ace.scheme, masked(ace).id)))
-def test_what_is_sent_back_masked_stays_as_it_is(acl: list[Ace]) -> None:
+def test_what_is_sent_back_masked_stays_as_it_is(acl: list[AclEntry]) -> None:
     assert unmasked([masked(ace) for ace in acl], acl) == acl
 
 
 @given(digests, secrets)
-def test_a_mask_that_can_mean_two_digests_or_none_is_refused(ace: Ace, secret: str) -> None:
+def test_a_mask_that_can_mean_two_digests_or_none_is_refused(ace: AclEntry, secret: str) -> None:
     user = ace.id.rpartition(":")[0]
-    other = Ace("digest", f"{user}:{secret}", "r")
+    other = AclEntry("digest", f"{user}:{secret}", "r")
     present = [ace, other] if other.id != ace.id else []
     with pytest.raises(BadAcl, match="ACL entry 1"):
         unmasked([masked(ace)], present)
     with pytest.raises(BadAcl, match="password"):
-        unmasked([masked(ace)], [Ace("digest", f"{user}:x", "r")])  # as a server tells it that hides it itself
+        unmasked([masked(ace)], [AclEntry("digest", f"{user}:x", "r")])  # as a server tells it that hides it itself
     assert MASK not in secret
 
 

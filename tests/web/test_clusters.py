@@ -9,7 +9,7 @@ from django.conf import settings
 from django.test import RequestFactory
 
 from dashboard.core import clusters
-from zkbridge.protocol.clusters import BadConfig, Cluster
+from zkbridge.protocol.clusters import Cluster, ConfigError
 
 
 def test_a_file_of_clusters_and_where_their_sockets_are(tmp_path: Path) -> None:
@@ -42,7 +42,7 @@ def test_without_a_file_there_is_the_one_of_the_environment() -> None:
 def test_a_file_that_cannot_be_read_is_named(name: str, content: bytes | None, words: str, tmp_path: Path) -> None:
     if content is not None:
         (tmp_path / name).write_bytes(content)
-    with pytest.raises(BadConfig) as caught:
+    with pytest.raises(ConfigError) as caught:
         clusters.read(tmp_path / name)
     assert str(caught.value).startswith(str(tmp_path / name)) and str(caught.value).endswith(words)
 

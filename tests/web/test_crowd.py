@@ -22,7 +22,7 @@ from tests.live.conftest import bridge, hub, socket_path
 from tests.live.support import FakeBridge, until
 from tests.live.test_consumer import ORIGIN, Socket
 from tests.web.support import SCALE, Browser
-from zkbridge.protocol.editing import Whole
+from zkbridge.protocol.editing import ZnodeContents
 from zkbridge.protocol.frames import Result, Snapshot
 from zkbridge.protocol.znodes import Stat
 
@@ -30,7 +30,9 @@ __all__ = ["bridge", "hub", "socket_path"]
 
 STUDENTS = 300
 HERE, PROXY = "192.0.2.1", "127.0.0.1"
-WHOLE = Whole(path="/a", exists=True, stat=Stat("0x1", "0x2", "0x1", 1, 1, 7, 0, 0, "0x0", 8, 0), data=b'{"a": 1}')
+WHOLE = ZnodeContents(
+    path="/a", exists=True, stat=Stat("0x1", "0x2", "0x1", 1, 1, 7, 0, 0, "0x0", 8, 0), data=b'{"a": 1}'
+)
 
 
 class Student:

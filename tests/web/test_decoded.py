@@ -14,7 +14,7 @@ from dashboard.core.sharing import Turns
 from dashboard.decoding.decoders import Decoders
 from tests.decoding.samples import GZIP, PLAIN
 from tests.web.support import Browser, FakeHub, Person, problem
-from zkbridge.protocol.editing import Whole
+from zkbridge.protocol.editing import ZnodeContents
 from zkbridge.protocol.znodes import Stat
 
 A = {"encoding": "text", "value": "a"}
@@ -31,7 +31,7 @@ async def decoders(viewer: Person, operator: Person) -> AsyncIterator[Decoders]:
 
 
 def holds(hub: FakeHub, **fields: Any) -> None:
-    hub.outcome = msgspec.to_builtins(Whole(**{"path": "/a", "exists": True, "stat": STAT, **fields}))
+    hub.outcome = msgspec.to_builtins(ZnodeContents(**{"path": "/a", "exists": True, "stat": STAT, **fields}))
 
 
 async def test_a_viewer_sees_what_a_znode_says(viewer: Person, hub: FakeHub, decoders: Decoders) -> None:

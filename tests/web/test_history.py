@@ -14,13 +14,13 @@ from dashboard.api.history import streams
 from dashboard.core.sharing import Pool
 from dashboard.jobs.export_format import Reader
 from tests.web.support import Browser, FakeHub, Person, on_cluster, problem
-from zkbridge.protocol.editing import OPEN, UNKNOWN, Ace, Entry
-from zkbridge.protocol.history import Differences, History, Pair, PastChange, PastPaged
+from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, AclEntry, SubtreeEntry
+from zkbridge.protocol.history import DiffPage, History, PastChange, PastSubtreePage, ZnodeDiff
 
 CHANGES = [
     PastChange("0-ffffffff", "0x0", 9.0, "gap", since=0.0),
     PastChange("12-0", "0x12", 10.0, "created", "/a", "0x1", "ann", 0, data=b"\0", client="10.0.0.7:5"),
-    PastChange("13-1", "0x13", 11.0, "acl", "/a", version=1, acl=[Ace("digest", "bob:c2VjcmV0", "r")]),
+    PastChange("13-1", "0x13", 11.0, "acl", "/a", version=1, acl=[AclEntry("digest", "bob:c2VjcmV0", "r")]),
 ]
 
 
@@ -124,14 +124,14 @@ async def test_a_person_has_a_few_streams(viewer: Person, hub: FakeHub, monkeypa
     assert (await viewer.browser.get("/api/history/stream?path=/a")).status_code == 200
 
 
-def past(path: str, **more: Any) -> Entry:
-    return Entry(path, "persistent", 0, -1, "", "0x5", **{"data": path.encode(), "acl": list(OPEN), **more})
+def past(path: str, **more: Any) -> SubtreeEntry:
+    return SubtreeEntry(path, "persistent", 0, -1, "", "0x5", **{"data": path.encode(), "acl": list(OPEN_ACL), **more})
 
 
 async def test_a_subtree_as_it_was_is_an_export_like_any_other(operator: Person, hub: FakeHub) -> None:
     pages = [
-        PastPaged([past("/a"), past("/a/b", acl=list(UNKNOWN))], "12-3", "/a/b"),
-        PastPaged([past("/a/b/c", locked=True, data=None, acl=None), past("/a/gone/d")], "12-3"),
+        PastSubtreePage([past("/a"), past("/a/b", acl=list(UNKNOWN_ACL))], "12-3", "/a/b"),
+        PastSubtreePage([past("/a/b/c", locked=True, data=None, acl=None), past("/a/gone/d")], "12-3"),
     ]
     hub.outcomes["history.subtree"] = msgspec.to_builtins(pages[0])
     response = await operator.browser.get("/api/export?path=/a&before=15-0")
@@ -150,7 +150,7 @@ async def test_who_may_not_export_does_not_get_what_was_there(viewer: Person, op
     assert problem(await viewer.browser.get("/api/export?path=/a&before=15-0")) == "not-permitted"
     assert problem(await operator.browser.get("/api/export?path=/a&before=now")) == "bad-request"
     assert not hub.calls
-    hub.outcomes["history.subtree"] = msgspec.to_builtins(PastPaged([], "15-0"))
+    hub.outcomes["history.subtree"] = msgspec.to_builtins(PastSubtreePage([], "15-0"))
     assert problem(await operator.browser.get("/api/export?path=/a&before=15-0")) == "no-znode"
 
 
@@ -161,8 +161,8 @@ async def test_what_is_different_between_two_moments_is_a_file_for_who_may_expor
     assert problem(await viewer.browser.get(address)) == "not-permitted"
     assert problem(await operator.browser.get("/api/history/diff?path=/a&from=5")) == "bad-request"
     assert not hub.calls
-    pairs = [Pair("/a", past("/a"), replace(past("/a"), mzxid="0x6", data=b"\0")), Pair("/a/b", past("/a/b"))]
-    hub.outcome = msgspec.to_builtins(Differences(pairs))
+    pairs = [ZnodeDiff("/a", past("/a"), replace(past("/a"), mzxid="0x6", data=b"\0")), ZnodeDiff("/a/b", past("/a/b"))]
+    hub.outcome = msgspec.to_builtins(DiffPage(pairs))
     response = await operator.browser.get(address)
     lines = b"".join([piece async for piece in response.streaming_content]).splitlines()
     head, changed, deleted, end = map(msgspec.json.decode, lines)

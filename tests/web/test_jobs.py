@@ -23,7 +23,7 @@ from dashboard.models import AuditEntry, Grant, Job
 from tests.jobs.forest import Forest
 from tests.web.support import HERE, SCALE, Browser, Person, problem
 from zkbridge.protocol.clusters import Cluster
-from zkbridge.protocol.editing import Ace, Op
+from zkbridge.protocol.editing import AclEntry, Operation
 
 SMALL = ("/a/b/c", "/a/b/d", "/a/e", "/a/f/g/h", "/other")
 DELETE = {"path": "/a", "confirm": "/a", "znodes": 8}
@@ -202,7 +202,7 @@ async def test_a_refusal_ends_it_with_what_was_done(operator: Person, hub: Fores
 
 
 async def test_what_nobody_foresaw_is_unknown(operator: Person, hub: Forest) -> None:
-    def explode(ops: list[Op]) -> None:
+    def explode(ops: list[Operation]) -> None:
         raise RuntimeError("the wires were cut")
 
     hub.before = explode
@@ -320,7 +320,7 @@ async def test_jobs_are_of_the_cluster_that_is_asked_about(operator: Person, hub
 
 async def test_an_export_is_imported_again(operator: Person, hub: Forest) -> None:
     hub.set("/a/e", b"\x00\xff")
-    hub.nodes["/a/f"].acl = [Ace("world", "anyone", "cr")]
+    hub.nodes["/a/f"].acl = [AclEntry("world", "anyone", "cr")]
     text, before = await exported(operator, "/a"), hub.contents("/a")
     await finished(operator, "/api/jobs/delete", DELETE)
     dry = await upload(operator, "/api/jobs/import?path=/a&dry_run=true", text)
@@ -338,7 +338,7 @@ async def test_an_export_is_imported_again(operator: Person, hub: Forest) -> Non
 
 
 async def test_nobody_guesses_a_password_by_comparing(operator: Person, viewer: Person, hub: Forest) -> None:
-    right, wrong = Ace("digest", "bob:right", "r"), Ace("digest", "bob:wrong", "r")
+    right, wrong = AclEntry("digest", "bob:right", "r"), AclEntry("digest", "bob:wrong", "r")
     hub.nodes["/a/e"].acl = hub.nodes["/other"].acl = [right]
     text = await exported(operator, "/a/e")
     hub.plant("/guess", acl=[wrong])
@@ -365,7 +365,7 @@ async def test_nobody_guesses_a_password_by_importing(
     operator: Person, viewer: Person, hub: Forest, existing: str
 ) -> None:
     """Who may import there but not export; what is imported has its own digests all the same."""
-    right, wrong = Ace("digest", "bob:right", "r"), Ace("digest", "bob:wrong", "r")
+    right, wrong = AclEntry("digest", "bob:right", "r"), AclEntry("digest", "bob:wrong", "r")
     viewers = await Group.objects.aget(name=VIEWERS)
     for name in ("subtree.import", "subtree.copy"):
         await Grant.objects.acreate(group=viewers, permission=name, prefix="/a")
@@ -493,7 +493,7 @@ async def test_a_subtree_is_counted(viewer: Person, hub: Forest) -> None:
 
 async def test_a_masked_digest_is_the_one_of_the_top(operator: Person, hub: Forest) -> None:
     digest = "bob:fyVmFCwVbTJYrznoSu1koqYEYF0="
-    hub.nodes["/a"].acl = [Ace("digest", digest, "r")]
+    hub.nodes["/a"].acl = [AclEntry("digest", digest, "r")]
     call = hub.call
 
     async def read(method: str, params: dict[str, Any], by: str, **more: Any) -> dict[str, Any]:
@@ -505,7 +505,7 @@ async def test_a_masked_digest_is_the_one_of_the_top(operator: Person, hub: Fore
     hub.call = read  # type: ignore[method-assign]
     entry = {"scheme": "digest", "id": "bob:•••", "perms": "rw"}
     job = await finished(operator, "/api/jobs/acl", {**ACL, "acl": [entry], "mode": "replace"})
-    assert job["state"] == "done" and hub.nodes["/a/b/c"].acl == [Ace("digest", digest, "rw")]
+    assert job["state"] == "done" and hub.nodes["/a/b/c"].acl == [AclEntry("digest", digest, "rw")]
     [row] = await audit_rows()
     assert digest not in row.parameters and "bob" in row.parameters
     await sync_to_async(row.refresh_from_db)()

@@ -22,7 +22,7 @@ from dashboard.models import AccessLink, ApiToken, AuditEntry, Grant
 from tests.jobs.forest import Forest
 from tests.web.support import Browser, Person, problem
 from tests.web.test_jobs import COPY, DELETE, ended, exported, finished, upload
-from zkbridge.protocol.editing import OPEN, Ace, Op
+from zkbridge.protocol.editing import OPEN_ACL, AclEntry, Operation
 
 HERS = "bob:fyVmFCwVbTJYrznoSu1koqYEYF0="
 
@@ -123,10 +123,10 @@ async def test_the_end_of_a_token_ends_what_it_began(stranger: Browser, operator
 
 
 async def test_an_acl_that_was_open_for_a_moment_is_set_all_the_same(operator: Person, hub: Forest) -> None:
-    hub.nodes["/a/b"].acl = shut = [Ace("ip", "10.0.0.1", "cdrwa")]
-    before: list[Op] = []
+    hub.nodes["/a/b"].acl = shut = [AclEntry("ip", "10.0.0.1", "cdrwa")]
+    before: list[Operation] = []
 
-    def take_away_then(ops: list[Op]) -> None:
+    def take_away_then(ops: list[Operation]) -> None:
         before.extend(ops)
 
     hub.before = take_away_then
@@ -218,17 +218,17 @@ async def limited(database: None, hub: Forest) -> Person:
 async def test_digests_are_not_copied_out_of_where_one_may_not_export(
     limited: Person, operator: Person, hub: Forest
 ) -> None:
-    hub.nodes["/other/dig"].acl = acl = [Ace("digest", HERS, "cdrwa")]
+    hub.nodes["/other/dig"].acl = acl = [AclEntry("digest", HERS, "cdrwa")]
     wanted = {"path": "/other/dig", "to": "/bob/dig"}
     for existing in ("fail", "skip", "overwrite"):
         job = await finished(limited, "/api/jobs/copy", {**wanted, "existing": existing})
         assert (job["state"], job["problem"]["code"]) == ("failed", "not-permitted"), job
         assert "subtree.export" in job["problem"]["message"] and hub.steps == []
     assert (await finished(limited, "/api/jobs/copy", {**wanted, "acl": False}))["state"] == "done"
-    assert hub.nodes["/bob/dig"].acl == list(OPEN), "they asked for that"
+    assert hub.nodes["/bob/dig"].acl == list(OPEN_ACL), "they asked for that"
     assert HERS.encode() not in await exported(limited, "/bob")
     job = await finished(limited, "/api/jobs/copy", {**wanted, "existing": "overwrite"})
-    assert job["state"] == "failed" and hub.nodes["/bob/dig"].acl == list(OPEN)
+    assert job["state"] == "failed" and hub.nodes["/bob/dig"].acl == list(OPEN_ACL)
     assert (await finished(operator, "/api/jobs/copy", {**wanted, "existing": "overwrite"}))["state"] == "done"
     assert hub.nodes["/bob/dig"].acl == acl, "an operator may export everywhere"
 
@@ -236,7 +236,7 @@ async def test_digests_are_not_copied_out_of_where_one_may_not_export(
 async def test_digests_are_not_moved_either(limited: Person, hub: Forest) -> None:
     viewers = await Group.objects.aget(name=VIEWERS)
     await Grant.objects.acreate(group=viewers, permission="subtree.move", prefix="/other")
-    hub.nodes["/other/dig"].acl = [Ace("digest", HERS, "cdrwa")]
+    hub.nodes["/other/dig"].acl = [AclEntry("digest", HERS, "cdrwa")]
     job = await finished(limited, "/api/jobs/move", {"path": "/other/dig", "to": "/bob/dig", "confirm": "/other/dig"})
     assert (job["state"], job["problem"]["code"], hub.steps) == ("failed", "not-permitted", [])
 
@@ -254,10 +254,10 @@ async def test_digests_do_not_go_down_to_where_one_may_export(operator: Person, 
 async def test_acls_that_are_changed_in_place_keep_their_digests(viewer: Person, hub: Forest) -> None:
     viewers = await Group.objects.aget(name=VIEWERS)
     await Grant.objects.acreate(group=viewers, permission="subtree.acl", prefix="/a")
-    hub.nodes["/a/e"].acl = [Ace("digest", HERS, "cdrwa")]
+    hub.nodes["/a/e"].acl = [AclEntry("digest", HERS, "cdrwa")]
     entry = {"scheme": "world", "id": "anyone", "perms": "r"}
     job = await finished(viewer, "/api/jobs/acl", {"path": "/a", "confirm": "/a", "acl": [entry], "mode": "add"})
-    assert job["state"] == "done" and Ace("digest", HERS, "cdrwa") in hub.nodes["/a/e"].acl
+    assert job["state"] == "done" and AclEntry("digest", HERS, "cdrwa") in hub.nodes["/a/e"].acl
 
 
 async def test_who_is_limited_to_a_path_stops_no_jobs_elsewhere(limited: Person, operator: Person, hub: Forest) -> None:
@@ -268,8 +268,8 @@ async def test_who_is_limited_to_a_path_stops_no_jobs_elsewhere(limited: Person,
 
 
 async def test_an_import_keeps_the_acls_of_its_file(limited: Person, operator: Person, hub: Forest) -> None:
-    hub.nodes["/other/dig"].acl = [Ace("digest", HERS, "cdrwa")]
+    hub.nodes["/other/dig"].acl = [AclEntry("digest", HERS, "cdrwa")]
     text = await exported(operator, "/other/dig")
     job = (await upload(limited, "/api/jobs/import?path=/bob/dig", text)).json()["job"]["id"]
     assert (await ended(limited, job))["state"] == "done", "whoever has the file has its digests"
-    assert hub.nodes["/bob/dig"].acl == [Ace("digest", HERS, "cdrwa")]
+    assert hub.nodes["/bob/dig"].acl == [AclEntry("digest", HERS, "cdrwa")]

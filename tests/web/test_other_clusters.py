@@ -16,7 +16,7 @@ from tests.jobs.forest import Forest
 from tests.web.support import HERE, Person, problem
 from tests.web.test_jobs import ended, finished
 from zkbridge.protocol.clusters import Cluster
-from zkbridge.protocol.editing import Ace
+from zkbridge.protocol.editing import AclEntry
 
 THERE = Cluster("there", "zk", allow_changes=True)
 LOCKED = Cluster("locked", "zk")
@@ -69,7 +69,7 @@ async def test_each_side_has_its_own_permissions(viewer: Person, hub: Forest, ot
     viewers = await Group.objects.aget(name=VIEWERS)
     await Grant.objects.acreate(group=viewers, permission="subtree.copy", prefix="/a", cluster="there")
     assert (await viewer.browser.get("/api/me")).json()["copy_targets"] == ["there"]
-    hub.nodes["/a/d"].acl = [Ace("digest", "bob:digest", "r")]
+    hub.nodes["/a/d"].acl = [AclEntry("digest", "bob:digest", "r")]
     job = await finished(viewer, "/api/jobs/copy", COPY)
     assert (job["state"], job["problem"]["code"]) == ("failed", "not-permitted")  # the digest may not go along
     assert other.steps == []

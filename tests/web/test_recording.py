@@ -9,13 +9,13 @@ import json
 import msgspec
 
 from tests.web.support import Browser, FakeHub, Person, problem
-from zkbridge.protocol.recording import Overview, RecordedMark, Stretch
+from zkbridge.protocol.recording import EncodedSegment, Overview, RecordedMark
 
 BODY = json.dumps({"begin": 10, "end": 20, "complete": True, "frames": []}).encode()
 
 
 async def test_a_class_asks_once(viewer: Person, hub: FakeHub) -> None:
-    hub.outcome = msgspec.to_builtins(Stretch(10, 20, True, gzip.compress(BODY)))
+    hub.outcome = msgspec.to_builtins(EncodedSegment(10, 20, True, gzip.compress(BODY)))
     hub.gate.clear()
     asking = [asyncio.create_task(viewer.browser.get("/api/recording?at=12")) for _ in range(30)]
     await hub.asked()

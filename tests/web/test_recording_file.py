@@ -17,7 +17,7 @@ from tests.web.support import FakeHub, Person, problem
 from zkbridge.protocol.base import Sources
 from zkbridge.protocol.events import Part, Summary, SummaryEntry
 from zkbridge.protocol.groups import Diagram, Group, Groups, Leadership, Member, Node
-from zkbridge.protocol.recording import Overview, RecordedMark, Stretch
+from zkbridge.protocol.recording import EncodedSegment, Overview, RecordedMark
 from zkbridge.protocol.recording_export import FIELDS, TopicExporter
 from zkbridge.protocol.tree_playback import ExportScope, RecordedTree
 
@@ -63,7 +63,7 @@ def recorded(hub: FakeHub, tmp_path: Path, settings: Any) -> FakeHub:
     told = {"begin": 10, "end": 20, "complete": False, "frames": FRAMES}
     marks = [RecordedMark(11, "leader", "a leads", path, Sources([path])) for path in ("/secret", "/app")]
     hub.outcomes = {
-        "recording.read": msgspec.to_builtins(Stretch(10, 20, False, packed(told))),
+        "recording.read": msgspec.to_builtins(EncodedSegment(10, 20, False, packed(told))),
         "recording.overview": msgspec.to_builtins(Overview(-1_000, 20, [1], [], marks, 1_000)),
         "recording.tree": msgspec.to_builtins(RecordedTree(packed({"frames": []}), [], SCOPE)),
     }

@@ -13,7 +13,7 @@ from dashboard.core import clusters
 from dashboard.management import start
 from dashboard.management.commands import demo
 from zkbridge.model.connect_string import BadHosts
-from zkbridge.protocol.clusters import BadConfig, Cluster
+from zkbridge.protocol.clusters import Cluster, ConfigError
 
 NOTHING: dict[str, Any] = {"config": "", "zookeeper": "", "name": "", "preview_bytes": "", "allow_changes": False}
 
@@ -29,7 +29,7 @@ def chosen(**options: Any) -> tuple[Cluster, ...]:
 
 
 def refusal(**options: Any) -> str:
-    with pytest.raises(BadConfig) as caught:
+    with pytest.raises(ConfigError) as caught:
         chosen(**options)
     return str(caught.value)
 
@@ -170,15 +170,15 @@ def test_variable_is_rejected_where_it_would_be_ignored(monkeypatch: pytest.Monk
     Path("z.toml").write_text("[clusters.a]\nzookeeper='zk1'")
     monkeypatch.setenv(name, value)
     assert refusal(config="z.toml").startswith(f"{name} would have no effect with a configuration file.")
-    with pytest.raises(BadConfig, match=name):
+    with pytest.raises(ConfigError, match=name):
         clusters.load({"ZOOSCOPE_CONFIG": "z.toml", name: value}, "", Path("/bridge.sock"), Path("/run"))
-    with pytest.raises(BadConfig, match=f"{name} would have no effect in the demo"):
+    with pytest.raises(ConfigError, match=f"{name} would have no effect in the demo"):
         demo.Command().prepare()
 
 
 def test_demo_rejects_a_configuration_file(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("ZOOSCOPE_CONFIG", "z.toml")
-    with pytest.raises(BadConfig, match="ZOOSCOPE_CONFIG"):
+    with pytest.raises(ConfigError, match="ZOOSCOPE_CONFIG"):
         demo.Command().prepare()
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from zkbridge.protocol.base import Message, Ms
-from zkbridge.protocol.topics import Topic, parse, spell
+from zkbridge.protocol.topics import Topic, format_topic, parse_topic
 from zkbridge.protocol.znodes import Znode
 from zkbridge.znodes.acl_recheck import RECHECK_INTERVAL_MS, AclRecheck
 
@@ -17,7 +17,7 @@ class ClusterState:
 
 
 def looking(path: str, name: str = "znode") -> Topic:
-    return parse(spell(name, path=path))
+    return parse_topic(format_topic(name, path=path))
 
 
 def shown(topic: Topic) -> list[str]:
@@ -35,7 +35,10 @@ def test_a_topic_waits_until_what_it_shows_was_read() -> None:
     access_check = AclRecheck(ClusterState(), shown, lambda: begun.append(1))
     a, b = looking("/a"), looking("/b")
     assert (
-        access_check.ready(parse("status")) and not access_check.ready(a) and not access_check.ready(a) and begun == [1]
+        access_check.ready(parse_topic("status"))
+        and not access_check.ready(a)
+        and not access_check.ready(a)
+        and begun == [1]
     )
     due = access_check.due_paths(0)
     assert due == {"/a"} and not access_check.ready(b)
@@ -48,10 +51,10 @@ def test_nobody_waits_for_znodes_that_are_gone() -> None:
     there = ["/a"]
     access_check = AclRecheck(ClusterState(), lambda topic: there)
     access_check.due_paths(0)
-    assert not access_check.ready(parse("summary"))
+    assert not access_check.ready(parse_topic("summary"))
     there.clear()
     assert access_check.due_paths(1) == set()
-    assert access_check.ready(parse("summary"))
+    assert access_check.ready(parse_topic("summary"))
 
 
 def test_what_is_shown_is_read_once_for_all_and_as_long_as_anybody_looks() -> None:

@@ -13,14 +13,14 @@ from hypothesis import strategies as st
 from tests.support.simulated_cluster import World
 from tests.znodes import windows
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.znode import Znode, sequence_of
-from zkbridge.protocol.topics import BadTopic, parse, spell
-from zkbridge.protocol.znodes import Children
+from zkbridge.model.znode import Znode
+from zkbridge.protocol.topics import InvalidTopicError, format_topic, parse_topic
+from zkbridge.protocol.znodes import Children, get_sequence_number
 from zkbridge.znodes.children_topic import ORDERS, SortedList, SortedLists
 
 
 def window(world: World, **parameters: str | int) -> Children:
-    value = world.value(spell("children", **parameters))
+    value = world.value(format_topic("children", **parameters))
     assert isinstance(value, Children)
     return value
 
@@ -64,7 +64,7 @@ def test_what_is_not_there_is_said_not_to_be() -> None:
 
 def test_a_deleted_child_is_a_ghost_for_ten_seconds() -> None:
     world = World().nodes(2)
-    topic = parse("children?path=%2Felection")
+    topic = parse_topic("children?path=%2Felection")
     world.expire("node-2")
     ghosts = window(world, path="/election").deleted
     assert [(ghost.name, ghost.kind, ghost.owner_name) for ghost in ghosts.values()] == [
@@ -101,7 +101,7 @@ def test_a_child_that_comes_back_is_no_ghost() -> None:
     ],
 )
 def test_bad_parameters_are_refused_with_a_reason(query: str) -> None:
-    with pytest.raises(BadTopic) as refusal:
+    with pytest.raises(InvalidTopicError) as refusal:
         World().value(f"children?path=%2F&{query.replace('٣', '%D9%A3')}")
     problem = refusal.value.problem
     assert problem.code == "bad-topic"
@@ -130,7 +130,7 @@ def test_a_followed_listing_equals_one_made_anew(order: str, wanted: str, steps:
     anew = SortedList(tree, "/", order, wanted)
     assert lists.get("/", order, wanted).window(0, 100) == anew.window(0, 100)
     if order == "number":
-        numbers = [sequence_of(name) for name in anew.window(0, 100)]
+        numbers = [get_sequence_number(name) for name in anew.window(0, 100)]
         kept = [number for number in numbers if number is not None]
         assert kept == sorted(kept)
 

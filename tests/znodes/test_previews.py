@@ -5,11 +5,11 @@ from __future__ import annotations
 from base64 import b64encode
 
 from zkbridge.protocol.base import Message, Ms
-from zkbridge.protocol.topics import Topic, parse
+from zkbridge.protocol.topics import Topic, parse_topic
 from zkbridge.protocol.znodes import Stat, Znode
 from zkbridge.znodes.znode_topic import KEPT, LARGEST, Previews
 
-TOPIC = parse("znode?path=%2Fa")
+TOPIC = parse_topic("znode?path=%2Fa")
 
 
 class ClusterState:
@@ -43,7 +43,7 @@ def test_what_is_missing_is_asked_for_and_shown_once_it_is_there() -> None:
     assert shown(previews) == (b64encode(b"0123").decode(), 4) and wanted == ["/a"]
     before = previews.stamp(TOPIC)
     previews.arrived("/a", 1, b"0123456789")
-    assert previews.stamp(TOPIC) > before and previews.stamp(parse("status")) == 5
+    assert previews.stamp(TOPIC) > before and previews.stamp(parse_topic("status")) == 5
     assert shown(previews) == (b64encode(b"0123456789").decode(), 10) and wanted == ["/a"]
 
 

@@ -14,7 +14,7 @@ from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.znode import Znode, name_of, pack, parent_of
 from zkbridge.protocol.base import Message, Ms
 from zkbridge.protocol.search import Search
-from zkbridge.protocol.topics import BadTopic, Topic, parse, spell
+from zkbridge.protocol.topics import InvalidTopicError, Topic, format_topic, parse_topic
 from zkbridge.protocol.znodes import Change
 from zkbridge.znodes.search import BEHIND, LONGEST, How, Query, Scan, Searches, Where
 
@@ -103,7 +103,7 @@ PARTS = st.sampled_from(
 def test_regular_expressions(tree: Tree, where: Where, text: str, steps: int) -> None:
     try:
         query = Query(text, where, "regex")
-    except BadTopic:
+    except InvalidTopicError:
         with pytest.raises(re.error):
             re.compile(text)
         return
@@ -178,7 +178,7 @@ def test_two_stars_before_a_slash_stand_for_any_number_of_segments() -> None:
     ],
 )
 def test_what_cannot_be_searched_for_is_said_in_words(text: str, where: Where, how: How, words: str) -> None:
-    with pytest.raises(BadTopic) as refused:
+    with pytest.raises(InvalidTopicError) as refused:
         Query(text, where, how)
     assert refused.value.problem.code == "bad-query" and words in refused.value.problem.message
 
@@ -274,7 +274,7 @@ def test_what_could_not_be_searched_is_told() -> None:
 
 
 def topic(q: str, **more: str | int) -> Topic:
-    return parse(spell("search", q=q, **{key.removesuffix("_"): value for key, value in more.items()}))
+    return parse_topic(format_topic("search", q=q, **{key.removesuffix("_"): value for key, value in more.items()}))
 
 
 def shown(value: Search) -> list[str]:
@@ -307,7 +307,7 @@ def test_no_more_hits_than_asked_for() -> None:
     value = bench.value("n", limit=3)
     assert value.done and value.truncated and len(value.hits) == 3 and value.searched < value.total == 502
     for limit in ("0", "1001", "x"):
-        with pytest.raises(BadTopic):
+        with pytest.raises(InvalidTopicError):
             bench.value("n", limit=limit)
 
 
@@ -387,7 +387,7 @@ def test_one_that_nobody_looks_at_any_more_ends() -> None:
 
 def test_a_refused_one_leaves_nothing_behind() -> None:
     bench = Bench(wide())
-    with pytest.raises(BadTopic):
+    with pytest.raises(InvalidTopicError):
         bench.value("(", mode="regex")
     bench.searches.release(topic("(", mode="regex"))
     assert not bench.step()
@@ -453,13 +453,15 @@ def test_with_too_many_changes_a_search_begins_anew() -> None:
 
 def test_other_topics_are_passed_on() -> None:
     bench = Bench(wide())
-    assert bench.searches.stamp(parse("status")) == 7 and bench.searches.value(parse("status"), 0) == Search({})
+    assert bench.searches.stamp(parse_topic("status")) == 7 and bench.searches.value(
+        parse_topic("status"), 0
+    ) == Search({})
 
 
 @pytest.mark.parametrize("key", ["search", "search?q=", "search?q=a&depth=1"])
 def test_a_search_for_nothing_is_refused(key: str) -> None:
-    with pytest.raises(BadTopic):
-        parse(key)
+    with pytest.raises(InvalidTopicError):
+        parse_topic(key)
 
 
 def test_a_slow_expression_is_matched_with_few_znodes_at_a_time() -> None:

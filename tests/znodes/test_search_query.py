@@ -8,7 +8,7 @@ import pytest
 
 from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.znode import Packed, Znode, pack
-from zkbridge.protocol.base import Refused
+from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.search import SearchResults
 from zkbridge.znodes import search_query as module
 from zkbridge.znodes.search_query import SearchCommand
@@ -87,6 +87,6 @@ async def test_a_limit_is_for_names_and_again_for_data() -> None:
     "asked", [{"q": ""}, {"q": "(", "mode": "regex"}, {"q": "a", "limit": 0}, {"q": "a", "in": "x"}]
 )
 async def test_a_wrong_query_is_refused(asked: dict[str, object]) -> None:
-    with pytest.raises(Refused) as refused:
+    with pytest.raises(CommandError) as refused:
         await search(Ensemble(), **asked)
     assert refused.value.problem.code == "bad-request"

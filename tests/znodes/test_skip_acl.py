@@ -9,7 +9,7 @@ import pytest
 
 from zkbridge.model.connect_string import parse
 from zkbridge.model.znode import Znode, pack
-from zkbridge.protocol.editing import Ace
+from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.status import Status
 from zkbridge.znodes.commands import ZnodeCommands
 from zkbridge.zookeeper.command_client import Answer, CommandClient
@@ -25,7 +25,7 @@ class SkipAclClient(CommandClient):
 
     async def read(self, *requests: Sent, **options: Any) -> list[Answer | ZooKeeperError]:
         packed = pack(Znode())
-        values = [None, packed, ([Ace("world", "anyone", "r")], packed), packed, [("ip", "127.0.0.1")]]
+        values = [None, packed, ([AclEntry("world", "anyone", "r")], packed), packed, [("ip", "127.0.0.1")]]
         return [Answer(value, 1) for value in values]
 
     async def change(self, request: Sent) -> Answer:

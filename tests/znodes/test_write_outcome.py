@@ -14,14 +14,14 @@ from hypothesis import strategies as st
 
 from zkbridge.model.observations import hexadecimal
 from zkbridge.model.znode import Znode, parent_of, told
-from zkbridge.protocol.editing import OPEN, Ace, Create, Delete, Mark, SetAcl, SetData
+from zkbridge.protocol.editing import OPEN_ACL, AclEntry, CreateZnode, DeleteZnode, SetAcl, SetData, WriteBaseline
 from zkbridge.znodes.write_outcome import CurrentState, candidate_paths, determine_outcome
 from zkbridge.zookeeper.error_messages import Change
 
 OURS, THEIRS = 0x10, 0x20
 """Sessions."""
 
-READERS = [Ace("world", "anyone", "r")]
+READERS = [AclEntry("world", "anyone", "r")]
 
 
 class Ensemble:
@@ -30,7 +30,7 @@ class Ensemble:
     def __init__(self) -> None:
         self.zxid = 1
         self.znodes: dict[str, Znode] = {"/": Znode(created := 0, created), "/p": Znode(1, 1)}
-        self.acls: dict[str, list[Ace]] = {}
+        self.acls: dict[str, list[AclEntry]] = {}
         self.made = {"/": 1, "/p": 0}
 
     def stat(self, path: str) -> Znode | None:
@@ -44,17 +44,17 @@ class Ensemble:
 
     def do(self, change: Change, session: int = THEIRS) -> bool:
         """Apply it if the rules allow; False for an error."""
-        if isinstance(change, Create):
+        if isinstance(change, CreateZnode):
             return self._create(change, session)
         znode = self.stat(change.path)
         if znode is None:
             return False
         seen = change.aversion if isinstance(change, SetAcl) else change.version
         has = znode.aversion if isinstance(change, SetAcl) else znode.version
-        if seen not in (-1, has) or isinstance(change, Delete) and znode.num_children:
+        if seen not in (-1, has) or isinstance(change, DeleteZnode) and znode.num_children:
             return False
         self.zxid += 1
-        if isinstance(change, Delete):
+        if isinstance(change, DeleteZnode):
             del self.znodes[change.path]
             self.made.pop(change.path, None)
         elif isinstance(change, SetData):
@@ -66,7 +66,7 @@ class Ensemble:
             self.acls[change.path] = change.acl
         return True
 
-    def _create(self, change: Create, session: int) -> bool:
+    def _create(self, change: CreateZnode, session: int) -> bool:
         parent = parent_of(change.path)
         path = change.path + (f"{self.made.get(parent, 0):010d}" if change.sequential else "")
         if parent not in self.znodes or path in self.znodes:
@@ -74,26 +74,26 @@ class Ensemble:
         self.zxid += 1
         owner = session if change.kind == "ephemeral" else 0
         self.znodes[path] = Znode(self.zxid, self.zxid, owner=owner, data=change.data)
-        self.acls[path] = change.acl or list(OPEN)
+        self.acls[path] = change.acl or list(OPEN_ACL)
         self.made[parent] += 1
         self.made[path] = 0
         return True
 
-    def mark(self, change: Change) -> Mark:
-        sequential = isinstance(change, Create) and change.sequential
+    def mark(self, change: Change) -> WriteBaseline:
+        sequential = isinstance(change, CreateZnode) and change.sequential
         own = None if sequential else self.stat(change.path)
         above = parent_of(change.path)
         if above not in self.znodes:
             above = "/"
         parent = self.stat(above)
         assert parent is not None
-        return Mark(
+        return WriteBaseline(
             hexadecimal(self.zxid), hexadecimal(OURS), 6_000, 0.0, told(own) if own else None, above, told(parent)
         )
 
-    def evidence(self, change: Change, mark: Mark) -> CurrentState:
+    def evidence(self, change: Change, mark: WriteBaseline) -> CurrentState:
         parent, above = self.stat(parent_of(change.path)), self.stat(mark.above)
-        if isinstance(change, Create) and change.sequential:
+        if isinstance(change, CreateZnode) and change.sequential:
             paths = candidate_paths(change, mark, parent) or []
             return CurrentState(
                 parent=parent, ancestor=above, sequential_znodes={path: self.stat(path) for path in paths}
@@ -105,16 +105,16 @@ X = "/p/x"
 data = st.sampled_from([b"", b"a", b"b"])
 versions = st.integers(-1, 3)
 kinds = st.sampled_from(["persistent", "ephemeral", "container"])
-acls = st.sampled_from([READERS, [Ace("world", "anyone", "cdrwa")], [Ace("auth", "", "r")]])
+acls = st.sampled_from([READERS, [AclEntry("world", "anyone", "cdrwa")], [AclEntry("auth", "", "r")]])
 
 
 def changes(paths: tuple[str, ...] = (X,)) -> st.SearchStrategy[Change]:
     path = st.sampled_from(paths)
     return st.one_of(
-        st.builds(Create, path, data, kinds),
-        st.builds(Create, st.just("/p/s"), data, st.sampled_from(["persistent", "ephemeral"]), st.just(True)),
+        st.builds(CreateZnode, path, data, kinds),
+        st.builds(CreateZnode, st.just("/p/s"), data, st.sampled_from(["persistent", "ephemeral"]), st.just(True)),
         st.builds(SetData, path, data, versions),
-        st.builds(Delete, path, versions),
+        st.builds(DeleteZnode, path, versions),
         st.builds(SetAcl, path, acls, versions),
     )
 
@@ -124,13 +124,13 @@ others = st.lists(changes(("/p", X, "/p/y", "/p/s0000000001")), max_size=5)
 
 def same(ours: Change, theirs: Change) -> bool:
     """Whether what they do may look as if we had done it."""
-    if isinstance(ours, Create | SetData):
+    if isinstance(ours, CreateZnode | SetData):
         return type(ours) is type(theirs) and theirs.data == ours.data  # type: ignore[union-attr]
     return type(ours) is type(theirs)
 
 
 @given(changes(), others, others, st.booleans(), others)
-@example(Create(X), [], [], True, [Delete(X, -1), Create(X, kind="ephemeral")])
+@example(CreateZnode(X), [], [], True, [DeleteZnode(X, -1), CreateZnode(X, kind="ephemeral")])
 def test_no_verdict_is_wrong(
     ours: Change, before: list[Change], meanwhile: list[Change], delivered: bool, after: list[Change]
 ) -> None:
@@ -162,7 +162,7 @@ def test_where_nobody_else_does_anything_it_is_always_told(ours: Change, before:
     applied = delivered and ensemble.do(ours, OURS)
     verdict = determine_outcome(ours, mark, ensemble.evidence(ours, mark))
     incomparable = isinstance(ours, SetAcl) and any(ace.scheme == "auth" for ace in ours.acl)
-    if applied and (incomparable or isinstance(ours, Delete) and had is not None and had.owner):
+    if applied and (incomparable or isinstance(ours, DeleteZnode) and had is not None and had.owner):
         assert verdict.verdict == "undetermined"
     else:
         assert verdict.verdict == ("applied" if applied else "not-applied"), verdict
@@ -179,9 +179,9 @@ def story(ours: Change, *steps: Any, before: tuple[Change, ...] = ()) -> str:
     return determine_outcome(ours, mark, ensemble.evidence(ours, mark)).verdict
 
 
-MADE = Create(X, b"a")
+MADE = CreateZnode(X, b"a")
 SET = SetData(X, b"b", 0)
-NUMBERED = Create("/p/s", b"a", "ephemeral", True)
+NUMBERED = CreateZnode("/p/s", b"a", "ephemeral", True)
 
 
 @pytest.mark.parametrize(
@@ -191,52 +191,62 @@ NUMBERED = Create("/p/s", b"a", "ephemeral", True)
         (SET, (MADE,), (), "not-applied"),
         (SET, (MADE,), (SetData(X, b"c", 0),), "not-applied"),
         (SET, (MADE,), ("ours", SetData(X, b"c", -1)), "undetermined"),
-        (SET, (MADE,), ("ours", Delete(X, -1)), "undetermined"),
-        (SET, (MADE,), (Delete(X, -1), MADE), "undetermined"),
+        (SET, (MADE,), ("ours", DeleteZnode(X, -1)), "undetermined"),
+        (SET, (MADE,), (DeleteZnode(X, -1), MADE), "undetermined"),
         (SET, (MADE, SetData(X, b"b", 0)), (), "not-applied"),
         (SET, (), (), "not-applied"),
         (SetData(X, b"b", -1), (MADE,), ("ours",), "applied"),
         (SetData(X, b"b", -1), (MADE,), (SetData(X, b"c", -1), "ours"), "undetermined"),
-        (Delete(X, 0), (MADE,), ("ours",), "applied"),
-        (Delete(X, 0), (MADE,), (), "not-applied"),
-        (Delete(X, 0), (MADE,), ("ours", MADE), "applied"),
-        (Delete(X, 0), (MADE, SetData(X, b"c", 0)), (Delete(X, -1),), "not-applied"),
-        (Delete(X, 0), (Create(X, b"", "ephemeral"),), ("ours",), "undetermined"),
-        (Delete(X, 0), (), (), "not-applied"),
-        (Delete(X, 0), (MADE, SetData(X, b"c", 0)), (Delete(X, -1), MADE, "ours"), "undetermined"),
+        (DeleteZnode(X, 0), (MADE,), ("ours",), "applied"),
+        (DeleteZnode(X, 0), (MADE,), (), "not-applied"),
+        (DeleteZnode(X, 0), (MADE,), ("ours", MADE), "applied"),
+        (DeleteZnode(X, 0), (MADE, SetData(X, b"c", 0)), (DeleteZnode(X, -1),), "not-applied"),
+        (DeleteZnode(X, 0), (CreateZnode(X, b"", "ephemeral"),), ("ours",), "undetermined"),
+        (DeleteZnode(X, 0), (), (), "not-applied"),
+        (DeleteZnode(X, 0), (MADE, SetData(X, b"c", 0)), (DeleteZnode(X, -1), MADE, "ours"), "undetermined"),
         (SetData(X, b"b", 2), (MADE,), (SetData(X, b"c", 0), SetData(X, b"b", 1)), "not-applied"),
-        (MADE, (Delete("/p", -1),), (Create("/p"), "ours", Delete(X, 0), Delete("/p", -1)), "undetermined"),
+        (
+            MADE,
+            (DeleteZnode("/p", -1),),
+            (CreateZnode("/p"), "ours", DeleteZnode(X, 0), DeleteZnode("/p", -1)),
+            "undetermined",
+        ),
         (MADE, (), ("ours",), "applied"),
         (MADE, (), (), "not-applied"),
         (MADE, (MADE,), (), "not-applied"),
-        (MADE, (), (Create(X, b"c"),), "not-applied"),
-        (MADE, (), (Create(X, b"a", "ephemeral"),), "not-applied"),
+        (MADE, (), (CreateZnode(X, b"c"),), "not-applied"),
+        (MADE, (), (CreateZnode(X, b"a", "ephemeral"),), "not-applied"),
         (MADE, (), ("ours", SetData(X, b"c", 0)), "undetermined"),
-        (MADE, (), ("ours", Delete(X, 0)), "undetermined"),
-        (MADE, (), (Create("/p/y"),), "undetermined"),
-        (Create(X, b"a", "ephemeral"), (), (Create(X, b"a", "ephemeral"),), "not-applied"),
-        (Create(X, b"a", "ephemeral"), (), ("ours",), "applied"),
+        (MADE, (), ("ours", DeleteZnode(X, 0)), "undetermined"),
+        (MADE, (), (CreateZnode("/p/y"),), "undetermined"),
+        (CreateZnode(X, b"a", "ephemeral"), (), (CreateZnode(X, b"a", "ephemeral"),), "not-applied"),
+        (CreateZnode(X, b"a", "ephemeral"), (), ("ours",), "applied"),
         (NUMBERED, (), ("ours",), "applied"),
         (NUMBERED, (), (), "not-applied"),
         (NUMBERED, (), (NUMBERED, "ours", NUMBERED), "applied"),
         (NUMBERED, (), (NUMBERED,), "not-applied"),
-        (NUMBERED, (), (Create("/p/y"),), "undetermined"),
+        (NUMBERED, (), (CreateZnode("/p/y"),), "undetermined"),
         (
-            Create("/p/s", b"a", "persistent", True),
+            CreateZnode("/p/s", b"a", "persistent", True),
             (),
-            ("ours", Create("/p/s", b"a", "persistent", True)),
+            ("ours", CreateZnode("/p/s", b"a", "persistent", True)),
             "undetermined",
         ),
-        (Create("/p/s", b"a", "persistent", True), (), ("ours", Create("/p/s", b"b", "persistent", True)), "applied"),
-        (NUMBERED, (Delete("/p", -1),), (), "not-applied"),
-        (MADE, (Delete("/p", -1),), (), "not-applied"),
-        (MADE, (Delete("/p", -1),), (Create("/p"), "ours"), "applied"),
+        (
+            CreateZnode("/p/s", b"a", "persistent", True),
+            (),
+            ("ours", CreateZnode("/p/s", b"b", "persistent", True)),
+            "applied",
+        ),
+        (NUMBERED, (DeleteZnode("/p", -1),), (), "not-applied"),
+        (MADE, (DeleteZnode("/p", -1),), (), "not-applied"),
+        (MADE, (DeleteZnode("/p", -1),), (CreateZnode("/p"), "ours"), "applied"),
         (SetAcl(X, READERS, 0), (MADE,), ("ours",), "applied"),
         (SetAcl(X, READERS, 0), (MADE,), (), "not-applied"),
-        (SetAcl(X, READERS, 0), (MADE,), (SetAcl(X, [*OPEN], 0),), "not-applied"),
-        (SetAcl(X, READERS, 0), (MADE,), ("ours", SetAcl(X, [*OPEN], 1)), "undetermined"),
+        (SetAcl(X, READERS, 0), (MADE,), (SetAcl(X, [*OPEN_ACL], 0),), "not-applied"),
+        (SetAcl(X, READERS, 0), (MADE,), ("ours", SetAcl(X, [*OPEN_ACL], 1)), "undetermined"),
         (SetAcl(X, READERS, -1), (MADE, SetAcl(X, READERS, 0)), ("ours",), "applied"),
-        (SetAcl(X, [Ace("auth", "", "r")], 0), (MADE,), ("ours",), "undetermined"),
+        (SetAcl(X, [AclEntry("auth", "", "r")], 0), (MADE,), ("ours",), "undetermined"),
     ],
 )
 def test_each_case(ours: Change, before: tuple[Change, ...], steps: tuple[Any, ...], verdict: str) -> None:

@@ -10,14 +10,14 @@ from tests.support.simulated_cluster import World
 from zkbridge.model.hidden import Hidden
 from zkbridge.model.znode import CONTAINER_OWNER, kind_shown
 from zkbridge.model.znode import Znode as Kept
-from zkbridge.protocol.topics import parse, spell
+from zkbridge.protocol.topics import format_topic, parse_topic
 from zkbridge.protocol.znodes import Children, Znode
 from zkbridge.znodes.stat_descriptions import explain
 from zkbridge.znodes.znode_topic import Redacted
 
 
 def look(world: World, path: str) -> Znode:
-    value = world.value(spell("znode", path=path))
+    value = world.value(format_topic("znode", path=path))
     assert isinstance(value, Znode)
     return value
 
@@ -114,9 +114,9 @@ def test_a_locked_znode_says_so_and_nothing_else() -> None:
 def test_data_that_was_read_on_demand_is_shown() -> None:
     world = World(lab=False)
     world.put("/big", b"ab")
-    from zkbridge.protocol.topics import parse
+    from zkbridge.protocol.topics import parse_topic
 
-    value = world.cluster_state.value(parse("znode?path=%2Fbig"), world.now, b"x" * 70_000)
+    value = world.cluster_state.value(parse_topic("znode?path=%2Fbig"), world.now, b"x" * 70_000)
     assert isinstance(value, Znode)
     assert (value.preview, len(b64decode(value.data))) == (65_536, 65_536)
 
@@ -131,7 +131,7 @@ def test_znodes_and_rows_say_where_data_are_kept_back() -> None:
     world.put("/app/open", b"x")
     source = Redacted(world.cluster_state, Hidden([], ["/app/keys"]))
     for path, redacted in (("/app", False), ("/app/keys", True), ("/app/keys/one", True)):
-        znode = source.value(parse(spell("znode", path=path)), world.now)
+        znode = source.value(parse_topic(format_topic("znode", path=path)), world.now)
         assert isinstance(znode, Znode) and znode.redacted is redacted
-    rows = source.value(parse(spell("children", path="/app")), world.now)
+    rows = source.value(parse_topic(format_topic("children", path="/app")), world.now)
     assert isinstance(rows, Children) and {name for name, row in rows.rows.items() if row.redacted} == {"keys"}

@@ -14,7 +14,7 @@ from zkbridge.applications.detector import Finder
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.znode import Znode
-from zkbridge.protocol.topics import parse, spell
+from zkbridge.protocol.topics import format_topic, parse_topic
 from zkbridge.znodes.children_topic import ORDERS, ChildrenTopic, Window
 
 NAMES = ("b", "a", "Z", "é", "n-0000000010", "m-0000000009", "lock--000000002", "at-1700000000000", "n_0000000010", "_")
@@ -31,8 +31,8 @@ def made() -> dict[str, Any]:
     del whole["order"]
     asked: list[dict[str, str | int]] = [{"order": order} for order in ORDERS]
     asked += [{"order": "newest", "offset": 2, "limit": 3}, {"filter": "n", "limit": 2}, {"filter": "no such"}]
-    keys = [spell("children", path="/app", **one) for one in asked]
-    return {"whole": whole, "windows": {key: msgspec.to_builtins(topic.value(parse(key))) for key in keys}}
+    keys = [format_topic("children", path="/app", **one) for one in asked]
+    return {"whole": whole, "windows": {key: msgspec.to_builtins(topic.value(parse_topic(key))) for key in keys}}
 
 
 if __name__ == "__main__":

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from kazoo.protocol import serialization as kazoo
 from kazoo.security import ACL, Id
 
-from zkbridge.protocol.editing import Ace
+from zkbridge.protocol.editing import AclEntry
 from zkbridge.zookeeper.requests import (
     Make,
     Malformed,
@@ -29,17 +29,17 @@ from zkbridge.zookeeper.requests import (
 
 texts = st.text(st.characters(exclude_categories=["Cs"]), min_size=1, max_size=12)
 perms = st.sets(st.sampled_from("cdrwa")).map(lambda found: "".join(x for x in "cdrwa" if x in found))
-acls = st.lists(st.builds(Ace, texts, texts, perms), max_size=5)
+acls = st.lists(st.builds(AclEntry, texts, texts, perms), max_size=5)
 versions = st.integers(-1, (1 << 31) - 1)
 STAT = bytes(range(68))
 
 
-def theirs(acl: list[Ace]) -> list[ACL]:
+def theirs(acl: list[AclEntry]) -> list[ACL]:
     return [ACL(bits(ace.perms), Id(ace.scheme, ace.id)) for ace in acl]
 
 
 @given(texts, st.binary(max_size=50), acls, versions)
-def test_they_are_written_as_kazoo_writes_them(path: str, data: bytes, acl: list[Ace], version: int) -> None:
+def test_they_are_written_as_kazoo_writes_them(path: str, data: bytes, acl: list[AclEntry], version: int) -> None:
     for (kind, sequential), flags in {
         ("persistent", False): 0,
         ("ephemeral", False): 1,
@@ -67,7 +67,7 @@ def test_kinds_that_kazoo_lacks() -> None:
 
 
 @given(acls, texts)
-def test_replies_are_read_as_written(acl: list[Ace], path: str) -> None:
+def test_replies_are_read_as_written(acl: list[AclEntry], path: str) -> None:
     written = write_acl(acl)
     assert read_acl(b"skip" + written, 4) == (acl, 4 + len(written))
     assert ReadAcl("/a").deserialize(written + STAT, 0) == (acl, STAT)
@@ -81,7 +81,7 @@ def test_who_the_session_is() -> None:
 
 
 @given(acls, st.data())
-def test_a_reply_that_breaks_off_is_malformed(acl: list[Ace], data: st.DataObject) -> None:
+def test_a_reply_that_breaks_off_is_malformed(acl: list[AclEntry], data: st.DataObject) -> None:
     whole = write_acl(acl) + STAT
     with pytest.raises((Malformed, struct.error)):
         ReadAcl("/a").deserialize(whole[: data.draw(st.integers(0, len(whole) - 1))], 0)

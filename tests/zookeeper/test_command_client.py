@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from zkbridge.model.connect_string import parse
-from zkbridge.protocol.base import Refused
-from zkbridge.protocol.status import State, Status
+from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.status import MirrorStatus, Status
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.session import Session
 
@@ -15,13 +15,13 @@ class Connected(Session):
     connected = True  # type: ignore[assignment]
 
 
-def refusal(state: State, *, reading: bool) -> str:
+def refusal(state: MirrorStatus, *, reading: bool) -> str:
     """The words of it, '' for none."""
     session = Connected(parse("host"), lambda: 1_000.0)
     asker = CommandClient(session, lambda: Status(state, 0, "tested", 1, server="host:2181"), lambda: 1_000.0)
     try:
         asker.need_live(reading=reading)
-    except Refused as refused:
+    except CommandError as refused:
         return f"{refused.problem.code}: {refused.problem.message}"
     return ""
 
@@ -29,7 +29,7 @@ def refusal(state: State, *, reading: bool) -> str:
 @pytest.mark.parametrize(
     ("state", "code"), [("no-quorum", "no-quorum"), ("stale", "not-live"), ("connecting", "not-live")]
 )
-def test_who_only_reads_is_not_told_of_changes(state: State, code: str) -> None:
+def test_who_only_reads_is_not_told_of_changes(state: MirrorStatus, code: str) -> None:
     words = refusal(state, reading=True)
     assert words.startswith(f"{code}: ") and "nothing could be read" in words
     assert "change" not in words and "done" not in words

@@ -6,18 +6,18 @@ import pytest
 
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.calls import PROBLEM_STATUS
-from zkbridge.protocol.editing import Ace, Create, Delete, SetAcl, SetData
+from zkbridge.protocol.editing import AclEntry, CreateZnode, DeleteZnode, SetAcl, SetData
 from zkbridge.zookeeper.command_client import UNSURE
 from zkbridge.zookeeper.error_messages import Change, FoundAfterwards, explain, identity, short
 from zkbridge.zookeeper.errors import BAD_VERSION, NAMES, NOT_EMPTY
 from zkbridge.zookeeper.requests import NO_AUTH, UNIMPLEMENTED
 
 CHANGES: list[Change] = [
-    Create("/a/b"),
-    Create("/a/b", kind="ttl", ttl=1),
+    CreateZnode("/a/b"),
+    CreateZnode("/a/b", kind="ttl", ttl=1),
     SetData("/a/b", b"secret", 3),
-    Delete("/a/b", 3),
-    SetAcl("/a/b", [Ace("digest", "bob:secret", "r")], 3),
+    DeleteZnode("/a/b", 3),
+    SetAcl("/a/b", [AclEntry("digest", "bob:secret", "r")], 3),
 ]
 KNOWN = FoundAfterwards(Znode(version=5, aversion=6, num_children=1), Znode(owner=0xAB), [("digest", "bob:secret")])
 
@@ -37,7 +37,8 @@ def test_every_error_is_a_problem_in_words(error: int, change: Change, now: Foun
 )
 def test_children_are_counted(count: int, words: str) -> None:
     assert (
-        words in explain(NOT_EMPTY, Delete("/a", 0), "/a", FoundAfterwards(Znode(num_children=count))).problem.message
+        words
+        in explain(NOT_EMPTY, DeleteZnode("/a", 0), "/a", FoundAfterwards(Znode(num_children=count))).problem.message
     )
 
 
@@ -62,13 +63,13 @@ def test_who_the_bridge_is() -> None:
     assert "ip:10.0.0.1 and digest:bob." in identity([("ip", "10.0.0.1"), ("digest", "bob:x")])
     assert "anonymous" in identity([]) and "3.7" in identity(None)
     denied = explain(
-        NO_AUTH, Delete("/a/b", 0), "/a/b", FoundAfterwards(identities=[("ip", "10.0.0.1")])
+        NO_AUTH, DeleteZnode("/a/b", 0), "/a/b", FoundAfterwards(identities=[("ip", "10.0.0.1")])
     ).problem.message
     assert "The ACL of /a does not grant Zooscope the 'delete' permission" in denied and "ip:10.0.0.1" in denied
 
 
 def test_the_setting_that_ttl_znodes_need_is_named() -> None:
-    problem = explain(UNIMPLEMENTED, Create("/a", kind="ttl", ttl=1), "/a", FoundAfterwards()).problem
+    problem = explain(UNIMPLEMENTED, CreateZnode("/a", kind="ttl", ttl=1), "/a", FoundAfterwards()).problem
     assert problem.code == "unsupported" and "extendedTypesEnabled" in problem.message + problem.hint
 
 

@@ -85,7 +85,7 @@ def test_what_is_hidden_never_was_there(paths: list[str], hidden: list[str], red
     hosts = Hosts((), chroot)
     whole = Server(paths, chroot)
     every = [found for path, _ in whole.tree.walk() if (found := hosts.relative(path)) is not None]
-    never = Server([path for path in every if path != "/" and not prefixes.at(hidden, path)], chroot)
+    never = Server([path for path in every if path != "/" and not prefixes.is_covered(hidden, path)], chroot)
     filtered = Filter(Hidden(hidden, redacted), hosts)
     for path in every:
         place = hosts.absolute(path)
@@ -96,7 +96,7 @@ def test_what_is_hidden_never_was_there(paths: list[str], hidden: list[str], red
             continue
         expected = unpack(expected)
         assert unpack(packed) == (
-            msgspec.structs.replace(expected, data=b"") if prefixes.at(redacted, path) else expected
+            msgspec.structs.replace(expected, data=b"") if prefixes.is_covered(redacted, path) else expected
         )
         assert sorted(names) == sorted(children)
         stat, _ = whole.through(filtered, ReadStat(place))

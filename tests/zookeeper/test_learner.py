@@ -12,13 +12,13 @@ import pytest
 from tests.zookeeper.fakes import Handler, saying, serving
 from zkbridge.model.transactions import Missed, Transaction, Unusual, Write
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.editing import OPEN, Ace
+from zkbridge.protocol.editing import OPEN_ACL, AclEntry
 from zkbridge.zookeeper import learner as module
 from zkbridge.zookeeper.learner import Leader, Learner
 from zkbridge.zookeeper.requests import Malformed, text, write_acl
 from zkbridge.zookeeper.transactions import read
 
-ANN = (Ace("digest", "ann:x", "cdrwa"),)
+ANN = (AclEntry("digest", "ann:x", "cdrwa"),)
 DIGEST = struct.pack("!iq", 2, 123_456_789)
 
 
@@ -30,7 +30,7 @@ def blob(data: bytes | None) -> bytes:
     return struct.pack("!i", -1) if data is None else struct.pack("!i", len(data)) + data
 
 
-def create(path: str, acl: Sequence[Ace] = OPEN, *, ephemeral: bool = False) -> bytes:
+def create(path: str, acl: Sequence[AclEntry] = OPEN_ACL, *, ephemeral: bool = False) -> bytes:
     return text(path) + blob(b"one") + write_acl(acl) + struct.pack("!?i", ephemeral, 1)
 
 
@@ -50,7 +50,7 @@ def paths(*listed: str) -> bytes:
 @pytest.mark.parametrize(
     ("kind", "body", "expected"),
     [
-        (1, create("/a"), {"writes": (Write("created", "/a", 0, b"one", acl=OPEN, znode_kind="persistent"),)}),
+        (1, create("/a"), {"writes": (Write("created", "/a", 0, b"one", acl=OPEN_ACL, znode_kind="persistent"),)}),
         (5, write("/a", 4, None), {"writes": (Write("data", "/a", 4),)}),
         (7, text("/a") + write_acl(ANN) + struct.pack("!i", 2), {"writes": (Write("acl", "/a", 2, acl=ANN),)}),
         (
@@ -93,7 +93,7 @@ def packet(kind: int, zxid: int = 0, data: bytes | None = None) -> bytes:
 
 def snapshot(zxid: int, *znodes: tuple[str, int, int]) -> bytes:
     """Znodes with the number of their ACL, 1 for all and 2 for Ann, and their owner."""
-    acls = struct.pack("!iq", 2, 1) + write_acl(OPEN) + struct.pack("!q", 2) + write_acl(ANN)
+    acls = struct.pack("!iq", 2, 1) + write_acl(OPEN_ACL) + struct.pack("!q", 2) + write_acl(ANN)
     body = b"".join(
         text(path) + blob(b"one") + struct.pack("!q", acl) + struct.pack("!qqqqiiiqq", *(0,) * 7, owner, 0)
         for path, acl, owner in (("", 1, 0), *znodes)
@@ -138,7 +138,7 @@ async def hear(handler: Handler, count: int) -> tuple[list[Any], list[Problem | 
             enough.set()
 
     async with serving(handler) as port, asyncio.timeout(20):
-        learner = Learner(lambda: Leader("127.0.0.1", port), tell, lambda acl: acl == OPEN, troubled=troubled)
+        learner = Learner(lambda: Leader("127.0.0.1", port), tell, lambda acl: acl == OPEN_ACL, troubled=troubled)
         task = asyncio.create_task(learner.run())
         await enough.wait()
         task.cancel()
@@ -150,7 +150,7 @@ async def test_after_a_snapshot_it_knows_ephemerals_and_what_may_be_read() -> No
     records = [
         record(1 << 32 | 5, 5, write("/other", 1)),  # the snapshot has it
         record(1 << 32 | 6, 5, write("/ann", 1)),
-        record(1 << 32 | 7, 7, text("/ann") + write_acl(OPEN) + struct.pack("!i", 1)),
+        record(1 << 32 | 7, 7, text("/ann") + write_acl(OPEN_ACL) + struct.pack("!i", 1)),
         record(1 << 32 | 8, 5, write("/ann", 2)),
         record(1 << 32 | 9, 99, b""),
         record(1 << 32 | 10, -11, DIGEST),
@@ -161,7 +161,7 @@ async def test_after_a_snapshot_it_knows_ephemerals_and_what_may_be_read() -> No
     assert asked == [0] and heard[0] == missed
     assert [one.writes for one in heard[1:4]] == [
         (Write("data", "/ann", 1, unread=True, length=3),),
-        (Write("acl", "/ann", 1, acl=OPEN),),
+        (Write("acl", "/ann", 1, acl=OPEN_ACL),),
         (Write("data", "/ann", 2, b"two"),),
     ]
     assert heard[4] == Missed(1 << 32 | 8, 1 << 32 | 9), "a transaction of an unknown type"

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from zkbridge.protocol.editing import OPEN
+from zkbridge.protocol.editing import OPEN_ACL
 from zkbridge.zookeeper.requests import Check, Make, Malformed, Multi, Remove, WriteData, blamed, text
 
 STAT = bytes(68)
@@ -32,8 +32,8 @@ def multi(size: int) -> Multi:
 
 def test_each_operation_is_sent_as_it_is_alone() -> None:
     ops = [
-        Make("/a", b"x", OPEN),
-        Make("/b", b"", OPEN, "ttl", False, 7),
+        Make("/a", b"x", OPEN_ACL),
+        Make("/b", b"", OPEN_ACL, "ttl", False, 7),
         WriteData("/a", b"y", 1),
         Remove("/b", -1),
         Check("/c", 5),

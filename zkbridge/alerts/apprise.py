@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from zkbridge.alerts.webhook import Outbox
-from zkbridge.protocol.alert_rules import RECEIVER, WEBHOOK
+from zkbridge.protocol.alert_rules import RECEIVER_NAME_PATTERN, WEBHOOK_RECEIVER
 from zkbridge.protocol.alerts import Delivery
 from zkbridge.protocol.base import Ms
 
@@ -42,7 +42,7 @@ class Address(NamedTuple):
     def read(cls, line: str) -> Address:
         """From 'URL' or 'NAME=URL'."""
         name, mark, url = line.partition("=")
-        named = mark and RECEIVER.fullmatch(name.strip()) and "://" in url
+        named = mark and RECEIVER_NAME_PATTERN.fullmatch(name.strip()) and "://" in url
         return cls(name.strip(), url.strip()) if named else cls("", line.strip())
 
 
@@ -57,8 +57,8 @@ def check(addresses: Sequence[Address]) -> None:
         raise BadAddresses("contains no URL.")
     if importlib.util.find_spec("apprise") is None:
         raise BadAddresses("requires Apprise. Install zooscope[notifications].")
-    if any(address.name == WEBHOOK for address in addresses):
-        raise BadAddresses(f"names a receiver {WEBHOOK}, but that name is reserved. Choose another one.")
+    if any(address.name == WEBHOOK_RECEIVER for address in addresses):
+        raise BadAddresses(f"names a receiver {WEBHOOK_RECEIVER}, but that name is reserved. Choose another one.")
     asked = json.dumps({"addresses": [address.url for address in addresses]})
     done = subprocess.run(COMMAND, input=asked, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
     if done.returncode:

@@ -12,9 +12,9 @@ from zkbridge.alerts.rules import describe
 from zkbridge.alerts.topic import Alerts
 from zkbridge.lab.bridge_commands import only
 from zkbridge.model.hidden import Hidden
-from zkbridge.protocol.alert_rules import BadRule, Rule, parse
-from zkbridge.protocol.alerts import AlertRules, ChangeRules, RuleTestResult, TryRule
-from zkbridge.protocol.base import Message, Refused
+from zkbridge.protocol.alert_rules import InvalidRuleError, Rule, parse_rules
+from zkbridge.protocol.alerts import AlertRules, ChangeRules, EvaluateRule, RuleTestResult
+from zkbridge.protocol.base import CommandError, Message
 from zkbridge.znodes.commands import Handler, read_params
 
 
@@ -42,26 +42,26 @@ class AlertCommands:
         return await self.read({})
 
     async def test(self, params: dict[str, Any]) -> Message:
-        asked = read_params(params, TryRule)
+        asked = read_params(params, EvaluateRule)
         (rule,) = self._parsed({asked.name: asked.rule}).values()
         now = self._alerts.look(rule)
         sent = await self._monitoring.test(asked.name, rule, asked.by) if asked.send else {}
         return RuleTestResult(describe(rule), now is not None, now or [], sent)
 
     def _parsed(self, tables: Mapping[str, Any]) -> dict[str, Rule]:
-        """Raise `Refused` if a rule cannot be used here."""
+        """Raise `CommandError` if a rule cannot be used here."""
         try:
-            rules = parse(tables)
-        except BadRule as bad:
+            rules = parse_rules(tables)
+        except InvalidRuleError as bad:
             where = f"Rule {bad.name!r}{f', {bad.key}' if bad.key else ''}" if bad.name else "Rules"
-            raise Refused("bad-request", f"{where}: {bad.words}") from None
+            raise CommandError("bad-request", f"{where}: {bad.message}") from None
         for name, rule in rules.items():
             unknown = [one for one in rule.to if one not in self._monitoring.receivers]
             if unknown:
                 known = ", ".join(self._monitoring.receivers) or "none"
                 words = f"Rule {name!r}, to: unknown receiver {unknown[0]!r}."
-                raise Refused("bad-request", words, f"Configured receivers: {known}.")
+                raise CommandError("bad-request", words, f"Configured receivers: {known}.")
             if rule.path and self._hidden.hides(rule.path):
                 words = f"Rule {name!r}, path: is hidden on this cluster, so its members cannot be counted."
-                raise Refused("bad-request", words)
+                raise CommandError("bad-request", words)
         return rules

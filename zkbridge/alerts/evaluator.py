@@ -14,7 +14,7 @@ from zkbridge.protocol.base import Message, Ms, Problem
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.sessions import SessionChurn
-from zkbridge.protocol.status import CURRENT
+from zkbridge.protocol.status import CURRENT_STATES
 from zkbridge.protocol.topics import Topic
 
 WHOLE = ("rate", "")
@@ -61,7 +61,7 @@ class AlertMonitor:
         """A second is over, in which there were ``rate`` changes."""
         servers = ensemble.servers.values() if ensemble is not None else ()
         samples = measured(servers, self._untold, self._passing)
-        if facts.state in CURRENT:
+        if facts.state in CURRENT_STATES:
             samples[WHOLE] = float(rate)
         if churn is not None and churn.complete:
             samples["sessions", ""] = float(churn.ended)
@@ -94,7 +94,7 @@ class AlertMonitor:
 
 
 def span(topic: Topic) -> str:
-    return topics.choice(topic, "span", SPANS)
+    return topics.get_choice_parameter(topic, "span", SPANS)
 
 
 def stamped(topic: Topic) -> str:

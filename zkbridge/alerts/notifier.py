@@ -20,8 +20,8 @@ from zkbridge.alerts.webhook import Outbox, Webhook
 from zkbridge.cluster_state import ClusterState
 from zkbridge.history.time_series_store import PlotKeeper, folder_of
 from zkbridge.model.hidden import Hidden
-from zkbridge.protocol.alert_rules import DEFAULTS, WEBHOOK, Rule
-from zkbridge.protocol.base import Ms, Refused
+from zkbridge.protocol.alert_rules import DEFAULT_RULES, WEBHOOK_RECEIVER, Rule
+from zkbridge.protocol.base import CommandError, Ms
 
 Done = TypeVar("Done")
 
@@ -41,7 +41,7 @@ class Monitoring(msgspec.Struct, frozen=True):
 
     cluster: str = ""
     """Its name in addresses."""
-    rules: Mapping[str, Rule] = msgspec.field(default_factory=lambda: DEFAULTS)
+    rules: Mapping[str, Rule] = msgspec.field(default_factory=lambda: DEFAULT_RULES)
     history: str = ""
     book: str = ""
     webhook: str = ""
@@ -116,7 +116,9 @@ class MonitoringService:
     @property
     def receivers(self) -> list[str]:
         """The names that ``to`` of a rule can have."""
-        return sorted({outbox.receiver for outbox in self._outboxes} - {""}, key=lambda name: (name != WEBHOOK, name))
+        return sorted(
+            {outbox.receiver for outbox in self._outboxes} - {""}, key=lambda name: (name != WEBHOOK_RECEIVER, name)
+        )
 
     @property
     def changed(self) -> ChangedRules | None:
@@ -124,12 +126,12 @@ class MonitoringService:
         return self._changed
 
     async def change(self, rules: Mapping[str, Rule] | None, by: str) -> None:
-        """Use these rules from now on, or those of the configuration. They are kept when this returns. Raise `Refused`
+        """Use these rules from now on, or those of the configuration. They are kept when this returns. Raise `CommandError`
         if another bridge sends the alerts: it has the rules for all of them."""
         await self.step()  # which takes over the rules of the bridge before, if this one has just been elected
         if self._election is not None and not (self._election.sends and self._election.place == self._place):
             words = "Only the instance that sends this cluster's alerts can change the rules."
-            raise Refused("invalid-state", words, "Edit them in the other Zooscope instance.")
+            raise CommandError("invalid-state", words, "Edit them in the other Zooscope instance.")
         self._adopt(ChangedRules(dict(rules), by, self._clock()) if rules is not None else None)
         await self.step()
 

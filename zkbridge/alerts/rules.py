@@ -13,7 +13,7 @@ from zkbridge.model.observations import SessionFacts
 from zkbridge.model.text import clean, count, duration, listing
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.base import Ms
-from zkbridge.protocol.ensemble import NOT_SERVING, SERVING, Ensemble, Server
+from zkbridge.protocol.ensemble import NOT_SERVING_ROLES, SERVING_ROLES, Ensemble, Server
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.sessions import SessionChurn
 
@@ -86,11 +86,11 @@ def _outside_quorum(rule: Rule, figures: Figures) -> Findings | None:
 
     def evaluate(server: Server) -> Finding:
         name = f"Server {clean(server.id)}"
-        if server.role in SERVING or not server.voter:
+        if server.role in SERVING_ROLES or not server.voter:
             return Finding(False, True)
         if figures.no_quorum or server.id in figures.restarting:
             return UNKNOWN
-        if server.role in NOT_SERVING:
+        if server.role in NOT_SERVING_ROLES:
             return Finding(True, False, words=f"{name} is running but has not joined the quorum. Check its log.")
         if server.role == "unknown" and server.contact == "lost" and ensemble.quorum.has_quorum:
             reason = clean(server.reason, 160)
@@ -153,7 +153,7 @@ def _members(rule: Rule, figures: Figures) -> Findings | None:
     if found is None:
         return {rule.path: UNKNOWN}
     words = f"{clean(rule.path)} has {count(found, 'member')}, fewer than {wanted:,}."
-    return {rule.path: Finding(found < wanted, found >= rule.over, float(found), words)}
+    return {rule.path: Finding(found < wanted, found >= rule.clear_threshold, float(found), words)}
 
 
 def _application(rule: Rule, figures: Figures) -> Findings | None:
@@ -193,7 +193,7 @@ def _stale(rule: Rule, figures: Figures) -> Findings | None:
 def _above(rule: Rule, value: float | None, words: str) -> Finding:
     if value is None:
         return UNKNOWN
-    return Finding(value > (rule.above or 0), value <= rule.over, float(value), words)
+    return Finding(value > (rule.above or 0), value <= rule.clear_threshold, float(value), words)
 
 
 def _number(value: float | None) -> str:
@@ -285,7 +285,7 @@ KINDS: dict[str, Kind] = {
 def describe(rule: Rule) -> str:
     """What a rule watches for, in words."""
     words = KINDS[rule.kind].condition(rule)
-    return f"{words} for at least {rule.hold:g} s" if rule.hold else words
+    return f"{words} for at least {rule.for_seconds:g} s" if rule.for_seconds else words
 
 
 def ended(rule: Rule | None, subject: str, value: float | None, lasted: Ms, gone: bool = False) -> str:

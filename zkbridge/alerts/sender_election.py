@@ -23,11 +23,11 @@ from zkbridge.alerts.deduplication import Book
 from zkbridge.applications.zooscope import BOOK, CANDIDATE
 from zkbridge.mirror.mirror import Mirror
 from zkbridge.mirror.tree import TreeReader
-from zkbridge.model.znode import join, sequence_of, unpack
+from zkbridge.model.znode import join, unpack
 from zkbridge.protocol.alerts import Sender
 from zkbridge.protocol.base import Ms, Path
-from zkbridge.protocol.editing import OPEN, Ace
-from zkbridge.protocol.znodes import Kind
+from zkbridge.protocol.editing import OPEN_ACL, AclEntry
+from zkbridge.protocol.znodes import ZnodeKind, get_sequence_number
 from zkbridge.zookeeper.connection import LOST
 from zkbridge.zookeeper.errors import INVALID_ACL, NODE_EXISTS, name_of
 from zkbridge.zookeeper.requests import NO_NODE, Check, Make, Multi, ReadData, Sync, WriteData, blamed
@@ -46,7 +46,7 @@ LONGEST = 500_000
 """Bytes of a book that is read. No bridge writes so many. After a longer one, the next could be too long for the
 servers, which would end the connection each time."""
 
-OWN = (Ace("auth", "", "cdrwa"),)
+OWN = (AclEntry("auth", "", "cdrwa"),)
 """Only for the identity of this session."""
 
 logger = logging.getLogger(__name__)
@@ -136,7 +136,7 @@ class Election:
         """The znodes of all bridges, lowest number first. Copies of them, which belong to no session, are left
         out."""
         names = [name for name in self._tree.names(self._path) if name.startswith(CANDIDATE)]
-        line = [join(self._path, name) for name in sorted(names, key=lambda name: sequence_of(name) or 0)]
+        line = [join(self._path, name) for name in sorted(names, key=lambda name: get_sequence_number(name) or 0)]
         return [path for path in line if (znode := self._tree.get(path)) is not None and znode.kind == "ephemeral"]
 
     def _own(self) -> Path:
@@ -166,13 +166,13 @@ class Election:
         """Wait until the server knows all changes until now, also whether this session has ended."""
         await self._session.ask(Sync(self._session.hosts.absolute(self._path)))
 
-    async def _make(self, path: Path, data: bytes, kind: Kind) -> None:
+    async def _make(self, path: Path, data: bytes, kind: ZnodeKind) -> None:
         absolute, sequential = self._session.hosts.absolute(path), kind == "ephemeral"
         try:
             await self._session.ask(Make(absolute, data, self._acl, kind, sequential=sequential))
         except ZooKeeperError as error:
             if error.code == INVALID_ACL and self._acl is OWN:
-                self._acl = OPEN  # this session has no identity
+                self._acl = OPEN_ACL  # this session has no identity
                 await self._make(path, data, kind)
             elif error.code != NODE_EXISTS:
                 raise

@@ -126,7 +126,7 @@ class Alerts:
                 continue
             if (alert.rule, alert.subject) in self._firing:
                 continue
-            alarm = self._alarms[alert.rule][alert.subject] = Alarm(rule.hold * 1000, rule.clear_for * 1000)
+            alarm = self._alarms[alert.rule][alert.subject] = Alarm(rule.for_seconds * 1000, rule.clear_for * 1000)
             alarm.resume(alert.since, alert.fired_at)
             known = msgspec.structs.replace(alert, severity=rule.severity, unknown=True)
             self._firing[alert.rule, alert.subject] = FiringAlert(known, now, known.message)
@@ -175,7 +175,7 @@ class Alerts:
         self._known[name] = findings is not None and (not findings or any(one.known for one in findings.values()))
         for subject in findings or ():
             if subject not in alarms and len(alarms) < MOST_SUBJECTS:
-                alarms[subject] = Alarm(rule.hold * 1000, rule.clear_for * 1000)
+                alarms[subject] = Alarm(rule.for_seconds * 1000, rule.clear_for * 1000)
         for subject, alarm in list(alarms.items()):
             finding = UNKNOWN if findings is None else findings.get(subject, GONE)
             happened = alarm.step(finding, now)

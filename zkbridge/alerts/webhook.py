@@ -17,7 +17,7 @@ from typing import Any
 
 import aiohttp
 
-from zkbridge.protocol.alert_rules import WEBHOOK
+from zkbridge.protocol.alert_rules import WEBHOOK_RECEIVER
 from zkbridge.protocol.alerts import Delivery
 from zkbridge.protocol.base import Ms
 
@@ -129,7 +129,7 @@ class Outbox(ABC):
 class Webhook(Outbox):
     """Posts to ``url``."""
 
-    receiver = label = WEBHOOK
+    receiver = label = WEBHOOK_RECEIVER
 
     def __init__(self, url: str, tell: Callable[[Delivery], None], clock: Callable[[], Ms]) -> None:
         super().__init__("the webhook", tell, clock)

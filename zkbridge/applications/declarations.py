@@ -15,8 +15,9 @@ import msgspec
 
 from zkbridge.applications.decoding import JsonDecoder
 from zkbridge.mirror.tree import TreeReader
-from zkbridge.model.znode import Znode, join, name_of, parent_of, sequence_of
-from zkbridge.protocol.groups import Kind
+from zkbridge.model.znode import Znode, join, name_of, parent_of
+from zkbridge.protocol.groups import GroupKind
+from zkbridge.protocol.znodes import get_sequence_number
 
 N = r"(?:(?<!\d)\d{10}|-[12]?\d{9})"
 """In a mark: the number that ZooKeeper appends to the name of a sequential znode."""
@@ -241,7 +242,7 @@ def by_text(at: Place, found: list[Place]) -> State:
 
 def in_line(places: Iterable[Place]) -> list[Place]:
     """``places``, sorted by the numbers that ZooKeeper gave them."""
-    return sorted(places, key=lambda place: sequence_of(place.name) or 0)
+    return sorted(places, key=lambda place: get_sequence_number(place.name) or 0)
 
 
 class System(msgspec.Struct, frozen=True, eq=False):
@@ -251,7 +252,7 @@ class System(msgspec.Struct, frozen=True, eq=False):
     marks: str
     """Paths of ephemeral znodes, relative to the top znode of the system and separated by spaces. Each name in them is
     a regular expression. When such a znode exists, ``read`` is called."""
-    kind: Kind
+    kind: GroupKind
     read: Callable[[Place, list[Place]], State | None] = by_text
     """Called with the top znode of the system, and with the znodes that match ``marks``, sorted by number or name.
     Returns None if this is another system."""

@@ -23,10 +23,10 @@ from zkbridge.applications.registry import KNOWN
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.observations import hexadecimal, signed
 from zkbridge.model.text import begins, clean, count, listing
-from zkbridge.model.znode import join, name_of, parent_of, sequence_of
+from zkbridge.model.znode import join, name_of, parent_of
 from zkbridge.protocol.base import Ms, Sources
-from zkbridge.protocol.groups import Condition, Group, Groups, Member, MissingMember
-from zkbridge.protocol.znodes import Change
+from zkbridge.protocol.groups import Group, GroupHealth, Groups, Member, MissingMember
+from zkbridge.protocol.znodes import Change, get_sequence_number
 
 MOST_MEMBERS = 1_000
 """Members of one group that are listed."""
@@ -695,7 +695,7 @@ def _leader(system: System, state: State, members: list[Member]) -> Member | Non
 
 def _since(leads: Place | None) -> Ms | None:
     """When the leader's znode was made. One with a number was made when its owner got in line."""
-    return leads.znode.ctime if leads is not None and leads.owner and sequence_of(leads.name) is None else None
+    return leads.znode.ctime if leads is not None and leads.owner and get_sequence_number(leads.name) is None else None
 
 
 def _waiting(system: System, state: State, leader: Member | None, members: list[Member]) -> list[Member]:
@@ -718,13 +718,13 @@ def describe(
     unread: str,
     *,
     has_all_members: bool,
-) -> tuple[Condition, str]:
+) -> tuple[GroupHealth, str]:
     """How a system is, and that in words. ``unread``: why not all is known of it."""
     if leader is None and not has_all_members:
         return "unknown", unread
     must = system.kind == "election" and bool(members or system.stays)
     if leader is not None:
-        name, after = leader.called, [one.called for one in waiting]
+        name, after = leader.display_name, [one.display_name for one in waiting]
         says = begins(name) + (
             " holds the lock" if system.kind == "lock" else f" is the {system.role}" if system.role else " leads"
         )
@@ -741,7 +741,7 @@ def describe(
     else:
         says = "" if state.message else count(len(members), "member") + "."
     empty = not members and system.kind != "lock"
-    condition: Condition = "ok"
+    condition: GroupHealth = "ok"
     if state.critical or (must and leader is None) or (empty and (system.stays or system.kind == "registry")):
         condition = "broken"
     elif state.problems:
@@ -759,20 +759,20 @@ def _own_name(path: str) -> str:
 
 def _place(path: str) -> tuple[int, str]:
     """In line: by number."""
-    return sequence_of(path) or 0, path
+    return get_sequence_number(path) or 0, path
 
 
 def _said(place: Place) -> str:
     """What its data call a member of an unknown layout, where its znode's name has a number or is random. Elsewhere '',
     for data may be anything: Curator writes the client's address if it is given none."""
-    random = re.search(f"{UUID}|{HEX}", place.name[:_SEARCHED]) or sequence_of(place.name) is not None
+    random = re.search(f"{UUID}|{HEX}", place.name[:_SEARCHED]) or get_sequence_number(place.name) is not None
     return place.text if random else ""
 
 
 def _member(place: Place, name: str, system: System, notes: Mapping[str, str] = {}) -> Member:
     session = hexadecimal(place.owner) if place.owner else ""
     shares = bool(system.shared) and system.shared in place.name
-    number = sequence_of(place.name) if system.numbered else None
+    number = get_sequence_number(place.name) if system.numbered else None
     default_name = "" if system.numbered or system.has_fixed_name(place) else place.name
     # JSON can have halves of characters in it, which could not be sent.
     label = (name or default_name)[:200].encode(errors="replace").decode()

@@ -24,7 +24,7 @@ from zkbridge.applications import (
     zooscope,
 )
 from zkbridge.applications.declarations import Index, System
-from zkbridge.protocol.groups import Kind
+from zkbridge.protocol.groups import GroupKind
 
 GROUP = "zooscope.applications"
 
@@ -38,7 +38,7 @@ def installed() -> Iterator[System]:
             system = point.load()
             if not isinstance(system, System):
                 raise TypeError(f"{point.value} is not a zkbridge.applications.declarations.System")
-            msgspec.convert(system.kind, Kind)
+            msgspec.convert(system.kind, GroupKind)
             Index([system])
         except Exception:
             logger.exception("Cannot load the application declaration %s", point.name)

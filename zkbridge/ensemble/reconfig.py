@@ -13,16 +13,16 @@ import msgspec
 from zkbridge.model.dynamic_config import Configuration, read, spell, told, with_role
 from zkbridge.model.observations import spell_address
 from zkbridge.model.znode import unpack
-from zkbridge.protocol.base import Problem, Refused
-from zkbridge.protocol.editing import Verdict
+from zkbridge.protocol.base import CommandError, Problem
+from zkbridge.protocol.editing import WriteOutcome
 from zkbridge.protocol.ensemble import (
     Ensemble,
-    JudgeMembers,
     MemberStatus,
     Preview,
     Quorum,
     Reconfigure,
     Reconfigured,
+    ResolveReconfigOutcome,
     ServerSpec,
 )
 from zkbridge.znodes.commands import Handler, Params, read_params
@@ -405,11 +405,11 @@ class ReconfigCommands:
         }
 
     async def read_configuration(self) -> Configuration:
-        """Read the current configuration after a sync with the leader. Raise `Refused` if that fails."""
+        """Read the current configuration after a sync with the leader. Raise `CommandError` if that fails."""
         self._client.need_live()
         _, reply = await self._client.read(Sync(CONFIG), ReadConfig())
         if isinstance(reply, ZooKeeperError):
-            raise Refused(
+            raise CommandError(
                 "unsupported",
                 f"Zooscope cannot read {CONFIG}: {errors.name_of(reply.code)}.",
                 "The znode exists since ZooKeeper 3.5, and its ACL must allow Zooscope to read it.",
@@ -417,7 +417,7 @@ class ReconfigCommands:
         return read(unpack(reply.value).data.decode(errors="replace"))
 
     async def preview(self, request: Reconfigure) -> Preview:
-        """Preview a change, or describe the current state if the request is empty. Raise `Refused` if it is invalid."""
+        """Preview a change, or describe the current state if the request is empty. Raise `CommandError` if it is invalid."""
         change, preview = await self._plan_and_preview(request)
         is_disabled = await self._is_disabled(change.before)
         refusal = _disabled_error("Nothing can be changed.") if is_disabled else await self._check_acl()
@@ -430,42 +430,42 @@ class ReconfigCommands:
             Refused: The change failed. If the code is 'unknown', it may still have been applied.
         """
         if not (request.add or request.remove or request.roles):
-            raise Refused(
+            raise CommandError(
                 "bad-request",
                 "The request changes nothing.",
                 "Specify servers to add or remove, or new roles.",
             )
         change, preview = await self._plan_and_preview(request)
         if preview.refused is not None:
-            raise Refused(preview.refused.code, preview.refused.message, preview.refused.hint)
+            raise CommandError(preview.refused.code, preview.refused.message, preview.refused.hint)
         reconfig_request = Reconfig(change.joining, change.leaving, change.before.version)
         try:
             reply = await self._client.change(reconfig_request)
         except ZooKeeperError as zk_error:
             raise _translate_error(zk_error.code, change, await self._identities()) from None
-        except Refused as error:
+        except CommandError as error:
             if error.problem.code != "unknown":
                 raise
             return await self._reconcile(change, error)
         return _build_result(change, read(reply.value))
 
-    async def verdict(self, params: Params) -> Verdict:
+    async def verdict(self, params: Params) -> WriteOutcome:
         """Determine the outcome of a change whose reply was lost."""
-        query = read_params(params, JudgeMembers)
+        query = read_params(params, ResolveReconfigOutcome)
         config = await self.read_configuration()
         if _matches_request(config, query.wanted):
-            return Verdict("applied", f"The requested configuration is active, at version {config.hex}.")
+            return WriteOutcome("applied", f"The requested configuration is active, at version {config.hex}.")
         if config.hex != query.wanted.version:
-            return Verdict(
+            return WriteOutcome(
                 "undetermined",
                 f"The configuration is now at version {config.hex}, but differs from the requested one.",
             )
         remaining_ms = query.at + MAX_SEND_DELAY_MS + 2 * self._client.session.timeout - self._client.clock()
         if remaining_ms > 0:
-            raise Refused(
+            raise CommandError(
                 "invalid-state", "The change may still take effect.", f"Try again in {remaining_ms / 1000:.0f} s."
             )
-        return Verdict("not-applied", f"The configuration is still at version {config.hex}.")
+        return WriteOutcome("not-applied", f"The configuration is still at version {config.hex}.")
 
     async def _plan_and_preview(self, request: Reconfigure) -> tuple[MembershipChange, Preview]:
         config = await self.read_configuration()
@@ -473,7 +473,7 @@ class ReconfigCommands:
             change = plan_change(config, request)
         except InvalidChangeError as error:
             problem = error.problem
-            raise Refused(problem.code, problem.message, problem.hint) from None
+            raise CommandError(problem.code, problem.message, problem.hint) from None
         probes = await asyncio.gather(*map(self._probe_untrusted, request.add))
         joining_servers = dict(zip((spec.id for spec in request.add), probes, strict=True))
         return change, preview_change(change, self._ensemble(), joining_servers, request.force)
@@ -516,15 +516,15 @@ class ReconfigCommands:
             await self._client.change(Reconfig(version=IMPOSSIBLE_VERSION))
         except ZooKeeperError as error:
             self._disabled_by_session = {session: error.code == errors.RECONFIG_DISABLED}
-        except Refused:
+        except CommandError:
             return False
         return self._disabled_by_session.get(session, False)
 
-    async def _check_acl(self) -> Refused | None:
+    async def _check_acl(self) -> CommandError | None:
         """Return an error if the ACL of the configuration znode certainly denies writes to the bridge."""
         try:
             acl, whoami = await self._client.read(ReadAcl(CONFIG), WhoAmI(), deadline=AFTER)
-        except Refused:
+        except CommandError:
             return None
         identities = whoami.value if isinstance(whoami, Answer) else None
         if not isinstance(acl, Answer) or any("w" in ace.perms for ace in acl.value[0]):
@@ -536,11 +536,11 @@ class ReconfigCommands:
     async def _identities(self) -> Identities:
         try:
             (whoami,) = await self._client.read(WhoAmI(), deadline=AFTER)
-        except Refused:
+        except CommandError:
             return None
         return whoami.value if isinstance(whoami, Answer) else None
 
-    async def _reconcile(self, change: MembershipChange, unknown_outcome: Refused) -> Reconfigured:
+    async def _reconcile(self, change: MembershipChange, unknown_outcome: CommandError) -> Reconfigured:
         """Poll the configuration to resolve a change whose reply was lost, which is common when removing the leader."""
         session = self._client.session.id
         loop = asyncio.get_running_loop()
@@ -549,7 +549,7 @@ class ReconfigCommands:
             await asyncio.sleep(RECONCILE_INTERVAL_SECONDS)
             try:
                 config = await self.read_configuration()
-            except Refused:
+            except CommandError:
                 continue
             if _matches_change(config, change):
                 return _build_result(change, config, reconciled=True)
@@ -557,7 +557,7 @@ class ReconfigCommands:
                 break
             if self._client.session.id == session:
                 # Requests of one session are ordered, so the change cannot arrive after this read.
-                raise Refused(
+                raise CommandError(
                     "failed",
                     "The connection was lost before anything was sent. The configuration was not changed.",
                     "Try again.",
@@ -611,20 +611,20 @@ def _normalize_host(host: str) -> str:
         return host.lower().rstrip(".")
 
 
-def _translate_error(code: int, change: MembershipChange, identities: Identities) -> Refused:
+def _translate_error(code: int, change: MembershipChange, identities: Identities) -> CommandError:
     if code == errors.RECONFIG_DISABLED:
         return _disabled_error("Nothing was changed.")
     if code == NO_AUTH:
         return _acl_denied_error(identities)
     if code == errors.NEW_CONFIG_NO_QUORUM:
-        return Refused(
+        return CommandError(
             "would-lose-quorum",
             "The ensemble rejected the change because no quorum of the new configuration is connected to the leader "
             "and in sync. Nothing was changed.",
             "Start the new members first and wait until they are in sync, or change fewer at a time.",
         )
     if code == errors.RECONFIG_IN_PROGRESS:
-        return Refused(
+        return CommandError(
             "invalid-state",
             "Another reconfiguration is in progress. Nothing was changed.",
             "Try again in a few seconds.",
@@ -633,9 +633,9 @@ def _translate_error(code: int, change: MembershipChange, identities: Identities
         message = (
             f"Another client has changed the configuration since version {change.before.hex}. Nothing was changed."
         )
-        return Refused("wrong-version", message, "Check the current configuration, then try again.")
+        return CommandError("wrong-version", message, "Check the current configuration, then try again.")
     if code == UNIMPLEMENTED:
-        return Refused(
+        return CommandError(
             "unsupported",
             "This server does not support reconfiguration: it runs in standalone mode or is older than ZooKeeper 3.5.",
             "Start it with standaloneEnabled=false.",
@@ -647,36 +647,36 @@ def _translate_error(code: int, change: MembershipChange, identities: Identities
             if has_too_few_voters
             else ""
         )
-        return Refused(
+        return CommandError(
             "bad-request",
             f"The ensemble rejected this configuration. {reason}".rstrip(),
             "See the leader's log for details.",
         )
     if code in UNSURE:
-        return Refused(
+        return CommandError(
             "unknown",
             "The connection was lost. The change may or may not have been applied.",
             "Check the current configuration before you try again.",
         )
-    return Refused(
+    return CommandError(
         "failed",
         f"The ensemble rejected the change: {errors.name_of(code)}. Nothing was changed.",
         "See the server logs for details.",
     )
 
 
-def _disabled_error(outcome: str) -> Refused:
+def _disabled_error(outcome: str) -> CommandError:
     message = f"Reconfiguration is disabled because reconfigEnabled is false (the default). {outcome}"
     hint = "Set reconfigEnabled=true in zoo.cfg on every server, then perform a rolling restart."
-    return Refused("unsupported", message, hint)
+    return CommandError("unsupported", message, hint)
 
 
-def _acl_denied_error(identities: Identities) -> Refused:
+def _acl_denied_error(identities: Identities) -> CommandError:
     message = (
         f"The ACL of {CONFIG} does not let Zooscope write it, so Zooscope cannot reconfigure the "
         f"ensemble. {identity(identities)}"
     )
-    return Refused(
+    return CommandError(
         "acl-denied",
         message,
         "As the ZooKeeper superuser, run: setAcl /zookeeper/config world:anyone:r,digest:USER:HASH:rw. See "

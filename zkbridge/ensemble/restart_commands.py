@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 from zkbridge.ensemble.rolling_restart import RestartPlan
-from zkbridge.protocol.base import Message, Ms, Refused
+from zkbridge.protocol.base import CommandError, Message, Ms
 from zkbridge.protocol.ensemble import Ensemble, RestartServers, RollingRestart
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.znodes.commands import Handler, read_params
@@ -64,13 +64,13 @@ class RestartCommands:
                 elif not stopped_id and progress.ended_at is None and progress.safe:
                     await self._call_lab("server.stop", progress.next, progress)
                     stopped_id = progress.next
-            except Refused as error:
+            except CommandError as error:
                 if self._plan.in_progress:
                     self._plan.end(self._clock(), error.problem.message)
 
     async def _call_lab(self, method: str, server_id: str, progress: RollingRestart) -> None:
-        """Execute a lab command on behalf of the user who started the restart. Raise `Refused` if it fails."""
+        """Execute a lab command on behalf of the user who started the restart. Raise `CommandError` if it fails."""
         options = {"force": progress.forced, "seconds": AUTO_START_AFTER_SECONDS} if method == "server.stop" else {}
         problem = (await self._dispatch(Call(0, method, {"id": server_id, **options}, progress.user))).problem
         if problem is not None:
-            raise Refused(problem.code, problem.message, problem.hint)
+            raise CommandError(problem.code, problem.message, problem.hint)

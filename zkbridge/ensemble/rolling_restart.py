@@ -12,8 +12,8 @@ import msgspec
 
 from zkbridge.model.quorum import Rule
 from zkbridge.model.text import count, listing
-from zkbridge.protocol.base import Ms, Refused
-from zkbridge.protocol.ensemble import SERVING, VOTING, Ensemble, RestartedServer, RollingRestart
+from zkbridge.protocol.base import CommandError, Ms
+from zkbridge.protocol.ensemble import SERVING_ROLES, VOTING_ROLES, Ensemble, RestartedServer, RollingRestart
 
 # A server this close to the leader counts as in sync, because the leader keeps as many transactions in memory.
 MAX_SYNC_LAG_TXNS = 500
@@ -44,33 +44,33 @@ class RestartPlan:
             Refused: A server is not serving, or the quorum needs every voter and ``force`` is not set.
         """
         if self.in_progress:
-            raise Refused("invalid-state", "A rolling restart is already in progress.")
-        not_serving = [server_id for server_id, server in ensemble.servers.items() if server.role not in SERVING]
+            raise CommandError("invalid-state", "A rolling restart is already in progress.")
+        not_serving = [server_id for server_id, server in ensemble.servers.items() if server.role not in SERVING_ROLES]
         if not_serving or not ensemble.quorum.has_quorum:
             message = (
                 f"{_format_servers(not_serving, 'is not serving', 'are not serving')}."
                 if not_serving
                 else "There is no quorum."
             )
-            raise Refused("invalid-state", message, "Start the rolling restart when all servers are serving.")
+            raise CommandError("invalid-state", message, "Start the rolling restart when all servers are serving.")
         voters = [server_id for server_id, server in ensemble.servers.items() if server.voter]
         if not force and not Rule.of(ensemble.servers.values()).spare(voters):
             message = f"The quorum needs all {count(len(voters), 'voter')}."
             if len(voters) == 1:
                 message = "There is only one voter."
-            raise Refused("would-lose-quorum", f"{message} The ensemble is unavailable while a voter restarts.")
+            raise CommandError("would-lose-quorum", f"{message} The ensemble is unavailable while a voter restarts.")
         servers = {server_id: RestartedServer() for server_id in ensemble.servers}
         self.value = self._advance(RollingRestart(user, now, servers, "", forced=force), ensemble, now)
 
     def skip(self, server_id: str, ensemble: Ensemble, now: Ms) -> None:
-        """Continue without restarting this server. Raise `Refused` if it is not pending."""
+        """Continue without restarting this server. Raise `CommandError` if it is not pending."""
         progress = self._require_in_progress()
         if server_id not in progress.servers or progress.servers[server_id].state != "pending":
-            raise Refused("invalid-state", f"Server {server_id[:20]} is not pending a restart.")
+            raise CommandError("invalid-state", f"Server {server_id[:20]} is not pending a restart.")
         self.value = self._advance(_with_server(progress, server_id, RestartedServer("skipped")), ensemble, now)
 
     def end(self, now: Ms, message: str = "Canceled before all servers were restarted.") -> None:
-        """End the rolling restart with ``message`` as the reason. Raise `Refused` if none is in progress."""
+        """End the rolling restart with ``message`` as the reason. Raise `CommandError` if none is in progress."""
         self.value = msgspec.structs.replace(
             self._require_in_progress(), ended_at=now, next="", safe=False, message=message
         )
@@ -87,7 +87,7 @@ class RestartPlan:
                 continue
             if server.role == "down" and entry.state in ("pending", "skipped"):
                 progress = _with_server(progress, server_id, RestartedServer("restarting", server.since))
-            elif server.role in SERVING and entry.state == "restarting":
+            elif server.role in SERVING_ROLES and entry.state == "restarting":
                 progress = _with_server(progress, server_id, RestartedServer("restarted", entry.down_at, server.since))
             elif (
                 entry.state == "restarting" and entry.down_at is not None and now - entry.down_at < ALERT_SUPPRESSION_MS
@@ -98,7 +98,7 @@ class RestartPlan:
 
     def _require_in_progress(self) -> RollingRestart:
         if self.value is None or self.value.ended_at is not None:
-            raise Refused("invalid-state", "No rolling restart is in progress.")
+            raise CommandError("invalid-state", "No rolling restart is in progress.")
         return self.value
 
     def _advance(self, progress: RollingRestart, ensemble: Ensemble, now: Ms) -> RollingRestart:
@@ -148,7 +148,7 @@ class RestartPlan:
 def _find_blocker(next_id: str, ensemble: Ensemble, *, forced: bool) -> str:
     """Return the reason why the next server should not be restarted yet, or '' if it is safe."""
     servers = ensemble.servers
-    serving = [server_id for server_id, server in servers.items() if server.voter and server.role in VOTING]
+    serving = [server_id for server_id, server in servers.items() if server.voter and server.role in VOTING_ROLES]
     if not ensemble.quorum.has_quorum or not ensemble.leader:
         return "Waiting for a leader to be elected."
     if not forced and not Rule.of(servers.values()).holds([server_id for server_id in serving if server_id != next_id]):

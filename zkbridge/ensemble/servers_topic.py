@@ -10,7 +10,7 @@ from zkbridge.ensemble.state import EnsembleState
 from zkbridge.model.observations import Details, Probe, Tally, hexadecimal
 from zkbridge.model.quorum import arithmetic
 from zkbridge.protocol.base import Ms
-from zkbridge.protocol.ensemble import SERVING, LeaderTerm, MissingMetrics, ServerDetail, Servers
+from zkbridge.protocol.ensemble import SERVING_ROLES, LeaderTerm, MissingMetrics, ServerDetail, Servers
 
 MOST = 50
 
@@ -179,7 +179,7 @@ STALE = 20_000
 _JITTER = 1_500
 """ms by which two answers may differ on when it began to serve, and mean the same."""
 
-_TOLD = frozenset({*SERVING, "read-only", "unknown"})
+_TOLD = frozenset({*SERVING_ROLES, "read-only", "unknown"})
 
 
 class ServerDetails:

@@ -14,7 +14,7 @@ from zkbridge.model.quorum import QuorumEvidence, Rule, verdict
 from zkbridge.model.server_evidence import ServerEvidence
 from zkbridge.model.text import duration
 from zkbridge.protocol.base import Ms
-from zkbridge.protocol.ensemble import NOT_SERVING, VOTING, Ensemble, ProcessState, Quorum, Role, Server
+from zkbridge.protocol.ensemble import NOT_SERVING_ROLES, VOTING_ROLES, Ensemble, ProcessState, Quorum, Role, Server
 
 HOLD = 12_000.0
 """ms for which an average is of late: two rounds of questions, and their deadline."""
@@ -216,7 +216,7 @@ class EnsembleState:
     def _infer_leader(self, roles: dict[str, Role], now: Ms) -> None:
         """Correct ``roles`` where the followers show that there is a leader, but no server says that it leads."""
         voters = {server: roles[server] for server in self.voters()}
-        if "looking" in voters.values() and not VOTING.intersection(voters.values()):
+        if "looking" in voters.values() and not VOTING_ROLES.intersection(voters.values()):
             self._ended_epoch = self._reign
         superseded = [self._led] if self._is_superseded() else []
         candidates = self._evidence.leader_candidates(voters, superseded, now)
@@ -279,7 +279,8 @@ class EnsembleState:
         another server has looked for a leader in vain for as long. After a loss, it has to answer first."""
         voters = self.voters()
         sought = any(
-            self.role(ident) in NOT_SERVING and (ident in self.passing or self._lasts(ident, now)) for ident in voters
+            self.role(ident) in NOT_SERVING_ROLES and (ident in self.passing or self._lasts(ident, now))
+            for ident in voters
         )
 
         def may_serve(server: str) -> bool:
@@ -328,7 +329,7 @@ class EnsembleState:
 
     def serving(self) -> list[str]:
         """Voters that serve."""
-        return [ident for ident in self.voters() if self.role(ident) in VOTING]
+        return [ident for ident in self.voters() if self.role(ident) in VOTING_ROLES]
 
     def up(self) -> list[str]:
         """Voters that answer, even if they do not serve."""

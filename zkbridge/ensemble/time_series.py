@@ -9,7 +9,7 @@ from math import isfinite
 import msgspec
 
 from zkbridge.protocol.base import Ms, Problem
-from zkbridge.protocol.charts import LENGTHS, STEPS, Line
+from zkbridge.protocol.charts import BUCKET_MS_BY_SPAN, DURATION_MS_BY_SPAN, Line
 from zkbridge.protocol.charts import Charts as Value
 from zkbridge.protocol.ensemble import Server
 
@@ -169,7 +169,7 @@ def figure(value: float) -> str:
     return f"{value:.4g}"
 
 
-SPANS = tuple(STEPS)
+SPANS = tuple(BUCKET_MS_BY_SPAN)
 
 SILENT = frozenset({"down", "unknown", "looking"})
 """Roles of servers for which nothing is measured."""
@@ -182,7 +182,9 @@ class Plots:
     """Call ``add`` and ``tick`` as time passes. ``take`` gives the rows for the disk."""
 
     def __init__(self) -> None:
-        self.rings = {span: Ring(STEPS[span], LENGTHS[span] // STEPS[span]) for span in SPANS}
+        self.rings = {
+            span: Ring(BUCKET_MS_BY_SPAN[span], DURATION_MS_BY_SPAN[span] // BUCKET_MS_BY_SPAN[span]) for span in SPANS
+        }
         self.kept = False
         """Whether somebody writes down what `take` gives."""
         self.problem: Problem | None = None
@@ -210,7 +212,7 @@ class Plots:
     def value(self, span: str) -> Value:
         ring = self.rings[span]
         lines = [Line(kind, server) for kind, server in ring.lines]  # type: ignore[arg-type]
-        return Value(span, ring.step, LENGTHS[span], lines, ring.rows(), self.kept, self.problem)  # type: ignore[arg-type]
+        return Value(span, ring.step, DURATION_MS_BY_SPAN[span], lines, ring.rows(), self.kept, self.problem)  # type: ignore[arg-type]
 
     def _over(self, over: dict[str, list[Row]]) -> list[str]:
         if self.kept:

@@ -25,12 +25,12 @@ from zkbridge.model.members import Shift
 from zkbridge.model.observations import Probe, hexadecimal
 from zkbridge.model.process_log import TIME_LIMIT, Record, is_node
 from zkbridge.model.text import clean
-from zkbridge.model.znode import name_of, parent_of, sequence_of
+from zkbridge.model.znode import name_of, parent_of
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
-from zkbridge.protocol.ensemble import SERVING, Quorum, Role
+from zkbridge.protocol.ensemble import SERVING_ROLES, Quorum, Role
 from zkbridge.protocol.groups import Group, Member
-from zkbridge.protocol.sessions import Cause
-from zkbridge.protocol.znodes import Change
+from zkbridge.protocol.sessions import SessionEndCause
+from zkbridge.protocol.znodes import Change, get_sequence_number
 
 AT_ONCE = 500
 """ms from the end of a process within which it may have closed its session itself."""
@@ -654,8 +654,8 @@ class Chronicle:
         for ident, before, after in differ:
             who, probe = f"server-{ident}", seen.get(ident)
             first = before == "unknown" and (after != "down" or who not in self._servers)
-            back = after in SERVING and who in self._down
-            if after in SERVING:
+            back = after in SERVING_ROLES and who in self._down
+            if after in SERVING_ROLES:
                 self._servers.add(who)
                 self._down.discard(who)
             elif after == "down":
@@ -709,7 +709,7 @@ class Chronicle:
         """Log the end of a rolling restart."""
         self._add(ev.RollingRestartFinished, at, server_ids=tuple(server_ids), user=user)
 
-    def parted(self, session: Hex, seen: Cause, at: Ms) -> tuple[Cause, str]:
+    def parted(self, session: Hex, seen: SessionEndCause, at: Ms) -> tuple[SessionEndCause, str]:
         """The servers list a session no more. ``seen``: why, as far as their lists tell. Returns why it ended, and the
         person who ended it."""
         ended, went = self.log.get(("ended", session)), self.log.get(("left", session))
@@ -824,7 +824,7 @@ class Chronicle:
         return event
 
 
-def why_ended(ended: Event) -> Cause:
+def why_ended(ended: Event) -> SessionEndCause:
     """Why a session did, by the event of its end; '' where that is not known."""
     cause = ended.cause
     if cause is None:
@@ -849,7 +849,7 @@ def lasting(name: str) -> str:
 
 
 def _create_mode(change: Change) -> ev.CreateMode:
-    if sequence_of(change.path) is None:
+    if get_sequence_number(change.path) is None:
         return ev.CreateMode.EPHEMERAL if change.owner else ev.CreateMode.PERSISTENT
     return ev.CreateMode.EPHEMERAL_SEQUENTIAL if change.owner else ev.CreateMode.PERSISTENT_SEQUENTIAL
 

@@ -16,14 +16,14 @@ from zkbridge.model.process_log import format_slowdown, is_node
 from zkbridge.model.quorum import ENSEMBLE
 from zkbridge.model.text import clean, count, duration, listing, timeout
 from zkbridge.protocol.base import Ms, Path, Sources
-from zkbridge.protocol.events import MomentKind, Part
+from zkbridge.protocol.events import Part, TimelineEventKind
 from zkbridge.protocol.groups import FailoverTiming, Group
 
 
 class Phrase(NamedTuple):
     """``told``: of one event; ``many``: of several at once. ``silent``: it is drawn, and not told."""
 
-    moment: MomentKind
+    moment: TimelineEventKind
     told: str
     many: str = ""
     silent: bool = False

@@ -11,9 +11,9 @@ from zkbridge.events.correlator import Chronicle
 from zkbridge.events.log import causes
 from zkbridge.events.types import Event
 from zkbridge.model.process_log import is_node
-from zkbridge.model.znode import sequence_of
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.groups import Group, Member
+from zkbridge.protocol.znodes import get_sequence_number
 
 MOST_TOMBSTONES = 24
 """Tombstones of sessions outside the lab. If there are more, the oldest are dropped. Nodes of a lab stay until a person
@@ -113,7 +113,7 @@ class GroupSlots:
         slot = self.slots.get(event.who) if isinstance(event, ev.EphemeralDeleted) else None
         if slot is not None and slot.member is None and event.group == self.path:
             # It went before anybody looked.
-            slot.member, slot.went = Member(event.path, number=sequence_of(event.path)), event
+            slot.member, slot.went = Member(event.path, number=get_sequence_number(event.path)), event
         elif slot is not None and slot.went is not None and slot.path == event.path:
             slot.went = event
 

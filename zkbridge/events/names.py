@@ -8,13 +8,13 @@ from typing import NamedTuple, TypeVar, get_args
 
 from zkbridge.model.text import clean
 from zkbridge.protocol.base import Hex, Path, Sources
-from zkbridge.protocol.groups import Group, Kind, Member
+from zkbridge.protocol.groups import Group, GroupKind, Member
 
 MOST = 20_000
 """Names that are remembered beside those of sessions that live."""
 
-_KINDS: tuple[Kind, ...] = ("election", "membership", "registry", "lock", "")
-assert set(_KINDS) == set(get_args(Kind))
+_KINDS: tuple[GroupKind, ...] = ("election", "membership", "registry", "lock", "")
+assert set(_KINDS) == set(get_args(GroupKind))
 
 
 Value = TypeVar("Value")

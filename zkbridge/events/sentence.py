@@ -12,7 +12,7 @@ from typing import Literal
 from zkbridge.model.text import begins, clean, short_name
 from zkbridge.model.znode import name_of
 from zkbridge.protocol.base import Ms, Sources
-from zkbridge.protocol.events import Mark, MarkOn, Part
+from zkbridge.protocol.events import Mark, MarkerTarget, Part
 
 
 class Sentence:
@@ -70,7 +70,7 @@ class Sentence:
 
     def mark(
         self,
-        on: MarkOn,
+        on: MarkerTarget,
         ref: str,
         at: Ms,
         moment: str = "",

@@ -54,8 +54,8 @@ from zkbridge.model.hidden import Hidden
 from zkbridge.model.observations import hexadecimal, signed
 from zkbridge.model.transactions import Missed, Transaction, Unusual
 from zkbridge.model.znode import TTL_OWNER, Packed, join, kind_of, name_of, pack, parent_of, unpack
-from zkbridge.protocol.base import Ms, Path, Problem, Refused
-from zkbridge.protocol.editing import HIDDEN, OPEN, Ace
+from zkbridge.protocol.base import CommandError, Ms, Path, Problem
+from zkbridge.protocol.editing import HIDDEN_DIGEST_SUFFIX, OPEN_ACL, AclEntry
 from zkbridge.protocol.znodes import Change, MissingValue
 from zkbridge.sessions.registry import OWN
 from zkbridge.zookeeper.session import ZooKeeperError
@@ -208,7 +208,7 @@ class Recorder:
         return session in self._ours
 
     def on_transactions(
-        self, heard: Iterable[Transaction | Missed], chroot: Path, may_read: Callable[[tuple[Ace, ...]], bool]
+        self, heard: Iterable[Transaction | Missed], chroot: Path, may_read: Callable[[tuple[AclEntry, ...]], bool]
     ) -> None:
         """The leader told these, whose paths have the ``chroot``. ``may_read``: whether an ACL lets Zooscope read."""
         for one in heard:
@@ -374,7 +374,7 @@ class Recorder:
     # What is asked
 
     async def read(self, wanted: Read) -> Found:
-        """Rows of the history, with everything that was heard until now. Raise `Refused`."""
+        """Rows of the history, with everything that was heard until now. Raise `CommandError`."""
         found = await self._answer(wanted, PATIENCE)
         assert isinstance(found, Found)
         # The name of who made a change comes after the change itself.
@@ -385,50 +385,50 @@ class Recorder:
         return msgspec.structs.replace(found, rows=rows, clients=clients)
 
     async def read_subtree(self, wanted: ReadSubtree) -> PastSubtree:
-        """Znodes as they were. Raise `Refused`."""
+        """Znodes as they were. Raise `CommandError`."""
         found = await self._answer(wanted, LONG)
         assert isinstance(found, PastSubtree)
         return found
 
     async def read_directory(self, wanted: ReadDirectory) -> PastDirectory:
-        """A znode and some of its children as they were. Raise `Refused`."""
+        """A znode and some of its children as they were. Raise `CommandError`."""
         found = await self._answer(wanted, PATIENCE)
         assert isinstance(found, PastDirectory)
         return found
 
     async def read_log(self, wanted: ReadLog) -> PastLog:
-        """The last changes at a moment. Raise `Refused`."""
+        """The last changes at a moment. Raise `CommandError`."""
         found = await self._answer(wanted, PATIENCE)
         assert isinstance(found, PastLog)
         log = [msgspec.structs.replace(one, row=self._named(one.row)) for one in found.log]
         return msgspec.structs.replace(found, log=log)
 
     async def read_differences(self, wanted: ReadDifferences) -> Differences:
-        """Znodes that were others at a second moment. Raise `Refused`."""
+        """Znodes that were others at a second moment. Raise `CommandError`."""
         found = await self._answer(wanted, LONG)
         assert isinstance(found, Differences)
         return found
 
     async def add_up(self, wanted: AddUp) -> AddedUp:
-        """Where was written, and how much. Raise `Refused`."""
+        """Where was written, and how much. Raise `CommandError`."""
         found = await self._answer(wanted, LONG)
         assert isinstance(found, AddedUp)
         return found
 
     async def read_sessions(self, wanted: ReadSessions) -> FoundSessions:
-        """Who wrote, and how much. Raise `Refused`."""
+        """Who wrote, and how much. Raise `CommandError`."""
         found = await self._answer(wanted, LONG)
         assert isinstance(found, FoundSessions)
         return found
 
     async def read_protection(self, query: messages.ReadProtection) -> messages.Protection:
-        """Return which recorded znodes were unreadable. Raise `Refused`."""
+        """Return which recorded znodes were unreadable. Raise `CommandError`."""
         protection = await self._answer(query, PATIENCE)
         assert isinstance(protection, messages.Protection)
         return protection
 
     async def read_span(self, wanted: ReadSpan) -> PastSpan:
-        """The whole tree as it was, and the changes after that. Raise `Refused`."""
+        """The whole tree as it was, and the changes after that. Raise `CommandError`."""
         found = await self._answer(wanted, LONG)
         assert isinstance(found, PastSpan)
         tree, rows = ([self._named(row) for row in part] for part in (found.tree, found.rows))
@@ -437,17 +437,17 @@ class Recorder:
     async def _answer(self, question: messages.Question, patience: float) -> messages.Answer:
         if not self._kept:
             words = "History is disabled."
-            raise Refused("no-recording", words, "An administrator can enable it with 'history_size_mb'.")
+            raise CommandError("no-recording", words, "An administrator can enable it with 'history_size_mb'.")
         try:
             async with asyncio.timeout(patience):
                 self._flush()
                 answer = await self._ask(question)
         except (TimeoutError, _Ended):
             problem = self._problem or Problem(CODE, "The history is not responding.", "Try again in a few seconds.")
-            raise Refused(problem.code, problem.message, problem.hint) from None
+            raise CommandError(problem.code, problem.message, problem.hint) from None
         if isinstance(answer, QueryFailed):
             message = f"The history query failed: {answer.reason}."
-            raise Refused("failed", message, "Try a smaller subtree or a shorter time range.")
+            raise CommandError("failed", message, "Try a smaller subtree or a shorter time range.")
         return answer
 
     def _named(self, row: Row) -> Row:
@@ -667,11 +667,11 @@ def _started() -> socket.socket:
     return ours
 
 
-def _acl(acl: Iterable[Ace]) -> str:
+def _acl(acl: Iterable[AclEntry]) -> str:
     return msgspec.json.encode(list(map(_masked, acl))).decode()
 
 
-_USUAL = Unusual(OPEN, 0)
+_USUAL = Unusual(OPEN_ACL, 0)
 
 
 def _rule(found: Unusual, owner: int) -> Rule:
@@ -680,11 +680,11 @@ def _rule(found: Unusual, owner: int) -> Rule:
     return Rule(_acl(found.acl), found.aversion, "container" if owner else "", 0)
 
 
-def _masked(ace: Ace) -> Ace:
+def _masked(ace: AclEntry) -> AclEntry:
     """Without the digest of a password, as servers show it."""
     if ace.scheme != "digest":
         return ace
-    return msgspec.structs.replace(ace, id=ace.id.partition(":")[0] + HIDDEN)
+    return msgspec.structs.replace(ace, id=ace.id.partition(":")[0] + HIDDEN_DIGEST_SUFFIX)
 
 
 def _without_data(packed: Packed) -> Packed:

@@ -57,7 +57,7 @@ from zkbridge.history.tree_at import Moments
 from zkbridge.history.values import HAS_DIGEST, MAX_INLINE_BYTES, VALUES_FILE, ValueStore
 from zkbridge.model.visibility import with_ancestors
 from zkbridge.model.znode import join, kind_shown, name_of, owner_of, parent_of, unpack
-from zkbridge.protocol.editing import OPEN
+from zkbridge.protocol.editing import OPEN_ACL
 from zkbridge.protocol.znodes import MissingValue
 from zkbridge.sessions.registry import OWN
 
@@ -656,7 +656,7 @@ class Store:
         with _explained(), self._moving, self._write_transaction():
             self._database.execute(f"CREATE TEMP TABLE {_table('rule', _RULES)}")
             self._database.execute(f"INSERT INTO rule {_from_json(_RULES)}", [msgspec.json.encode(rules).decode()])
-            self._database.execute(_UNRULED, {"zxid": ruled.zxid, "open": msgspec.json.encode(OPEN).decode()})
+            self._database.execute(_UNRULED, {"zxid": ruled.zxid, "open": msgspec.json.encode(OPEN_ACL).decode()})
             for table in ("sorted", "recent"):
                 self._database.execute(
                     f"""UPDATE {table} SET acl = if(aversion = 0, unruled.acl, ''), ttl = coalesce(unruled.ttl, 0),

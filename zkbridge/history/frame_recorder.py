@@ -23,10 +23,10 @@ from zkbridge.history.frame_store import Piece, Stretches
 from zkbridge.history.time_series_store import UnusableFolder
 from zkbridge.model.hidden import Hidden
 from zkbridge.model.znode import parent_of
-from zkbridge.protocol.base import Ms, Problem, Refused
-from zkbridge.protocol.patch import Json, difference
-from zkbridge.protocol.recording import Overview, ReadOverview, RecordedMark, Stretch
-from zkbridge.protocol.topics import Topic, parse
+from zkbridge.protocol.base import CommandError, Ms, Problem
+from zkbridge.protocol.patch import Json, create_patch
+from zkbridge.protocol.recording import EncodedSegment, Overview, ReadOverview, RecordedMark
+from zkbridge.protocol.topics import Topic, parse_topic
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.subscriptions import INTERVAL, Computed, Values
 
@@ -124,7 +124,7 @@ class Recording:
         self._stretches = Stretches(Path(kept.folder) / "recording", int(kept.size * (1 - SHARE)), kept.days, rules)
         # Of its own: names of servers are looked up in the usual threads, where each may hang for many seconds.
         self._thread = ThreadPoolExecutor(1, "recording")
-        self._topics = {key: parse(key) for key in TOPICS}
+        self._topics = {key: parse_topic(key) for key in TOPICS}
         self._stamps: dict[str, int] = {}
         self._latest: dict[str, Json] = {}
         """What was recorded last of each topic."""
@@ -175,18 +175,18 @@ class Recording:
                 self._most = -1
                 await self._record_topics()
 
-    async def read(self, at: Ms) -> Stretch:
-        """The stretch that has this moment; or else the first one after it, or the last one. Raise `Refused`."""
+    async def read(self, at: Ms) -> EncodedSegment:
+        """The stretch that has this moment; or else the first one after it, or the last one. Raise `CommandError`."""
         if self._known and at > self._known - PERIOD * 1000:
             with contextlib.suppress(UnusableFolder):
                 await self._write()
         found = await self._asked(self._stretches.read, at)
         if found is None:
-            raise Refused(CODE, "Nothing has been recorded yet.", "Try again in a few seconds.")
+            raise CommandError(CODE, "Nothing has been recorded yet.", "Try again in a few seconds.")
         return found
 
     async def overview(self, wanted: ReadOverview) -> Overview:
-        """Raise `Refused`. Each page asks for it, so a Zooscope that records nothing answers too."""
+        """Raise `CommandError`. Each page asks for it, so a Zooscope that records nothing answers too."""
         now = self._clock()
         if not self._kept:
             return Overview(now, now, [0] * wanted.parts, [], [], enabled=False)
@@ -194,14 +194,14 @@ class Recording:
 
     async def _asked(self, work: Callable[..., T], *arguments: object) -> T:
         if not self._kept:
-            raise Refused(
+            raise CommandError(
                 "no-recording", "Recording is disabled.", "An administrator can enable it with 'history_size_mb'."
             )
         try:
             await self._withhold()
             return await self._apart(work, *arguments)
         except UnusableFolder as unusable:
-            raise Refused(CODE, f"The recording cannot be read: {unusable}.", HINT) from None
+            raise CommandError(CODE, f"The recording cannot be read: {unusable}.", HINT) from None
 
     def _apart(self, work: Callable[..., T], *arguments: object) -> asyncio.Future[T]:
         return asyncio.get_running_loop().run_in_executor(self._thread, work, *arguments)
@@ -302,7 +302,7 @@ class Recording:
                 self._values.forget(self._topics.pop(key))
                 self._latest.pop(key, None)
                 self._stamps.pop(key, None)
-            self._topics |= {key: parse(key) for key in wanted - self._topics.keys()}
+            self._topics |= {key: parse_topic(key) for key in wanted - self._topics.keys()}
 
     def _hear(self, topic: Topic, computed: Computed, now: Ms) -> None:
         """Pages get this."""
@@ -319,7 +319,7 @@ class Recording:
         if not self._lab and topic.name in HEARD:
             value = _without(value, *HEARD[topic.name])
         before = self._latest.get(topic.key)
-        patch = difference(before, value) if before is not None else value
+        patch = create_patch(before, value) if before is not None else value
         if before is not None:
             soon = 0 <= now - self._written[topic.key] < HELD
             if not patch or (soon and not _tells(before, patch, MEASURED if self._lab else COUNTED)):

@@ -21,7 +21,15 @@ import msgspec
 from zkbridge.history.time_series_store import Folder, UnusableFolder
 from zkbridge.model.visibility import ancestors
 from zkbridge.protocol.base import Sources
-from zkbridge.protocol.recording import MOST_GAPS, MOST_MARKS, MarkKind, Overview, ReadOverview, RecordedMark, Stretch
+from zkbridge.protocol.recording import (
+    MAX_OVERVIEW_GAPS,
+    MAX_OVERVIEW_MARKERS,
+    EncodedSegment,
+    MarkerKind,
+    Overview,
+    ReadOverview,
+    RecordedMark,
+)
 from zkbridge.protocol.recording_export import TopicExporter, export_frames
 
 FILE = "recording.sqlite"
@@ -37,7 +45,7 @@ STEPS = (1_000, 30_000, 900_000)
 ROOM = 0.95
 """The part of the allowed size that is left when old stretches are removed."""
 
-GRAVITY = get_args(MarkKind)
+GRAVITY = get_args(MarkerKind)
 
 PATIENCE = 5.0
 """Seconds in which the bridge of before may still write."""
@@ -169,7 +177,7 @@ class Stretches:
             database.executemany("DELETE FROM marks WHERE rowid = ?", withheld_marks)
             return True
 
-    def read(self, at: float) -> Stretch | None:
+    def read(self, at: float) -> EncodedSegment | None:
         """The stretch that has this moment; or else the first one after it, or the last one. None if there is none."""
         with self._used() as database:
             # If the clock was set back, two have this moment, and the later one is wanted.
@@ -188,7 +196,7 @@ class Stretches:
                     query = "SELECT path FROM protected WHERE since <= ? AND last_number >= ?"
                     if protected := [path for (path,) in database.execute(query, [begin, number])]:
                         body = _without_znodes(body, protected)
-                    return Stretch(begin, until, complete, body)
+                    return EncodedSegment(begin, until, complete, body)
         return None
 
     def overview(self, wanted: ReadOverview, now: float) -> Overview:
@@ -205,10 +213,10 @@ class Stretches:
             for number, changes in database.execute(words, {**values, "step": step, "part": part}):
                 parts[min(number, wanted.parts - 1)] += changes
             words = f"""SELECT gap, begin FROM stretches WHERE gap IS NOT NULL AND gap < begin
-                AND begin > max(:since, :first) AND gap < :until ORDER BY begin - gap DESC LIMIT {MOST_GAPS}"""
+                AND begin > max(:since, :first) AND gap < :until ORDER BY begin - gap DESC LIMIT {MAX_OVERVIEW_GAPS}"""
             gaps = sorted(database.execute(words, values).fetchall())
             words = f"""SELECT mark FROM marks WHERE at BETWEEN :since AND :until
-                ORDER BY gravity DESC, at DESC LIMIT {MOST_MARKS}"""
+                ORDER BY gravity DESC, at DESC LIMIT {MAX_OVERVIEW_MARKERS}"""
             marks = [
                 msgspec.json.decode(mark, type=RecordedMark) for (mark,) in database.execute(words, values).fetchall()
             ]

@@ -11,8 +11,8 @@ from zkbridge.events.correlator import Chronicle, why_ended
 from zkbridge.events.descriptions import event_sources, sentence, silent
 from zkbridge.events.types import Event
 from zkbridge.protocol.base import Ms, Sources
-from zkbridge.protocol.classroom import CLASS, Classroom
-from zkbridge.protocol.recording import MarkKind, RecordedMark
+from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom
+from zkbridge.protocol.recording import MarkerKind, RecordedMark
 
 SETTLED = 2_000
 """ms after which the cause of an event is known, and the names of those in it."""
@@ -20,7 +20,7 @@ SETTLED = 2_000
 MOST = 1_000
 """Events that wait for this."""
 
-KINDS: dict[type[Event], MarkKind] = {
+KINDS: dict[type[Event], MarkerKind] = {
     ev.LeaderElected: "leader",
     ev.LeaderLost: "leader",
     ev.ServerLeading: "leader",
@@ -74,7 +74,13 @@ class Marks:
             at = phone.since if phone.fired_at is None else phone.fired_at
             if at >= self._chronicle.start:
                 self._leaders.append(
-                    RecordedMark(at, "leader", f"{value.leader} leads {CLASS}", CLASS, Sources([CLASS]))
+                    RecordedMark(
+                        at,
+                        "leader",
+                        f"{value.leader} leads {CLASSROOM_PATH}",
+                        CLASSROOM_PATH,
+                        Sources([CLASSROOM_PATH]),
+                    )
                 )
         self._leader = value.leader
 

@@ -12,7 +12,7 @@ import msgspec
 
 from zkbridge.model.znode import Packed
 from zkbridge.protocol.base import Path
-from zkbridge.protocol.znodes import Kind, MissingValue
+from zkbridge.protocol.znodes import MissingValue, ZnodeKind
 
 LENGTH = 4
 
@@ -57,7 +57,7 @@ class Row(msgspec.Struct, frozen=True, gc=False):
     """JSON: a list of entries; '' if it is not known."""
     since: int = 0
     """The beginning of a gap; 0 if nothing was recorded before it."""
-    znode_kind: Kind | Literal[""] = ""
+    znode_kind: ZnodeKind | Literal[""] = ""
     """Of 'created'; '' if it is not known."""
     size: int = -1
     """The length of the value in bytes; -1 if it is unknown. It can be -1 if ``data`` has the value."""
@@ -335,7 +335,7 @@ class PastZnode(msgspec.Struct, frozen=True, gc=False):
     """A znode as it was. ``zxid``, ``version``, ``data`` and ``missing`` are of the last write, as in `Row`."""
 
     path: Path
-    kind: Kind | Literal[""]
+    kind: ZnodeKind | Literal[""]
     """'' if it is not known."""
     owner: int
     """The session that created it."""

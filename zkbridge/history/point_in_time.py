@@ -20,9 +20,9 @@ from zkbridge.mirror.tree import Tree, TreeReader
 from zkbridge.model.observations import hexadecimal
 from zkbridge.model.transactions import Transaction, Write
 from zkbridge.model.znode import Znode, join, name_of, parent_of, unpack
-from zkbridge.protocol.base import Hex, Message, Path, Refused
+from zkbridge.protocol.base import CommandError, Hex, Message, Path
 from zkbridge.protocol.history import PastTopic, ReadTopic
-from zkbridge.protocol.topics import BadTopic, Topic, parse
+from zkbridge.protocol.topics import InvalidTopicError, Topic, parse_topic
 from zkbridge.znodes import changes_topic, children_topic, znode_topic
 from zkbridge.znodes.commands import Handler, Params, read_params
 
@@ -48,12 +48,14 @@ class MomentCommand:
         at = int(min(max(wanted.at, 0.0), 1e15))
         made = {"children": self._children, "znode": self._znode, "changes": self._changes}
         try:
-            topic = parse(wanted.topic)
+            topic = parse_topic(wanted.topic)
             if topic.name not in made:
-                raise Refused("bad-request", f"The history has no topic {topic.name!r}.", f"Topics: {', '.join(made)}.")
+                raise CommandError(
+                    "bad-request", f"The history has no topic {topic.name!r}.", f"Topics: {', '.join(made)}."
+                )
             value = await made[topic.name](topic, at)
-        except BadTopic as bad:
-            raise Refused("bad-request", bad.problem.message, bad.problem.hint) from None
+        except InvalidTopicError as bad:
+            raise CommandError("bad-request", bad.problem.message, bad.problem.hint) from None
         return PastTopic(znode_topic.marked(value, self._rights.hidden))
 
     async def _children(self, topic: Topic, at: int) -> Message:
@@ -101,7 +103,7 @@ class MomentCommand:
     async def _read(self, wanted: ReadDirectory) -> PastDirectory:
         found = await self._recorder.read_directory(wanted)
         if wanted.at < found.since:
-            raise Refused("no-recording", "This time is before the beginning of the history.")
+            raise CommandError("no-recording", "This time is before the beginning of the history.")
         return found
 
     def _tree(self, directories: Iterable[PastDirectory]) -> Tree:

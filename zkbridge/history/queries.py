@@ -16,19 +16,19 @@ from zkbridge.model.observations import hexadecimal
 from zkbridge.model.visibility import Access, Visibility
 from zkbridge.model.znode import join
 from zkbridge.protocol import history as protocol
-from zkbridge.protocol.base import Path, Refused
-from zkbridge.protocol.editing import LARGEST, UNKNOWN, Ace, Entry
+from zkbridge.protocol.base import CommandError, Path
+from zkbridge.protocol.editing import MAX_DATA_BYTES, UNKNOWN_ACL, AclEntry, SubtreeEntry
 from zkbridge.protocol.history import (
-    MOST,
-    Differences,
+    MAX_CHANGES_PER_PAGE,
+    DiffPage,
     History,
-    Pair,
     PastChange,
-    PastPage,
-    PastPaged,
+    PastSubtreePage,
     ReadHistory,
+    ReadPastSubtree,
+    ZnodeDiff,
 )
-from zkbridge.protocol.znodes import MissingValue, Unseen
+from zkbridge.protocol.znodes import MissingDataReason, MissingValue
 from zkbridge.sessions.commands import parse_session_id
 from zkbridge.znodes.commands import Handler, Params, read_params, validate_path
 
@@ -63,7 +63,9 @@ class Rights:
         another znode at this path today."""
         return self._visibility.access(path, zxid, closed) in (Access.PROTECTED, Access.UNLISTED)
 
-    def unseen(self, path: Path, zxid: int, closed: Mapping[Path, int], *, missing: MissingValue, live: bool) -> Unseen:
+    def unseen(
+        self, path: Path, zxid: int, closed: Mapping[Path, int], *, missing: MissingValue, live: bool
+    ) -> MissingDataReason:
         """Why its data are not shown; '' if they are. ``live``: from `checked`."""
         if self.hidden.redacts(path):
             return "redacted"
@@ -84,8 +86,8 @@ class HistoryCommand:
     async def read(self, params: Params) -> History:
         wanted = read_params(params, ReadHistory)
         validate_path(wanted.path)
-        if not 1 <= wanted.limit <= MOST:
-            raise Refused("bad-request", f"The limit must be from 1 to {MOST:,}.")
+        if not 1 <= wanted.limit <= MAX_CHANGES_PER_PAGE:
+            raise CommandError("bad-request", f"The limit must be from 1 to {MAX_CHANGES_PER_PAGE:,}.")
         after, before = _place(wanted.after, END), _place(wanted.before, 0)
         first, last = (int(min(max(ms, 0.0), 1e15)) for ms in (wanted.since, wanted.until))
         question = Read(
@@ -117,28 +119,28 @@ class HistoryCommand:
             changes.append(msgspec.structs.replace(told, client=found.clients.get(row.session, "")))
         return History(changes)
 
-    async def subtree(self, params: Params) -> PastPaged:
-        wanted = read_params(params, PastPage)
+    async def subtree(self, params: Params) -> PastSubtreePage:
+        wanted = read_params(params, ReadPastSubtree)
         validate_path(wanted.path)
         before = _place(wanted.before, 0)
         if before is None:
-            raise Refused("bad-request", "'before' must be the id or zxid of a change.")
+            raise CommandError("bad-request", "'before' must be the id or zxid of a change.")
         found = await self._recorder.read_subtree(ReadSubtree(wanted.path, before, wanted.after))
         znodes = [znode for znode in found.znodes if not self._hidden.hides(znode.path)]
         await self._check({znode.path for znode in znodes})
         entries = [self._entry(znode, found.closed) for znode in znodes]
-        return PastPaged(entries, _ident(*found.before), found.znodes[-1].path if found.more else "")
+        return PastSubtreePage(entries, _ident(*found.before), found.znodes[-1].path if found.more else "")
 
-    async def differences(self, params: Params) -> Differences:
-        wanted = read_params(params, protocol.ReadDifferences)
+    async def differences(self, params: Params) -> DiffPage:
+        wanted = read_params(params, protocol.ReadDiff)
         validate_path(wanted.path)
         if not 0 <= wanted.since <= wanted.until <= 1e15:
-            raise Refused("bad-request", "The start time must be before the end time.")
+            raise CommandError("bad-request", "The start time must be before the end time.")
         question = ReadDifferences(wanted.path, int(wanted.since), int(wanted.until), wanted.after)
         found = await self._recorder.read_differences(question)
         if wanted.since < found.since:
             words = "The start time is before the beginning of the history."
-            raise Refused("bad-request", words, "Choose a later start time.")
+            raise CommandError("bad-request", words, "Choose a later start time.")
         pairs = [
             (path, then, now)
             for then, now in found.pairs
@@ -146,26 +148,26 @@ class HistoryCommand:
         ]
         await self._check({path for path, *_ in pairs})
         told = [
-            Pair(path, *(None if znode is None else self._entry(znode, found.closed) for znode in (then, now)))
+            ZnodeDiff(path, *(None if znode is None else self._entry(znode, found.closed) for znode in (then, now)))
             for path, then, now in pairs
         ]
         gaps = [(float(first), float(last)) for first, last in found.gaps]
         last = next((znode.path for znode in found.pairs[-1] if znode is not None), "") if found.more else ""
-        return Differences(told, gaps, last)
+        return DiffPage(told, gaps, last)
 
     async def _check(self, paths: Collection[Path]) -> None:
-        """Raise `Refused` if it is not known now which of these znodes Zooscope may read."""
+        """Raise `CommandError` if it is not known now which of these znodes Zooscope may read."""
         if not await self._rights.checked(paths, CHECK_ALL):
             words = "Zooscope cannot verify its read access to these znodes right now."
-            raise Refused("not-live", words, "Try again when Zooscope has reconnected.")
+            raise CommandError("not-live", words, "Try again when Zooscope has reconnected.")
 
-    def _entry(self, znode: PastZnode, closed: Mapping[Path, int]) -> Entry:
+    def _entry(self, znode: PastZnode, closed: Mapping[Path, int]) -> SubtreeEntry:
         path, data, ephemeral = znode.path, znode.data, znode.kind == "ephemeral"
         without_ttl = znode.kind == "ttl" and not znode.ttl
         unseen = self._rights.unseen(path, znode.zxid, closed, missing=znode.missing, live=True)
-        locked = bool(unseen) or len(data or b"") > LARGEST
-        acl = msgspec.json.decode(znode.acl, type=list[Ace]) if znode.acl else list(UNKNOWN)
-        return Entry(
+        locked = bool(unseen) or len(data or b"") > MAX_DATA_BYTES
+        acl = msgspec.json.decode(znode.acl, type=list[AclEntry]) if znode.acl else list(UNKNOWN_ACL)
+        return SubtreeEntry(
             path,
             "persistent" if znode.kind == "" or without_ttl else znode.kind,
             znode.version,
@@ -184,13 +186,13 @@ class HistoryCommand:
     def _told(self, row: Row, closed: Mapping[Path, int], *, live: bool) -> PastChange:
         gap = row.kind == "gap"
         path = "" if gap else join(row.parent, row.name)
-        unseen: Unseen = ""
+        unseen: MissingDataReason = ""
         if row.kind in ("created", "data"):
             unseen = self._rights.unseen(path, row.zxid, closed, missing=row.missing, live=live or row.data is None)
         return past_change(row, unseen)
 
 
-def past_change(row: Row, unseen: Unseen) -> PastChange:
+def past_change(row: Row, unseen: MissingDataReason) -> PastChange:
     """``unseen``: why its data are not shown; '' if they are."""
     gap = row.kind == "gap"
     return PastChange(
@@ -206,7 +208,7 @@ def past_change(row: Row, unseen: Unseen) -> PastChange:
         row.sure,
         None if unseen else row.data,
         unseen,
-        msgspec.json.decode(row.acl, type=list[Ace]) if row.acl else None,
+        msgspec.json.decode(row.acl, type=list[AclEntry]) if row.acl else None,
         row.since if gap or 0 < row.since < row.ms else None,
     )
 
@@ -222,5 +224,5 @@ def _place(ident: str, whole: int) -> Place | None:
     found = _ID.fullmatch(ident)
     zxid = int(found[1] or found[2], 16) if found is not None else 0
     if found is None or zxid >= 1 << 63:
-        raise Refused("bad-request", "Invalid change id.", "Use an 'id' or 'zxid' from an earlier response.")
+        raise CommandError("bad-request", "Invalid change id.", "Use an 'id' or 'zxid' from an earlier response.")
     return zxid, int(found[3], 16) if found[3] else whole

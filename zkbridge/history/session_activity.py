@@ -7,12 +7,12 @@ from zkbridge.history.visible_history import VisibleHistory
 from zkbridge.model.hidden import Hidden
 from zkbridge.model.observations import hexadecimal
 from zkbridge.model.znode import join
-from zkbridge.protocol.base import Refused
-from zkbridge.protocol.history import MOST
+from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.history import MAX_CHANGES_PER_PAGE
 from zkbridge.protocol.sessions import Session
 from zkbridge.protocol.usage import (
-    ReadLife,
-    ReadLives,
+    ListSessionActivity,
+    ReadSessionActivity,
     SessionActivity,
     SessionActivityDetail,
     SessionActivityList,
@@ -32,10 +32,10 @@ class LifeCommands:
         self.calls: dict[str, Handler] = {"session.lives": self.lives, "session.life": self.life}
 
     async def lives(self, params: Params) -> SessionActivityList:
-        wanted = read_params(params, ReadLives)
+        wanted = read_params(params, ListSessionActivity)
         validate_path(wanted.path)
-        if not 1 <= wanted.limit <= MOST:
-            raise Refused("bad-request", f"The limit must be from 1 to {MOST:,}.")
+        if not 1 <= wanted.limit <= MAX_CHANGES_PER_PAGE:
+            raise CommandError("bad-request", f"The limit must be from 1 to {MAX_CHANGES_PER_PAGE:,}.")
         first, last = (int(min(max(ms, 0.0), 1e15)) for ms in (wanted.since, wanted.until))
         session, text = 0, wanted.text.strip()
         if text.startswith("0x"):
@@ -48,12 +48,12 @@ class LifeCommands:
         return SessionActivityList(float(found.since), found.writes, found.unknown, lives)
 
     async def life(self, params: Params) -> SessionActivityDetail:
-        session = parse_session_id(read_params(params, ReadLife).id)
+        session = parse_session_id(read_params(params, ReadSessionActivity).id)
         found = await self._recorder.read_sessions(ReadSessions(session=session))
         known = self._shown.known_sessions({session}).get(session)
         if not found.sessions and known is None:
             words = "The history has no record of this session."
-            raise Refused("no-such-session", words, "It may have ended before Zooscope started recording.")
+            raise CommandError("no-such-session", words, "It may have ended before Zooscope started recording.")
         past = found.sessions[0] if found.sessions else PastSession(session, "", 0, 0, 0, 0, 0)
         added = await self._recorder.add_up(AddUp(session=session))
         places = [

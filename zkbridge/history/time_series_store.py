@@ -24,7 +24,7 @@ import msgspec
 
 from zkbridge.ensemble.time_series import MOST_LINES, Row
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.charts import LENGTHS, STEPS
+from zkbridge.protocol.charts import BUCKET_MS_BY_SPAN, DURATION_MS_BY_SPAN
 
 PERIOD = 1.0
 """Seconds between two writes."""
@@ -81,7 +81,7 @@ class Folder:
     def read(self) -> Rows:
         """All valid rows, from the oldest file on. Raise `UnusableFolder`."""
         rows: Rows = []
-        for span in STEPS:
+        for span in BUCKET_MS_BY_SPAN:
             for file in self._files(span).values():
                 try:
                     rows += [(span, row) for row in _rows(file)]
@@ -105,7 +105,7 @@ class Folder:
     def _write(self, span: str, lines: list[bytes]) -> None:
         files = self._files(span)
         number = max(files, default=0)
-        if _count(self.path / f"{span}.{number}") >= LENGTHS[span] // STEPS[span]:
+        if _count(self.path / f"{span}.{number}") >= DURATION_MS_BY_SPAN[span] // BUCKET_MS_BY_SPAN[span]:
             number += 1
         for older, file in files.items():
             if older < number - 1:
@@ -236,7 +236,7 @@ def _line(row: Row) -> bytes:
 def _rows(file: Path) -> list[Row]:
     """Of one file, as far as they are whole."""
     rows: list[Row] = []
-    most = max(LENGTHS[span] // STEPS[span] for span in STEPS) * 2
+    most = max(DURATION_MS_BY_SPAN[span] // BUCKET_MS_BY_SPAN[span] for span in BUCKET_MS_BY_SPAN) * 2
     with file.open("rb") as lines:
         for _ in range(most):
             line = lines.readline(MOST_LINE)

@@ -28,11 +28,11 @@ from zkbridge.model.hidden import Hidden
 from zkbridge.model.observations import hexadecimal
 from zkbridge.model.visibility import ancestors, is_world_readable
 from zkbridge.model.znode import Znode, join, name_of, parent_of, unpack
-from zkbridge.protocol.base import Hex, Path, Refused, Sources
-from zkbridge.protocol.editing import Ace
+from zkbridge.protocol.base import CommandError, Hex, Path, Sources
+from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.groups import Group
-from zkbridge.protocol.patch import Json, difference
-from zkbridge.protocol.topics import parse, spell
+from zkbridge.protocol.patch import Json, create_patch
+from zkbridge.protocol.topics import format_topic, parse_topic
 from zkbridge.protocol.tree_playback import ExportScope, ReadTree, RecordedTree
 from zkbridge.protocol.znodes import Change, Changes
 from zkbridge.znodes import changes_topic as changes
@@ -63,7 +63,7 @@ PART = 500
 LISTED = 1_000
 """Entries of the list of changes, as pages ask for it."""
 
-CHANGES = spell("changes", limit=LISTED)
+CHANGES = format_topic("changes", limit=LISTED)
 
 
 class PastTreeCommand:
@@ -96,7 +96,7 @@ class PastTreeCommand:
             if count > most:
                 # Without the tree, nobody could tell what of the rest is public.
                 words = f"This time range has {count:,} {what}. The limit for a recording file is {most:,}."
-                raise Refused("too-large", words, "Choose a shorter time range." if what != "znodes" else "")
+                raise CommandError("too-large", words, "Choose a shorter time range." if what != "znodes" else "")
         verdicts = await self._judge(span, last)
         sessions = {row.session: hexadecimal(row.session) for row in (*span.tree, *span.rows) if row.session}
         names = {session: (self._called(key), self._name_sources(key)) for session, key in sessions.items()}
@@ -204,7 +204,7 @@ def _judge_path(histories: Sequence[_AclHistory], reply: Answer | ZooKeeperError
     elif reply.code != NO_NODE:
         return CLOSED
     recorded = {acl for history in histories for acl in history.acls.values() if acl}
-    if not all(is_world_readable(msgspec.json.decode(acl, type=list[Ace])) for acl in recorded):
+    if not all(is_world_readable(msgspec.json.decode(acl, type=list[AclEntry])) for acl in recorded):
         return CLOSED
     current = unpack(reply.value[1]) if isinstance(reply, Answer) else None
     return OPEN if histories and all(_is_complete(history, current) for history in histories) else UNKNOWN
@@ -309,7 +309,7 @@ class _Player:
         for path in self._states:
             self._tell_znode(path)
             self._tell_children(path, self._tree.names(path))
-        value = changes.value(parse(CHANGES), self._log, self._tree, self._authors, self._holder)
+        value = changes.value(parse_topic(CHANGES), self._log, self._tree, self._authors, self._holder)
         self._tell(CHANGES, {"changes": {}} | msgspec.to_builtins(value))
 
     def make(self, rows: Sequence[Row], ms: int) -> None:
@@ -336,7 +336,7 @@ class _Player:
         for path, names in below.items():
             self._tell_children(path, names)
         self._authors.take([transaction_of(row) for row in rows if row.session], "")
-        new = parse(spell("changes", limit=min(len(rows), LISTED)))
+        new = parse_topic(format_topic("changes", limit=min(len(rows), LISTED)))
         self._tell_changes(changes.value(new, self._log, self._tree, self._authors, self._holder))
 
     def fade(self, until: int) -> None:
@@ -397,7 +397,7 @@ class _Player:
         value = znode_topic.value(path, None, self._tree, self._finder, self._holder)
         if value.exists and (missing := last_write(self._states[path]).missing):
             value = msgspec.structs.replace(value, data="", preview=0, missing_reason=missing)
-        self._tell(spell("znode", path=path), msgspec.to_builtins(value))
+        self._tell(format_topic("znode", path=path), msgspec.to_builtins(value))
 
     def _tell_children(self, path: Path, names: Collection[str]) -> None:
         """Only the children with these ``names`` have changed."""
@@ -405,11 +405,11 @@ class _Player:
         value = msgspec.to_builtins(self._children.shown(window, list(names), self._tree.count_children(path)))
         del value["order"]
         known, rows = self._rows.setdefault(path, {}), value.pop("rows")
-        changed = difference({name: known[name] for name in names if name in known}, rows)
+        changed = create_patch({name: known[name] for name in names if name in known}, rows)
         for name in names:
             known.pop(name, None)
         known |= rows
-        self._tell(spell("children", path=path), value, {"rows": changed})
+        self._tell(format_topic("children", path=path), value, {"rows": changed})
 
     def _tell_changes(self, new: Changes) -> None:
         """Only these are new."""
@@ -422,7 +422,7 @@ class _Player:
     def _tell(self, key: str, value: Json, more: Json | None = None) -> None:
         """``more``: what is new of fields that ``value`` lacks, because they are long."""
         before = self._latest.get(key)
-        patch = value if before is None else difference(before, value)
+        patch = value if before is None else create_patch(before, value)
         for name, changed in (more or {}).items():
             if changed or before is None:
                 patch = {**patch, name: changed}

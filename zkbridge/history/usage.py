@@ -17,9 +17,9 @@ from zkbridge.model.hidden import Hidden
 from zkbridge.model.observations import hexadecimal
 from zkbridge.model.subtree_sizes import SLICE, Weights
 from zkbridge.model.znode import Znode, join, length_of, next_number
-from zkbridge.protocol.base import Ms, Path, Refused
+from zkbridge.protocol.base import CommandError, Ms, Path
 from zkbridge.protocol.sessions import Session
-from zkbridge.protocol.usage import LONGEST, ReadUsage, SubtreeUsage, Usage, Writer
+from zkbridge.protocol.usage import MAX_USAGE_HOURS, ReadUsage, SubtreeUsage, Usage, Writer
 from zkbridge.znodes.commands import Handler, Params, read_params
 
 RECORD = 76
@@ -63,8 +63,8 @@ class UsageCommand:
 
     async def read(self, params: Params) -> Usage:
         hours = read_params(params, ReadUsage).hours
-        if not 0 <= hours <= LONGEST:
-            raise Refused("bad-request", f"'hours' must be from 0 to {LONGEST:,}.")
+        if not 0 <= hours <= MAX_USAGE_HOURS:
+            raise CommandError("bad-request", f"'hours' must be from 0 to {MAX_USAGE_HOURS:,}.")
         async with self._turn:  # many may ask at once
             access_version = (self._tree.readings, len(self._tree.locked))
             if access_version != self._access_version:  # Cached answers may name znodes that are protected now.
@@ -88,7 +88,7 @@ class UsageCommand:
         try:
             first = int(now - hours * HOUR) if hours else 0
             added = await self._recorder.add_up(AddUp(first, paths=list(sizes.heavy), each=RECORD + self._chroot))
-        except Refused as refused:
+        except CommandError as refused:
             problem = refused.problem
         written = {place.path: place for place in added.places} if added else {}
         known = self._known({writes.session for place in written.values() for writes in place.by})

@@ -11,30 +11,32 @@ from zkbridge.lab.client import LabClient, LabError
 from zkbridge.lab.server_commands import LabServerCommands
 from zkbridge.model.process_log import Record
 from zkbridge.model.quorum import Pair, Rule, cost, pairs, ways
-from zkbridge.protocol.base import Ms, Refused
-from zkbridge.protocol.ensemble import VOTING, Ensemble, Server
+from zkbridge.protocol.base import CommandError, Ms
+from zkbridge.protocol.ensemble import VOTING_ROLES, Ensemble, Server
 from zkbridge.protocol.frames import Call
 from zkbridge.protocol.groups import Diagram, Node
 from zkbridge.protocol.lab import Lab as LabTopic
-from zkbridge.protocol.topics import parse, spell
+from zkbridge.protocol.topics import format_topic, parse_topic
 
 LONGEST = 3_600
 """Seconds that a fault can last."""
 
 
 def only(params: dict[str, Any], *allowed: str) -> None:
-    """Raise `Refused` for a parameter that is not ``allowed``."""
+    """Raise `CommandError` for a parameter that is not ``allowed``."""
     for name in params.keys() - set(allowed):
-        raise Refused("bad-request", f"Unknown parameter {name[:80]!r}.", f"Allowed: {', '.join(allowed) or 'none'}.")
+        raise CommandError(
+            "bad-request", f"Unknown parameter {name[:80]!r}.", f"Allowed: {', '.join(allowed) or 'none'}."
+        )
     if not isinstance(params.get("force", False), bool):
-        raise Refused("bad-request", "The parameter 'force' must be true or false.")
+        raise CommandError("bad-request", "The parameter 'force' must be true or false.")
 
 
 def end_of_link(params: dict[str, Any], name: str) -> str:
     """The parameter ``name``: one end of a link."""
     end = params.get(name)
     if not isinstance(end, str) or not end or len(end) > 40:
-        raise Refused(
+        raise CommandError(
             "bad-request",
             f"The parameter {name!r} is missing or is not a link endpoint.",
             "An endpoint looks like 'ensemble', 'server-2' or 'node-3'.",
@@ -47,21 +49,21 @@ def seconds_of(params: dict[str, Any]) -> float | None:
         return None
     seconds = figure(params, "seconds")
     if not 1 <= seconds <= LONGEST:
-        raise Refused("bad-request", f"The parameter 'seconds' must be a number from 1 to {LONGEST:,}.")
+        raise CommandError("bad-request", f"The parameter 'seconds' must be a number from 1 to {LONGEST:,}.")
     return seconds
 
 
 def figure(params: dict[str, Any], name: str) -> float:
     value = params[name]
     if not isinstance(value, int | float) or isinstance(value, bool) or not 0 <= value <= 1e9:
-        raise Refused("bad-request", f"The parameter {name!r} must be a non-negative number.")
+        raise CommandError("bad-request", f"The parameter {name!r} must be a non-negative number.")
     return value
 
 
 def ident_of(params: dict[str, Any]) -> str:
     ident = params.get("id")
     if not isinstance(ident, str) or not ident:
-        raise Refused(
+        raise CommandError(
             "bad-request",
             "The parameter 'id' is missing or is not a string.",
             "Use the ID of a node, such as 'node-3', or of a server, such as '2'.",
@@ -84,7 +86,7 @@ HOW = ("latency", "jitter", "rate", "loss")
 Signal = Literal["TERM", "KILL", "STOP", "CONT"]
 SIGNALS: dict[str, Signal] = {"stop": "TERM", "kill": "KILL", "pause": "STOP", "resume": "CONT"}
 
-_ENSEMBLE, _LAB = parse("ensemble"), parse("lab")
+_ENSEMBLE, _LAB = parse_topic("ensemble"), parse_topic("lab")
 
 logger = logging.getLogger(__name__)
 
@@ -108,7 +110,7 @@ class LabCommands:
         self._killed: dict[str, Ms] = {}
 
     async def carry_out(self, call: Call) -> dict[str, Any]:
-        """Do what one of `METHODS` says, once. Raise `Refused` or `LabError`."""
+        """Do what one of `METHODS` says, once. Raise `CommandError` or `LabError`."""
         kind, _, action = call.method.partition(".")
         if call.method == "node.add":
             return await self._add(call)
@@ -133,10 +135,10 @@ class LabCommands:
         only(call.params, "count", "variant")
         count = call.params.get("count", 1)
         if not isinstance(count, int) or isinstance(count, bool) or not 1 <= count <= MOST_AT_ONCE:
-            raise Refused("bad-request", f"The parameter 'count' must be an integer from 1 to {MOST_AT_ONCE}.")
+            raise CommandError("bad-request", f"The parameter 'count' must be an integer from 1 to {MOST_AT_ONCE}.")
         variant = call.params.get("variant", "")
         if not isinstance(variant, str):
-            raise Refused(
+            raise CommandError(
                 "bad-request", "The parameter 'variant' must be a string.", "The variants are 'chain' and 'herd'."
             )
         lab = self._need_lab()
@@ -152,7 +154,7 @@ class LabCommands:
         origin, to = end_of_link(call.params, "from"), end_of_link(call.params, "to")
         both = call.params.get("both", True)
         if not isinstance(both, bool):
-            raise Refused("bad-request", "The parameter 'both' must be true or false.")
+            raise CommandError("bad-request", "The parameter 'both' must be true or false.")
         seconds = seconds_of(call.params)
         how = {name: figure(call.params, name) for name in HOW if name in call.params}
         lab, by = self._need_lab(), printable(call.by)
@@ -170,29 +172,31 @@ class LabCommands:
         only(call.params, "id", *(("seconds",) if action == "pause" else ()))
         ident = ident_of(call.params)
         group = self._cluster_state.group_of(ident)
-        stage = self._cluster_state.value(parse(spell("diagram", group=group) if group else "diagram"), self._clock())
+        stage = self._cluster_state.value(
+            parse_topic(format_topic("diagram", group=group) if group else "diagram"), self._clock()
+        )
         assert isinstance(stage, Diagram)
         node = stage.nodes.get(ident)
         if node is None:
-            raise Refused(
+            raise CommandError(
                 "no-such-node", f"There is no node {ident[:80]!r}.", "It may have been removed. Check the diagram."
             )
         if action == "dismiss":
             if action not in node.actions:
-                raise Refused("invalid-state", f"{node.name} is {node.state}. Only dead nodes can be dismissed.")
+                raise CommandError("invalid-state", f"{node.name} is {node.state}. Only dead nodes can be dismissed.")
             if node.lab and self._lab is not None:
                 self._ask(ident, call)
             self._cluster_state.dismiss(ident, self._clock())
             return
         if not node.lab:
-            raise Refused(
+            raise CommandError(
                 "no-lab",
                 f"{node.name} was not started by a lab, so Zooscope cannot {action} it.",
                 "Do this on the node's own host.",
             )
         lab = self._need_lab()
         if action not in node.actions:
-            raise Refused("invalid-state", f"{node.name} cannot be {_DONE[action]}: {_standing(node)}.")
+            raise CommandError("invalid-state", f"{node.name} cannot be {_DONE[action]}: {_standing(node)}.")
         seconds = seconds_of(call.params)
         self._ask(ident, call)
         if action == "start":
@@ -212,10 +216,10 @@ class LabCommands:
             return await self._lab_servers.remove(ident, lambda: self._ask(f"server-{ident}", call))
         if server is None:
             known = ", ".join(ensemble.servers) or "none yet"
-            raise Refused("no-such-server", f"There is no server {ident[:80]!r}.", f"Servers: {known}.")
+            raise CommandError("no-such-server", f"There is no server {ident[:80]!r}.", f"Servers: {known}.")
         if action not in server.actions:
             is_now = server.process or server.role
-            raise Refused("invalid-state", f"Server {ident} cannot be {_DONE[action]}: it is {is_now}.")
+            raise CommandError("invalid-state", f"Server {ident} cannot be {_DONE[action]}: it is {is_now}.")
         seconds, name, by = seconds_of(call.params), f"server-{ident}", printable(call.by)
         if (breaks or action == "wipe") and call.params.get("force") is not True:
             self._keep_quorum(ensemble, server)
@@ -254,7 +258,7 @@ class LabCommands:
     @property
     def _lab_servers(self) -> LabServerCommands:
         if self._server_commands is None:
-            raise Refused("no-lab", "This cluster is not a lab, so servers cannot be added or removed.")
+            raise CommandError("no-lab", "This cluster is not a lab, so servers cannot be added or removed.")
         return self._server_commands
 
     def _keep_quorum(self, ensemble: Ensemble, server: Server) -> None:
@@ -264,7 +268,7 @@ class LabCommands:
         left = rule.together(rest, leader, cut)
         if server.id in serving and rule.holds(rule.together(serving, leader, cut)) and not rule.holds(left):
             hear = " and connected to each other" if rule.holds(rest) else ""
-            raise Refused(
+            raise CommandError(
                 "would-lose-quorum",
                 f"Without server {server.id}, only {rule.counted(left)} of {rule.size} {rule.unit} would be up{hear}, "
                 f"and a quorum needs {rule.needs}. Writes would fail until a server is restarted.",
@@ -279,7 +283,7 @@ class LabCommands:
         more = pairs(ways(origin, to, both, servers))
         words = cost(rule, self._serving(ensemble), ensemble.leader, self._cut(), more)
         if words:
-            raise Refused("would-lose-quorum", words, "Heal another link first, or confirm to proceed anyway.")
+            raise CommandError("would-lose-quorum", words, "Heal another link first, or confirm to proceed anyway.")
 
     def _serving(self, ensemble: Ensemble) -> set[str]:
         """Voters that serve. Those just ended or frozen count as down though no probe has missed them yet."""
@@ -288,7 +292,7 @@ class LabCommands:
         return {
             server.id
             for server in ensemble.servers.values()
-            if server.voter and server.role in VOTING and server.id not in down
+            if server.voter and server.role in VOTING_ROLES and server.id not in down
         }
 
     def _cut(self) -> frozenset[Pair]:
@@ -299,7 +303,7 @@ class LabCommands:
 
     def _need_lab(self) -> LabClient:
         if self._lab is None:
-            raise Refused(
+            raise CommandError(
                 "no-lab",
                 "This cluster was not started by a lab, so Zooscope cannot control its processes.",
                 "Control the processes on their own hosts.",
@@ -312,7 +316,7 @@ class LabCommands:
         try:
             self._write(record)
         except OSError as error:
-            raise Refused(
+            raise CommandError(
                 "failed", f"This action cannot be recorded, so nothing was done: {error.strerror}."
             ) from error
         logger.info("%s %s by %s", call.method, who, record.by)

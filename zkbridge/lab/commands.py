@@ -13,7 +13,7 @@ from zkbridge.lab.links import LinkState, number_of
 from zkbridge.lab.network import NoNetwork
 from zkbridge.lab.servers import LabServers
 from zkbridge.lab.variants import CHAIN
-from zkbridge.protocol.base import Refused
+from zkbridge.protocol.base import CommandError
 
 if TYPE_CHECKING:
     from zkbridge.lab.supervisor import LabSupervisor
@@ -40,8 +40,8 @@ class ServerEnrolment:
             lab.launch(lab_servers.program(number))
         except NoNetwork as error:
             await self._drop(name)
-            raise Refused("failed", f"{error} No server was started.", "See relay.log.") from None
-        except Refused:
+            raise CommandError("failed", f"{error} No server was started.", "See relay.log.") from None
+        except CommandError:
             await self._drop(name)
             raise
         return {"name": name, "spec": spec}
@@ -71,7 +71,7 @@ class ServerEnrolment:
         """During this, nobody else starts the server: no fault whose time is up, and nobody who repairs everything."""
         held = self._supervisor.held
         if name in held:
-            raise Refused("invalid-state", f"{name} is being wiped or removed.", "Try again in a moment.")
+            raise CommandError("invalid-state", f"{name} is being wiped or removed.", "Try again in a moment.")
         held.add(name)
         try:
             yield
@@ -91,11 +91,11 @@ class ServerEnrolment:
 
     def _check(self, name: str) -> None:
         if self._supervisor.find(name).kind != "server":
-            raise Refused("no-such-server", f"{name} is not a server.")
+            raise CommandError("no-such-server", f"{name} is not a server.")
 
     def _lab_servers(self) -> LabServers:
         if self._supervisor.servers is None:
-            raise Refused("no-lab", "This supervisor has no servers.")
+            raise CommandError("no-lab", "This supervisor has no servers.")
         return self._supervisor.servers
 
 
@@ -108,7 +108,7 @@ Command = Callable[[dict[str, Any]], Awaitable[dict[str, Any]]]
 
 
 class Commands:
-    """``known``: functions by method. Each gets the parameters and returns what was done, or raises `Refused`."""
+    """``known``: functions by method. Each gets the parameters and returns what was done, or raises `CommandError`."""
 
     def __init__(self, supervisor: LabSupervisor) -> None:
         self._supervisor, self._enrolment = supervisor, ServerEnrolment(supervisor)
@@ -130,9 +130,9 @@ class Commands:
         """What was done, or {'problem': …}."""
         try:
             if method not in self.known:
-                raise Refused("no-such-method", f"Unknown supervisor method {method[:40]!r}.")
+                raise CommandError("no-such-method", f"Unknown supervisor method {method[:40]!r}.")
             return await self.known[method](params)
-        except Refused as refused:
+        except CommandError as refused:
             return {"problem": msgspec.to_builtins(refused.problem)}
 
     async def _add_nodes(self, params: dict[str, Any]) -> dict[str, Any]:
@@ -148,7 +148,7 @@ class Commands:
     async def _add_server(self, params: dict[str, Any]) -> dict[str, Any]:
         members = params.get("members", [])
         if not isinstance(members, list) or not all(isinstance(line, str) for line in members):
-            raise Refused("bad-request", "The parameter 'members' must be a list of strings.")
+            raise CommandError("bad-request", "The parameter 'members' must be a list of strings.")
         return dict(await self._enrolment.add(_text(params, "role"), members))
 
     async def _remove_server(self, params: dict[str, Any]) -> dict[str, Any]:
@@ -160,7 +160,7 @@ class Commands:
     async def _signal(self, params: dict[str, Any]) -> dict[str, Any]:
         name, number = _text(params, "name"), _text(params, "signal")
         if number not in SIGNALS:
-            raise Refused("bad-request", f"Unsupported signal {number[:40]!r}.")
+            raise CommandError("bad-request", f"Unsupported signal {number[:40]!r}.")
         lab, seconds, by = self._supervisor, _seconds(params), _text(params, "by")
         program = lab.find(name)
         if number == "CONT":
@@ -180,7 +180,7 @@ class Commands:
         try:
             how = msgspec.convert(params.get("how", {}), LinkState)
         except msgspec.ValidationError as error:
-            raise Refused("bad-request", f"Invalid settings for a slow link: {error}.") from None
+            raise CommandError("bad-request", f"Invalid settings for a slow link: {error}.") from None
         faults = self._supervisor.faults
         return {"fault": await faults.slow(*_link(params), _seconds(params), _text(params, "by"), how)}
 
@@ -195,26 +195,26 @@ class Commands:
 def _text(params: dict[str, Any], key: str) -> str:
     value = params.get(key, "")
     if not isinstance(value, str):
-        raise Refused("bad-request", f"The parameter {key!r} must be a string.")
+        raise CommandError("bad-request", f"The parameter {key!r} must be a string.")
     return value
 
 
 def _number(params: dict[str, Any], key: str, default: int) -> int:
     value = params.get(key, default)
     if not isinstance(value, int) or isinstance(value, bool) or value < 1:
-        raise Refused("bad-request", f"The parameter {key!r} must be a positive integer.")
+        raise CommandError("bad-request", f"The parameter {key!r} must be a positive integer.")
     return value
 
 
 def _seconds(params: dict[str, Any]) -> float | None:
     value = params.get("seconds")
     if value is not None and (not isinstance(value, int | float) or isinstance(value, bool)):
-        raise Refused("bad-request", "The parameter 'seconds' must be a number.")
+        raise CommandError("bad-request", "The parameter 'seconds' must be a number.")
     return value
 
 
 def _link(params: dict[str, Any]) -> tuple[str, str, bool]:
     both = params.get("both", True)
     if not isinstance(both, bool):
-        raise Refused("bad-request", "The parameter 'both' must be true or false.")
+        raise CommandError("bad-request", "The parameter 'both' must be true or false.")
     return _text(params, "from"), _text(params, "to"), both

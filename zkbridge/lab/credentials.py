@@ -21,7 +21,7 @@ from typing import NamedTuple
 from kazoo.client import KazooClient
 from kazoo.security import ACL, make_acl
 
-from zkbridge.protocol.editing import digest_of
+from zkbridge.protocol.editing import make_digest_id
 from zkbridge.zookeeper.sasl import DigestMd5
 
 NAME = "identity"
@@ -58,7 +58,7 @@ class SuperUser(NamedTuple):
 
 def draw() -> SuperUser:
     password = secrets.token_urlsafe(32)
-    return SuperUser(password, digest_of("super", password))
+    return SuperUser(password, make_digest_id("super", password))
 
 
 def write(folder: Path, user: SuperUser) -> Path:

@@ -18,7 +18,7 @@ import msgspec
 from zkbridge.lab.links import MOST, LinkState, number_of, way
 from zkbridge.lab.network import Network, NoNetwork
 from zkbridge.model.process_log import TIME_LIMIT, Record
-from zkbridge.protocol.base import Refused
+from zkbridge.protocol.base import CommandError
 
 SECONDS = 60.0
 """How long a cut or slow link, or a pause, lasts by default."""
@@ -59,11 +59,11 @@ class Fault(msgspec.Struct, frozen=True):
 
 
 def lasts(seconds: float | None) -> float:
-    """The duration of a fault in seconds. Raise `Refused` if it is not possible."""
+    """The duration of a fault in seconds. Raise `CommandError` if it is not possible."""
     if seconds is None:
         return SECONDS
     if not 1 <= seconds <= LONGEST:
-        raise Refused("bad-request", f"The parameter 'seconds' must be a number from 1 to {LONGEST:g}.")
+        raise CommandError("bad-request", f"The parameter 'seconds' must be a number from 1 to {LONGEST:g}.")
     return float(seconds)
 
 
@@ -118,9 +118,9 @@ class Faults:
         fault."""
         for name, most in MOST.items():
             if not 0 <= getattr(state, name) <= most:
-                raise Refused("bad-request", f"The parameter '{name}' must be a number from 0 to {most}.")
+                raise CommandError("bad-request", f"The parameter '{name}' must be a number from 0 to {most}.")
         if not state.delays:
-            raise Refused(
+            raise CommandError(
                 "bad-request", "A slow link needs at least one nonzero setting.", "Set latency, jitter, rate or loss."
             )
         state = msgspec.structs.replace(state, cut=False)
@@ -132,7 +132,7 @@ class Faults:
         ways = set(self.ways(origin, target, both))
         touched = [fault for fault in self._links() if ways & set(self._ways_of(fault))]
         if not touched:
-            raise Refused("invalid-state", f"The link from {origin} to {target} has no fault.")
+            raise CommandError("invalid-state", f"The link from {origin} to {target} has no fault.")
         for fault in touched:
             self._close(fault, by)
             for rest in self._rest(fault, ways):
@@ -197,7 +197,7 @@ class Faults:
     async def heal_all(self, by: str) -> dict[str, int]:
         """Repair all links, resume all paused processes, and start all servers. Returns how many of each. If one fails,
         the others are still tried, and then the first error is raised."""
-        troubles: list[Refused] = []
+        troubles: list[CommandError] = []
         links = self._links()
         for fault in links:
             self._close(fault, by)
@@ -216,7 +216,7 @@ class Faults:
         if troubles:
             first = troubles[0].problem
             rest = f" {len(troubles) - 1} more could not be healed." if len(troubles) > 1 else ""
-            raise Refused(first.code, f"{first.message}{rest} Everything else was healed.", first.hint)
+            raise CommandError(first.code, f"{first.message}{rest} Everything else was healed.", first.hint)
         return {"links": len(links), "resumed": woken, "started": started}
 
     # internal
@@ -229,7 +229,7 @@ class Faults:
         ways = set(self._ways_of(fault))
         if not ways:
             text = f"There is no link from {origin} to {target}."
-            raise Refused("bad-request", text, "A link needs at least two servers.")
+            raise CommandError("bad-request", text, "A link needs at least two servers.")
         for other in self._links():
             # The latest fault of a kind on a link replaces the earlier ones.
             if other.kind == kind and set(self._ways_of(other)) <= ways:
@@ -240,7 +240,7 @@ class Faults:
 
     def _need(self, origin: str, target: str) -> None:
         if self.network is None:
-            raise Refused(
+            raise CommandError(
                 "unsupported",
                 "This lab does not support network faults.",
                 "They require Linux, where processes can listen on any address in 127.0.0.0/8.",
@@ -249,13 +249,13 @@ class Faults:
         for end in (origin, target):
             if end != ENSEMBLE and end not in servers and end not in nodes:
                 kind = "node" if end.startswith("node-") else "server"
-                raise Refused(
+                raise CommandError(
                     f"no-such-{kind}",
                     f"The lab has no running {kind} {end[:40]!r}.",
                     "An endpoint looks like 'ensemble', 'server-2' or 'node-3'.",
                 )
         if origin in nodes and target in nodes or origin == target != ENSEMBLE:
-            raise Refused(
+            raise CommandError(
                 "bad-request",
                 f"There is no link between {origin} and {target}.",
                 "Links connect a node to a server, or two servers.",
@@ -298,7 +298,7 @@ class Faults:
         try:
             await self.network.set(states)
         except NoNetwork as error:
-            raise Refused("unknown", str(error), "Check the Lab page and relay.log.") from None
+            raise CommandError("unknown", str(error), "Check the Lab page and relay.log.") from None
 
     def _new(
         self,
@@ -359,7 +359,7 @@ class Faults:
         else:
             try:
                 await self._start(fault.who, TIME_LIMIT)
-            except Refused as refused:
+            except CommandError as refused:
                 log.warning("Cannot restart %s on schedule: %s", fault.who, refused)
                 self._timers[fault.id] = asyncio.get_running_loop().call_later(AGAIN, self._over, fault)
 
@@ -368,7 +368,7 @@ class Faults:
         self._asked(fault.who, "resume", by)
         try:
             self._keeper.signal(fault.who, signal.SIGCONT)
-        except Refused:
+        except CommandError:
             log.info("%s exited while paused", fault.who)
         self._close(fault, by)
 
@@ -414,10 +414,10 @@ class Faults:
             log.error("Cannot heal a fault: %s", task.exception())
 
 
-async def _tried(work: Awaitable[object], troubles: list[Refused]) -> bool:
+async def _tried(work: Awaitable[object], troubles: list[CommandError]) -> bool:
     try:
         await work
-    except Refused as refused:
+    except CommandError as refused:
         if refused.problem.code != "invalid-state":  # somebody else did it first
             troubles.append(refused)
         return False

@@ -55,8 +55,9 @@ from zkbridge.lab.workload.worker import FileJournal, NodeTasks
 from zkbridge.launcher.process_log import Writer
 from zkbridge.model.observations import hexadecimal
 from zkbridge.model.process_log import Record, RecordKind
-from zkbridge.model.znode import join, name_of, sequence_of
+from zkbridge.model.znode import join, name_of
 from zkbridge.protocol.base import Hex
+from zkbridge.protocol.znodes import get_sequence_number
 
 CALL_TIMEOUT = 1.0
 """Seconds to wait for a worker. The leader tries again later."""
@@ -101,7 +102,7 @@ class LeaderListener:
         if not signed(self._secret, self.address.removeprefix("http://"), body, signature):
             return 403
         path = body.decode("utf-8", "replace")
-        token = sequence_of(path) if _CANDIDATE.fullmatch(path) else None
+        token = get_sequence_number(path) if _CANDIDATE.fullmatch(path) else None
         if token is None:
             return 400
         with self._lock:
@@ -473,7 +474,9 @@ class Node:
     def in_order(self, parent: str) -> list[str]:
         """The sequential children of ``parent``, lowest number first. Their names alone would sort differently."""
         numbers = {
-            name: number for name in self.client.get_children(parent) if (number := sequence_of(name)) is not None
+            name: number
+            for name in self.client.get_children(parent)
+            if (number := get_sequence_number(name)) is not None
         }
         return sorted(numbers, key=numbers.__getitem__)
 

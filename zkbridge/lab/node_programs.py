@@ -10,7 +10,7 @@ from zkbridge.lab.links import number_of
 from zkbridge.lab.network import Network
 from zkbridge.lab.variants import CHAIN, VARIANTS
 from zkbridge.launcher.supervisor import Program
-from zkbridge.protocol.base import Refused
+from zkbridge.protocol.base import CommandError
 
 HOSTS = "--zookeeper"
 """The option with the connect string."""
@@ -27,11 +27,11 @@ class NodeMaker:
         self._last = 0
 
     def next(self, running: int, count: int, network: Network | None, variant: str = CHAIN.name) -> list[Program]:
-        """The next ``count`` programs, while ``running`` nodes are running. Raise `Refused` if that would be too
+        """The next ``count`` programs, while ``running`` nodes are running. Raise `CommandError` if that would be too
         many."""
         if variant not in VARIANTS:
             known = ", ".join(VARIANTS)
-            raise Refused("bad-request", f"Unknown node variant {variant[:40]!r}.", f"Available: {known}.")
+            raise CommandError("bad-request", f"Unknown node variant {variant[:40]!r}.", f"Available: {known}.")
         own, group = ([], "") if variant == CHAIN.name else (["--variant", variant], VARIANTS[variant].election)
         self._check(running, count)
         programs = []
@@ -54,7 +54,7 @@ class NodeMaker:
         room = self.most - running
         if count > room:
             hint = "Stop one first." if room <= 0 else f"Add at most {room}, or stop some first."
-            raise Refused("too-many", f"{running} nodes are running, and the limit is {self.most}.", hint)
+            raise CommandError("too-many", f"{running} nodes are running, and the limit is {self.most}.", hint)
 
     def _hosts_of(self, number: int, network: Network | None) -> str:
         return network.hosts(number) if network is not None else self._hosts()

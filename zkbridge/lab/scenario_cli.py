@@ -20,7 +20,7 @@ from zkbridge.launcher.site import Address, Failed
 from zkbridge.launcher.terminal import Terminal, entered
 from zkbridge.protocol import patch
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.clusters import PREVIEW
+from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES
 from zkbridge.protocol.frames import Call, Delta, ErrorFrame, Heartbeat, Hello, Result, Snapshot, Subscribe
 from zkbridge.protocol.scenarios import Check, ScenarioRun, Scenarios, Step, Table
 
@@ -121,7 +121,7 @@ class Player:
                     self._value = _plain(frame.data)
                     yield msgspec.convert(self._value, Scenarios), None
                 elif isinstance(frame, Delta):
-                    self._value = patch.apply(self._value, _plain(frame.patch))
+                    self._value = patch.apply_patch(self._value, _plain(frame.patch))
                     yield msgspec.convert(self._value, Scenarios), None
 
 
@@ -237,7 +237,7 @@ class ScenarioRuns(Demo):
         *,
         hold: bool = False,
     ) -> None:
-        super().__init__(run, address, manage, java, servers, nodes, PREVIEW, terminal)
+        super().__init__(run, address, manage, java, servers, nodes, DEFAULT_PREVIEW_BYTES, terminal)
         self.names, self.hold = names, hold
         self.scores: list[Score] = []
 

@@ -13,7 +13,7 @@ from typing import Any
 from zkbridge.ensemble.reconfig import JoiningServer, ReconfigCommands
 from zkbridge.lab.client import LabClient, LabError
 from zkbridge.model.dynamic_config import Configuration, read
-from zkbridge.protocol.base import Refused
+from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.ensemble import Ensemble, Reconfigure, ServerSpec
 
 STARTING = 28.0
@@ -53,7 +53,7 @@ class LabServerCommands:
                 await self._until_it_follows(name, spec)
                 self._say(name, "caught-up")
                 done = await self._members.reconfig(Reconfigure(add=[spec]))
-            except (Refused, LabError) as refused:
+            except (CommandError, LabError) as refused:
                 if refused.problem.code == "unknown":
                     raise
                 raise await self._undone(name, refused) from None
@@ -69,7 +69,7 @@ class LabServerCommands:
                 wanted = Reconfigure(now.hex, remove=[ident])
                 refused = (await self._members.preview(wanted)).refused
                 if refused is not None:
-                    raise Refused(refused.code, refused.message, refused.hint)
+                    raise CommandError(refused.code, refused.message, refused.hint)
                 ask()
                 done = await self._members.reconfig(wanted)
                 self._say(name, "left")
@@ -80,7 +80,7 @@ class LabServerCommands:
             except LabError as error:
                 if done is None:
                     raise
-                raise Refused(
+                raise CommandError(
                     "unknown",
                     f"Server {ident} has left the ensemble, but its process may still run: {error.problem.message}",
                     "Remove the server again.",
@@ -94,13 +94,13 @@ class LabServerCommands:
             now = await self._present()
             spec = now.specs.get(ident)
             if spec is None:
-                raise Refused(
+                raise CommandError(
                     "no-such-server",
                     f"The configuration has no server {ident[:20]!r}.",
                     f"Members: {', '.join(now.specs)}.",
                 )
             if now.voters == [ident]:
-                raise Refused(
+                raise CommandError(
                     "would-lose-quorum",
                     f"Server {ident} is the only voting member. Removing it would lose all data.",
                     "Add another server first.",
@@ -109,7 +109,7 @@ class LabServerCommands:
             self._say(f"server-{ident}", "wiped")
             try:
                 await self._until_it_follows(f"server-{ident}", spec)
-            except Refused:
+            except CommandError:
                 return {"serving": False}
             self._say(f"server-{ident}", "caught-up")
             return {"serving": True}
@@ -121,7 +121,7 @@ class LabServerCommands:
         while True:
             try:
                 return await self._members.read_configuration()
-            except Refused as refused:
+            except CommandError as refused:
                 if refused.problem.code != "not-live" or loop.time() > give_up:
                     raise
             await asyncio.sleep(PAUSE)
@@ -135,15 +135,15 @@ class LabServerCommands:
             if found.mode in (*FOLLOWS, "leader"):
                 return
             if self._ensemble().processes.get(name.removeprefix("server-")) in ("stopped", "killed", "exited"):
-                raise Refused("failed", f"{name} exited unexpectedly.", f"See logs/{name}.log.")
+                raise CommandError("failed", f"{name} exited unexpectedly.", f"See logs/{name}.log.")
             await asyncio.sleep(PAUSE)
-        raise Refused(
+        raise CommandError(
             "failed",
             f"{name} is not following the leader after {STARTING:g} s: {found.reason}.",
             f"See logs/{name}.log.",
         )
 
-    async def _undone(self, name: str, refused: Refused | LabError) -> Refused:
+    async def _undone(self, name: str, refused: CommandError | LabError) -> CommandError:
         """End what was started, and say so with the reason."""
         problem = refused.problem
         self._say(name, "undone")
@@ -153,4 +153,4 @@ class LabServerCommands:
             words = f"Its process may still run ({error.problem.message})."
         else:
             words = "Zooscope rolled back: it stopped the process and deleted its files."
-        return Refused(problem.code, f"{problem.message} {words}", problem.hint)
+        return CommandError(problem.code, f"{problem.message} {words}", problem.hint)

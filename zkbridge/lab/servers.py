@@ -15,8 +15,8 @@ from zkbridge.lab.links import HIGHEST_SERVER, HOST, names_file
 from zkbridge.launcher.readiness import free_ports
 from zkbridge.launcher.supervisor import Program
 from zkbridge.model.observations import Member
-from zkbridge.protocol.base import Refused
-from zkbridge.protocol.ensemble import Vote
+from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.ensemble import PeerType
 
 TICK = 1_000
 """tickTime in ms. It is half of the usual value, so that a class sees a failure after about four seconds."""
@@ -91,7 +91,7 @@ class EnsemblePlan(msgspec.Struct, frozen=True):
     def home(self, number: int) -> Path:
         return self.folder / f"server-{number}"
 
-    def spec(self, number: int, role: Vote = "participant") -> str:
+    def spec(self, number: int, role: PeerType = "participant") -> str:
         """The text after ``server.N=`` for server ``number``. It has the client port too, so that /zookeeper/config
         shows it."""
         ports = self.ports[number - 1]
@@ -223,11 +223,11 @@ class LabServers:
 
     def add(self, role: str, specs: Iterable[str]) -> tuple[int, str]:
         """Plan and write one more server, which knows ``specs`` (``server.1=…``) and itself. Returns its number and its
-        own text. Raise `Refused` if there are too many."""
+        own text. Raise `CommandError` if there are too many."""
         if role not in ("participant", "observer"):
-            raise Refused("bad-request", f"Unknown role {role[:40]!r}.", "Roles: participant, observer.")
+            raise CommandError("bad-request", f"Unknown role {role[:40]!r}.", "Roles: participant, observer.")
         if len(self._there) >= MOST:
-            raise Refused(
+            raise CommandError(
                 "too-many",
                 f"The lab has {len(self._there)} servers, and the limit is {MOST}.",
                 "Remove one first.",
@@ -235,7 +235,7 @@ class LabServers:
         told = _read(specs)
         number = len(self.ensemble.ports) + 1
         if number > HIGHEST_SERVER:
-            raise Refused("too-many", f"All {HIGHEST_SERVER} server IDs have been used.", "Start a new demo.")
+            raise CommandError("too-many", f"All {HIGHEST_SERVER} server IDs have been used.", "Start a new demo.")
         self.ensemble = self.ensemble.grown()
         spec = self.ensemble.spec(number, role)  # type: ignore[arg-type]
         self.ensemble.write_one(number, told | {number: spec})
@@ -259,6 +259,6 @@ def _read(specs: Iterable[str]) -> dict[int, str]:
     for line in specs:
         found = _SEAT.fullmatch(line)
         if found is None:
-            raise Refused("bad-request", f"Invalid server specification: {line[:80]!r}.")
+            raise CommandError("bad-request", f"Invalid server specification: {line[:80]!r}.")
         told[int(found[1])] = found[2]
     return told

@@ -19,7 +19,7 @@ from zkbridge.lab.variants import CHAIN
 from zkbridge.launcher.process_log import Writer
 from zkbridge.launcher.run_dir import RunDirectory
 from zkbridge.launcher.supervisor import Program, Supervisor
-from zkbridge.protocol.base import Problem, Refused
+from zkbridge.protocol.base import CommandError, Problem
 
 logger = logging.getLogger(__name__)
 
@@ -81,7 +81,7 @@ class LabSupervisor(Supervisor):
 
     async def add_nodes(self, count: int, variant: str = CHAIN.name) -> list[str]:
         """Start ``count`` more nodes. Returns the ids of the started ones, which are all unless something failed. Raise
-        `Refused` if that would be too many, if none could be started, or if there is no such variant."""
+        `CommandError` if that would be too many, if none could be started, or if there is no such variant."""
         async with self._adding:
             programs = self._maker.next(len(self.names("node")), count, self.network, variant)
             await self._let_in(programs)
@@ -90,7 +90,7 @@ class LabSupervisor(Supervisor):
                 for program in programs:
                     self.launch(program)
                     started.append(program.name)
-            except Refused:
+            except CommandError:
                 if not started:
                     raise
             finally:
@@ -99,14 +99,14 @@ class LabSupervisor(Supervisor):
             return started
 
     async def start_node(self, name: str) -> str:
-        """Start a node that has ended, with the same name. Raise `Refused` if it runs, or if there are too many."""
+        """Start a node that has ended, with the same name. Raise `CommandError` if it runs, or if there are too many."""
         async with self._adding:
             program = self._ended(name, "node")
             program = self._maker.again(program, len(self.names("node")), self.network)
             await self._let_in([program])
             try:
                 self.launch(program)
-            except Refused:
+            except CommandError:
                 self._shut_out(name)
                 raise
             return name
@@ -114,7 +114,7 @@ class LabSupervisor(Supervisor):
     async def start_server(self, name: str) -> str:
         """Start a server again."""
         if name in self.held:
-            raise Refused("invalid-state", f"{name} is being wiped or removed.", "Try again in a moment.")
+            raise CommandError("invalid-state", f"{name} is being wiped or removed.", "Try again in a moment.")
         if self.faults.ends(name):
             # A process that was just killed may still be there. Wait until it has ended.
             with contextlib.suppress(TimeoutError):
@@ -132,17 +132,17 @@ class LabSupervisor(Supervisor):
         """The program of a process that has ended."""
         program = self.find(name)
         if program.kind != kind:
-            raise Refused(f"no-such-{kind}", f"{name} is not a {kind}.")
+            raise CommandError(f"no-such-{kind}", f"{name} is not a {kind}.")
         # the process may just have ended
         self.reap()
         if self.is_running(name):
-            raise Refused("invalid-state", f"{name} is running.")
+            raise CommandError("invalid-state", f"{name} is running.")
         return program
 
     @property
     def _maker(self) -> NodeMaker:
         if self.nodes is None:
-            raise Refused("no-lab", "This supervisor has no nodes.")
+            raise CommandError("no-lab", "This supervisor has no nodes.")
         return self.nodes
 
     async def _let_in(self, programs: list[Program]) -> None:
@@ -150,7 +150,7 @@ class LabSupervisor(Supervisor):
             try:
                 await self.network.add_nodes(number_of(program.name) for program in programs)
             except NoNetwork as error:
-                raise Refused("failed", f"{error} No node was started.", "See relay.log.") from None
+                raise CommandError("failed", f"{error} No node was started.", "See relay.log.") from None
 
     def _shut_out(self, name: str) -> None:
         if self.network is not None:

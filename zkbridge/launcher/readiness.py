@@ -201,7 +201,7 @@ async def statuses(socket: str) -> AsyncIterator[Status]:
                     if isinstance(frame, Snapshot):
                         value = _plain(frame.data)
                     elif isinstance(frame, Delta):
-                        value = patch.apply(value, _plain(frame.patch))
+                        value = patch.apply_patch(value, _plain(frame.patch))
                     else:
                         continue
                     yield msgspec.convert(value, Status)

@@ -8,7 +8,7 @@ import time
 
 from zkbridge.launcher.readiness import statuses
 from zkbridge.launcher.site import DATABASE, Site, Watched
-from zkbridge.protocol.status import SERVED, State, Status
+from zkbridge.protocol.status import SERVED_STATES, MirrorStatus, Status
 
 # A problem that was seen within this time is not reported again, unless the state changed in between.
 DEDUPLICATION_WINDOW_SECONDS = 60.0
@@ -89,7 +89,7 @@ class StatusFilter:
     """Reduce a bridge's status updates to the changes that are worth printing."""
 
     def __init__(self) -> None:
-        self._reported_state: State | None = None
+        self._reported_state: MirrorStatus | None = None
         self._last_message = ""
         self._last_seen_seconds: dict[str, float] = {}
         self._has_been_live = False  # Since the last outage. The first recovery after one is reported immediately.
@@ -99,7 +99,7 @@ class StatusFilter:
         """Return the message to print for ``status`` at a monotonic time, or None if there is nothing new."""
         if self._is_recovery_pending(status.state, now_seconds):
             return None
-        self._has_been_live = status.state == "live" or (self._has_been_live and status.state in SERVED)
+        self._has_been_live = status.state == "live" or (self._has_been_live and status.state in SERVED_STATES)
         message = describe(status)
         self._last_seen_seconds = {
             seen_message: seen_seconds
@@ -113,7 +113,7 @@ class StatusFilter:
         self._last_message = message
         return message if is_new else None
 
-    def _is_recovery_pending(self, state: State, now_seconds: float) -> bool:
+    def _is_recovery_pending(self, state: MirrorStatus, now_seconds: float) -> bool:
         if not (state == "live" and self._reported_state == "catching-up" and self._has_been_live):
             self._live_since_seconds = None
             return False

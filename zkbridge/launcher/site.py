@@ -24,8 +24,8 @@ from zkbridge.launcher.readiness import statuses
 from zkbridge.launcher.supervisor import Ended, Program, Supervisor
 from zkbridge.launcher.terminal import Terminal
 from zkbridge.model.observations import spell_address
-from zkbridge.protocol.base import Refused
-from zkbridge.protocol.clusters import Cluster, cluster_variables
+from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.clusters import Cluster, list_cluster_variables
 from zkbridge.protocol.status import Status
 
 NAME = "clusters.json"
@@ -183,7 +183,7 @@ class Site(ABC):
                 raise Failed(self._broken.result())
             if work.done():
                 work.result()
-        except (Failed, Refused) as error:
+        except (Failed, CommandError) as error:
             failure = str(error)
         except Exception as error:
             failure = f"{type(error).__name__}: {error}"
@@ -318,7 +318,7 @@ class Site(ABC):
         log = self.run_dir.logs / f"{name}.log"
         secrets = {DATABASE, *(name for one in self.watched for name in one.secrets)}
         # The cluster variables are already part of the written configuration, and are rejected next to a file.
-        others = tuple({*secrets, *cluster_variables()} - set(keeps))
+        others = tuple({*secrets, *list_cluster_variables()} - set(keeps))
         return Program(name, "helper", command, log, environment, others, self.manage.parent, respawn, grace=1.5)
 
     def _blame(self, name: str, what: str) -> str:

@@ -21,7 +21,7 @@ import msgspec
 from zkbridge.launcher.process_log import Writer
 from zkbridge.launcher.run_dir import RunDirectory, end
 from zkbridge.model.process_log import Record
-from zkbridge.protocol.base import Refused
+from zkbridge.protocol.base import CommandError
 
 log = logging.getLogger(__name__)
 
@@ -83,9 +83,9 @@ class Supervisor:
         asyncio.get_running_loop().add_signal_handler(signal.SIGCHLD, self.reap)
 
     def launch(self, program: Program) -> None:
-        """Start a process with a new name, or again with its old name. Raise `Refused` if it cannot be started."""
+        """Start a process with a new name, or again with its old name. Raise `CommandError` if it cannot be started."""
         if self._stopping:
-            raise Refused("invalid-state", "The lab is shutting down.")
+            raise CommandError("invalid-state", "The lab is shutting down.")
         inherited = {name: value for name, value in os.environ.items() if name not in program.without}
         try:
             with program.log.open("ab") as output:
@@ -101,7 +101,7 @@ class Supervisor:
                 )
         except OSError as error:
             log.warning("%s could not be started: %s", program.name, error)
-            raise Refused("failed", f"{program.name} could not be started.", f"See {program.log}.") from None
+            raise CommandError("failed", f"{program.name} could not be started.", f"See {program.log}.") from None
         self.run.registry.add(program.name, process.pid)
         self._programs[program.name], self._running[program.name] = program, process
         self._ends[program.name] = asyncio.get_running_loop().create_future()
@@ -130,7 +130,7 @@ class Supervisor:
         """Send a signal to a running process of this supervisor, and return its pid. SIGTERM also resumes a paused
         process, so that it can end."""
         if name not in self._running:
-            raise Refused("invalid-state", f"{name} is not running.")
+            raise CommandError("invalid-state", f"{name} is not running.")
         # Not reaped yet, so the pid cannot belong to another process.
         pid = self._running[name].pid
         os.kill(pid, number)
@@ -170,7 +170,7 @@ class Supervisor:
         program = self._programs.get(name)
         if program is None or program.kind not in ("server", "node"):
             kind = "server" if name.startswith("server-") else "node"
-            raise Refused(f"no-such-{kind}", f"The lab has no {kind} {name[:40]!r}.")
+            raise CommandError(f"no-such-{kind}", f"The lab has no {kind} {name[:40]!r}.")
         return program
 
     def reap(self) -> None:
@@ -197,7 +197,7 @@ class Supervisor:
             return
         try:
             self.launch(program)
-        except Refused:
+        except CommandError:
             asyncio.get_running_loop().call_later(PAUSE, self._start_again, program)
 
     def exited(self, name: str) -> None:

@@ -43,9 +43,9 @@ from zkbridge.model.observations import Costs, Member, SessionFacts, WatchEvent,
 from zkbridge.model.transactions import Missed, Transaction
 from zkbridge.model.znode import Packed, Znode, name_of, pack, parent_of, unpack
 from zkbridge.protocol.base import Ms, Problem
-from zkbridge.protocol.clusters import PREVIEW
-from zkbridge.protocol.editing import Ace
-from zkbridge.protocol.status import REWOUND
+from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES
+from zkbridge.protocol.editing import AclEntry
+from zkbridge.protocol.status import DATA_LOSS_CODES
 from zkbridge.protocol.znodes import Change
 from zkbridge.zookeeper.connection import LOST
 from zkbridge.zookeeper.diagnosis import behind
@@ -92,10 +92,10 @@ class Mirror:
         changes: ChangeLog,
         clock: Callable[[], Ms],
         *,
-        preview: int = PREVIEW,
+        preview: int = DEFAULT_PREVIEW_BYTES,
         parents: Container[str] = (),
         leader_tells: Callable[[], bool] = lambda: False,
-        may_read: Callable[[tuple[Ace, ...]], bool] = lambda acl: True,
+        may_read: Callable[[tuple[AclEntry, ...]], bool] = lambda acl: True,
         on_changes: Callable[[list[Change]], None] = lambda changes: None,
         on_session: Callable[[SessionFacts], None] = lambda facts: None,
         on_protected: Callable[[Revocation], None] = lambda revocation: None,
@@ -181,7 +181,7 @@ class Mirror:
                 moments.append(events[0].at)
         return min(moments)
 
-    def may_read(self, acl: tuple[Ace, ...]) -> bool:
+    def may_read(self, acl: tuple[AclEntry, ...]) -> bool:
         """Return whether Zooscope is known to be allowed to read a znode with this ACL."""
         return self._unlisted.may_read(acl)
 
@@ -247,7 +247,7 @@ class Mirror:
         """Accept the current state of an ensemble that has lost changes. False if it has not lost any, as far as is
         known."""
         problem = self._session.problem
-        if problem is None or problem.code not in REWOUND:
+        if problem is None or problem.code not in DATA_LOSS_CODES:
             return False
         self._restored = None
         if not self.live:

@@ -14,7 +14,7 @@ import msgspec
 from zkbridge.mirror.batch import Batch
 from zkbridge.mirror.walk import Plan, Walk
 from zkbridge.model.znode import Packed, Znode, pack, unpack
-from zkbridge.protocol.editing import LARGEST
+from zkbridge.protocol.editing import MAX_DATA_BYTES
 from zkbridge.zookeeper.requests import NO_AUTH, NO_NODE, MultiRead, ReadData, ReadStat
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 
@@ -134,7 +134,7 @@ class Reader:
                 batch.locked(path, self._known(path) if error == NO_AUTH else packed)
                 go_on()
 
-        self._ask(data, children, LARGEST, answered)
+        self._ask(data, children, MAX_DATA_BYTES, answered)
 
     def _ask(
         self, data: Sequence[str], children: Sequence[str], max_value_bytes: int, answered: Callable[[Any, int], None]

@@ -21,7 +21,7 @@ from zkbridge.mirror.tree import Difference, Tree
 from zkbridge.model.observations import EventKind, WatchEvent, hexadecimal
 from zkbridge.model.znode import Znode, ahead, parent_of
 from zkbridge.protocol.base import Ms, Problem
-from zkbridge.protocol.status import ACCEPT
+from zkbridge.protocol.status import ACCEPT_HINT
 
 MOST = 2_000
 """Events in one batch, at most."""
@@ -415,9 +415,7 @@ def _bound(entries: Sequence[Entry], zxid: int) -> None:
 OWN = "/zookeeper"
 """Each server writes to this path and below it by itself."""
 
-HINT = (
-    f"The ensemble was restored from a backup, rebuilt, or lost its disks. Zooscope shows its current state. {ACCEPT}"
-)
+HINT = f"The ensemble was restored from a backup, rebuilt, or lost its disks. Zooscope shows its current state. {ACCEPT_HINT}"
 
 
 def rewound(differences: Sequence[Difference], get: Callable[[str], Znode | None]) -> Problem | None:

@@ -17,7 +17,7 @@ from zkbridge.model.transactions import Missed, Transaction, Write
 from zkbridge.model.visibility import ancestors
 from zkbridge.model.znode import Znode, ahead, owner_of, parent_of
 from zkbridge.protocol.base import Ms, Path
-from zkbridge.protocol.editing import Ace
+from zkbridge.protocol.editing import AclEntry
 
 States = dict[Path, Znode | None]
 
@@ -111,7 +111,7 @@ class Update:
         get: Callable[[Path], Znode | None],
         chroot: Path,
         preview: int,
-        may_read: Callable[[tuple[Ace, ...]], bool],
+        may_read: Callable[[tuple[AclEntry, ...]], bool],
         now: Ms,
     ) -> None:
         self.states: States = {}

@@ -20,11 +20,11 @@ from zkbridge.model.transactions import Write
 from zkbridge.model.visibility import CURRENT_ZXID, Visibility, ancestors, with_ancestors
 from zkbridge.model.znode import join, parent_of
 from zkbridge.protocol.base import Path
-from zkbridge.protocol.editing import Ace
+from zkbridge.protocol.editing import AclEntry
 
 MAX_CONFIRMED_ACLS = 1_000
 
-Acl = tuple[Ace, ...]
+Acl = tuple[AclEntry, ...]
 
 
 class Revocation(NamedTuple):

@@ -9,7 +9,7 @@ import msgspec
 
 from zkbridge.model.observations import spell_address
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.topics import BadTopic, check_path
+from zkbridge.protocol.topics import InvalidTopicError, check_path
 
 DEFAULT_PORT = 2181
 
@@ -62,7 +62,7 @@ def parse(connect: str) -> Hosts:
     if chroot:
         try:
             check_path(chroot)
-        except BadTopic as error:
+        except InvalidTopicError as error:
             raise BadHosts(f"The chroot in the connect string is not a valid path: {error.problem.message}") from None
     return Hosts(servers, chroot)
 

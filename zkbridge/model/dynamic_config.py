@@ -9,7 +9,7 @@ import msgspec
 
 from zkbridge.model.observations import hexadecimal, spell_address
 from zkbridge.protocol.base import Hex
-from zkbridge.protocol.ensemble import ServerSpec, Vote
+from zkbridge.protocol.ensemble import PeerType, ServerSpec
 
 _LINE = re.compile(r"^server\.(\d{1,19})=(.{1,2000})$", re.MULTILINE)
 _VERSION = re.compile(r"^version=([0-9a-f]{1,16})$", re.MULTILINE)
@@ -58,7 +58,7 @@ def spell(spec: ServerSpec) -> str:
     return f"{spell_address(spec.host, spec.quorum)}:{spec.election}:{spec.role};{client}"
 
 
-def with_role(text: str, role: Vote) -> str:
+def with_role(text: str, role: PeerType) -> str:
     """The same text with another role."""
     peer, mark, client = text.partition(";")
     addresses = (re.sub(r":(?:participant|observer)$", "", address) for address in peer.split("|"))
@@ -96,7 +96,7 @@ def _spec(ident: str, text: str) -> ServerSpec | None:
         return None
     client_host, client_fields = _split(client) if ":" in client else ("", [client])
     # ZooKeeper writes the role once, behind the last address, and takes it behind any.
-    role: Vote = "observer" if any("observer" in fields[2:] for _, fields in addresses) else "participant"
+    role: PeerType = "observer" if any("observer" in fields[2:] for _, fields in addresses) else "participant"
     return ServerSpec(
         ident, host, ports[0], ports[1], _port(client_fields[0] if client_fields else ""), role, client_host
     )

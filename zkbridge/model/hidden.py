@@ -21,7 +21,9 @@ class Hidden:
 
     def __init__(self, hidden: Sequence[Path] = (), redacted: Sequence[Path] = ()) -> None:
         apart = dict.fromkeys(hidden)
-        self.hidden = tuple(one for one in apart if not prefixes.at((other for other in apart if other != one), one))
+        self.hidden = tuple(
+            one for one in apart if not prefixes.is_covered((other for other in apart if other != one), one)
+        )
         self.redacted = tuple(redacted)
         self.parents = frozenset(map(parent_of, self.hidden))
         """Znodes that have, or may have, a child that is hidden."""
@@ -30,10 +32,10 @@ class Hidden:
         return bool(self.hidden or self.redacted)
 
     def hides(self, path: Path) -> bool:
-        return prefixes.at(self.hidden, path)
+        return prefixes.is_covered(self.hidden, path)
 
     def redacts(self, path: Path) -> bool:
-        return prefixes.at(self.redacted, path)
+        return prefixes.is_covered(self.redacted, path)
 
     def probes(self, probes: tuple[Probe, ...]) -> tuple[Probe, ...]:
         """The answers of servers without their number of znodes, which includes hidden ones."""

@@ -14,7 +14,7 @@ import msgspec
 
 from zkbridge.protocol.base import Ms, Problem
 from zkbridge.protocol.ensemble import MissingMetrics
-from zkbridge.protocol.status import SERVED
+from zkbridge.protocol.status import SERVED_STATES
 
 _HEXADECIMAL = re.compile(r"0x[0-9a-fA-F]{1,16}")
 
@@ -58,7 +58,7 @@ class SessionFacts(msgspec.Struct, frozen=True):
     @property
     def served(self) -> bool:
         """Whether a server answers and a complete tree is shown."""
-        return self.state in SERVED
+        return self.state in SERVED_STATES
 
 
 class Costs(msgspec.Struct, frozen=True):

@@ -8,13 +8,13 @@ import msgspec
 
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.tracing import ClientStep
-from zkbridge.protocol.znodes import Kind
+from zkbridge.protocol.znodes import ZnodeKind
 
 
 class SeenLine(msgspec.Struct, omit_defaults=True):
     """What one client did among the children of one znode, since it tried to create a sequential one there."""
 
-    made: dict[Path, Kind] = {}
+    made: dict[Path, ZnodeKind] = {}
     """The sequential znodes that it created there and has not deleted, the oldest first."""
     created: Ms = 0
     """When it last tried to create one."""

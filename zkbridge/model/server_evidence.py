@@ -16,7 +16,7 @@ import msgspec
 
 from zkbridge.model.observations import Probe
 from zkbridge.protocol.base import Ms
-from zkbridge.protocol.ensemble import NOT_SERVING, Contact, Role
+from zkbridge.protocol.ensemble import NOT_SERVING_ROLES, Contact, Role
 
 # Two rounds of mntr, and their timeout.
 MAX_REPORT_AGE_MS = 12_000.0
@@ -86,7 +86,7 @@ class ServerEvidence:
     def add_leader_report(self, leader: str, synced_followers: int, roles: Mapping[str, Role], at: Ms) -> None:
         """Compare the leader's count of its followers with the current ``roles`` of the voters."""
         silent = frozenset(server for server in roles if server in self._silent_since and server != leader)
-        missing = len(roles) - 1 - synced_followers - sum(role in NOT_SERVING for role in roles.values())
+        missing = len(roles) - 1 - synced_followers - sum(role in NOT_SERVING_ROLES for role in roles.values())
         previous = self.current_report(at)
         if missing <= 0:
             self._report = LeaderReport(leader, at, is_complete=True, inside=silent)

@@ -10,8 +10,8 @@ from typing import Literal
 import msgspec
 
 from zkbridge.protocol.base import Ms, Path
-from zkbridge.protocol.editing import Ace
-from zkbridge.protocol.znodes import Kind
+from zkbridge.protocol.editing import AclEntry
+from zkbridge.protocol.znodes import ZnodeKind
 
 
 class Write(msgspec.Struct, frozen=True, gc=False):
@@ -28,9 +28,9 @@ class Write(msgspec.Struct, frozen=True, gc=False):
     """Whether the data are not known."""
     length: int = 0
     """Bytes of data that Zooscope may not read; -1 if they are null."""
-    acl: tuple[Ace, ...] | None = None
+    acl: tuple[AclEntry, ...] | None = None
     """Of created and acl. None: not known."""
-    znode_kind: Kind | Literal[""] = ""
+    znode_kind: ZnodeKind | Literal[""] = ""
     """Of created. '': not known."""
     ttl: int = 0
     """ms; of created, for a TTL znode."""
@@ -39,7 +39,7 @@ class Write(msgspec.Struct, frozen=True, gc=False):
 class Unusual(msgspec.Struct, frozen=True, gc=False):
     """What clients do not see of a znode without the right to ask for it."""
 
-    acl: tuple[Ace, ...]
+    acl: tuple[AclEntry, ...]
     aversion: int
 
 

@@ -16,7 +16,7 @@ from typing import Protocol
 from zkbridge.model.hidden import Hidden
 from zkbridge.model.znode import Znode, parent_of
 from zkbridge.protocol.base import Path, Sources
-from zkbridge.protocol.editing import Ace
+from zkbridge.protocol.editing import AclEntry
 
 CURRENT_ZXID = 1 << 63
 """Higher than any zxid: refers to the znode that is at a path now."""
@@ -123,7 +123,7 @@ class Visibility:
         return znode is None or zxid < znode.czxid
 
 
-def is_world_readable(acl: Iterable[Ace]) -> bool:
+def is_world_readable(acl: Iterable[AclEntry]) -> bool:
     """Return whether any client may read a znode with this ACL. Files that leave Zooscope require this."""
     return any((ace.scheme, ace.id) == ("world", "anyone") and "r" in ace.perms for ace in acl)
 

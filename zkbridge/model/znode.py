@@ -8,8 +8,7 @@ from typing import Literal
 import msgspec
 
 from zkbridge.model.observations import hexadecimal
-from zkbridge.protocol.znodes import Kind, ShownKind, Stat
-from zkbridge.protocol.znodes import sequence_of as sequence_of  # Defined there because jobs need it too.
+from zkbridge.protocol.znodes import ReportedZnodeKind, Stat, ZnodeKind
 
 CONTAINER_OWNER = -(1 << 63)
 """ephemeralOwner of a container znode (EphemeralType.CONTAINER in ZooKeeper's source)."""
@@ -57,7 +56,7 @@ class Znode(msgspec.Struct, frozen=True, gc=False):
     """Whether its data are null. ZooKeeper distinguishes this from empty data."""
 
     @property
-    def kind(self) -> Kind:
+    def kind(self) -> ZnodeKind:
         return kind_of(self.owner)
 
     @property
@@ -66,7 +65,7 @@ class Znode(msgspec.Struct, frozen=True, gc=False):
         return self.owner if self.kind == "ephemeral" else 0
 
 
-def kind_of(owner: int) -> Kind:
+def kind_of(owner: int) -> ZnodeKind:
     """What an ephemeralOwner says."""
     if owner == 0:
         return "persistent"
@@ -77,12 +76,12 @@ def kind_of(owner: int) -> Kind:
     return "ephemeral"
 
 
-def kind_shown(znode: Znode, kinds: int) -> ShownKind:
+def kind_shown(znode: Znode, kinds: int) -> ReportedZnodeKind:
     """Its kind, if that is known: of all znodes that were created up to the transaction ``kinds``."""
     return "unknown" if znode.owner == 0 and znode.czxid > kinds else znode.kind
 
 
-def owner_of(kind: Kind | Literal[""], session: int, ttl: int) -> int:
+def owner_of(kind: ZnodeKind | Literal[""], session: int, ttl: int) -> int:
     """The ephemeralOwner that says this. ``session`` counts only for an ephemeral znode, and ``ttl`` (ms) only for one
     with a TTL."""
     return {"ephemeral": session, "container": CONTAINER_OWNER, "ttl": TTL_OWNER | ttl}.get(kind, 0)

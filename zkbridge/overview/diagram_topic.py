@@ -20,7 +20,7 @@ from zkbridge.model.process_log import Record, is_node
 from zkbridge.model.znode import name_of, parent_of
 from zkbridge.overview.failover import failover
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
-from zkbridge.protocol.classroom import CLASS, Classroom, Phone
+from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom, Phone
 from zkbridge.protocol.events import Lane
 from zkbridge.protocol.groups import Diagram, Failover, Fired, Group, Node, NodeState
 from zkbridge.sessions.registry import FRESH, Known, SessionRegistry
@@ -429,13 +429,16 @@ class Stages:
 
     def on_class(self, value: Classroom) -> bool:
         """Returns whether other phones are silent than before, or some are gone for good."""
-        before, phones = self._view.phones, {f"{CLASS}/c_{one.number:010d}": one for one in value.phones.values()}
+        before, phones = (
+            self._view.phones,
+            {f"{CLASSROOM_PATH}/c_{one.number:010d}": one for one in value.phones.values()},
+        )
         self._view.phones = {path: one for path, one in phones.items() if one.state != "gone"}
         over = [
             (places, ident)
             for places in self._places()
             for ident, slot in places.slots.items()
-            if places.path == CLASS and slot.went is not None and slot.path not in phones
+            if places.path == CLASSROOM_PATH and slot.went is not None and slot.path not in phones
         ]
         for places, ident in over:
             places.dismiss(ident)

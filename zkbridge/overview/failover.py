@@ -7,9 +7,9 @@ from zkbridge.events.correlator import AT_ONCE, Chronicle
 from zkbridge.events.log import causes
 from zkbridge.events.types import Event
 from zkbridge.protocol.base import Path
-from zkbridge.protocol.groups import Failover, FailoverTiming, Way
+from zkbridge.protocol.groups import Failover, FailoverTiming, FailureCause
 
-_WAYS: dict[type[Event], Way] = {
+_WAYS: dict[type[Event], FailureCause] = {
     ev.ProcessKilled: "killed",
     ev.ProcessExited: "killed",
     ev.ProcessStopping: "stopped",
@@ -52,5 +52,5 @@ def _trace_failover(election: ev.LeaderElected) -> Failover | None:
         return Failover(deletion.at, deletion.who, election.who, election_ms=elect_ms)
     fault = faults[-1]
     is_clean_exit = isinstance(fault, ev.ProcessExited) and fault.reason is ev.ExitReason.STOPPED
-    way: Way = "stopped" if is_clean_exit and deletion.at - fault.at < AT_ONCE else _WAYS[type(fault)]
+    way: FailureCause = "stopped" if is_clean_exit and deletion.at - fault.at < AT_ONCE else _WAYS[type(fault)]
     return Failover(deletion.at, deletion.who, election.who, round(deletion.at - fault.at, 1), elect_ms, way)

@@ -8,7 +8,7 @@ from itertools import islice
 import msgspec
 
 from zkbridge.protocol.base import Path
-from zkbridge.protocol.groups import Condition, Group, Groups, Leadership
+from zkbridge.protocol.groups import Group, GroupHealth, Groups, Leadership
 
 MOST_BYTES = 8_000_000
 """Of the groups that are sent. A page reads this in about a second."""
@@ -16,7 +16,7 @@ MOST_BYTES = 8_000_000
 _MOST = 10_000
 """Groups that are sent, at the most."""
 
-_ORDER: tuple[Condition, ...] = ("broken", "attention", "unknown", "ok")
+_ORDER: tuple[GroupHealth, ...] = ("broken", "attention", "unknown", "ok")
 
 
 def fit(groups: Mapping[Path, Group], led: Mapping[Path, list[Leadership]]) -> Groups:

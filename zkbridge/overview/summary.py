@@ -35,7 +35,7 @@ from zkbridge.model.znode import parent_of
 from zkbridge.overview.failover import measure_failover
 from zkbridge.protocol.base import Ms, Path, Sources
 from zkbridge.protocol.ensemble import Quorum
-from zkbridge.protocol.events import MarkOn, Part, Summary, SummaryEntry
+from zkbridge.protocol.events import MarkerTarget, Part, Summary, SummaryEntry
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.scenarios import ResultSpan, ScenarioRun, Step
 
@@ -590,7 +590,7 @@ class Storyteller:
     def _mark(self, told: Sentence, run: list[Event]) -> None:
         """A numeral for events of one kind, at each node to which it happened."""
         event = run[0]
-        on: MarkOn = "node"
+        on: MarkerTarget = "node"
         ref, path = event.who, event.path
         if isinstance(event, ev.WriteRefused):
             on, path = "storage", ""

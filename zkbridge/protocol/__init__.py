@@ -1,9 +1,9 @@
-"""The messages between bridge, web process and page: frames, calls and the values of topics.
+"""Wire types that the bridge, the web process and the browser exchange: frames, commands and topic values.
 
-The web process may import nothing else from zkbridge.
+This is the only part of `zkbridge` that the web process imports.
 """
 
 import sys
 
-COMMAND = ".venv/bin/zooscope" if sys.prefix.endswith("/.venv") else "zooscope"
-"""How this installation types its commands."""
+# The command that error messages suggest. A checkout runs it from its virtual environment.
+CLI_COMMAND = ".venv/bin/zooscope" if sys.prefix.endswith("/.venv") else "zooscope"

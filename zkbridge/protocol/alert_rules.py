@@ -1,4 +1,4 @@
-"""Rules of alerts in the configuration: ``[clusters.NAME.alerts.RULE]``. Pure, and strict."""
+"""Parsing and validation of alert rules, the ``[clusters.NAME.alerts.RULE]`` tables of the configuration."""
 
 from __future__ import annotations
 
@@ -9,25 +9,20 @@ from typing import Any, get_args
 import msgspec
 
 from zkbridge.protocol.alerts import RuleKind, Severity
-from zkbridge.protocol.topics import BadTopic, check_path
+from zkbridge.protocol.topics import InvalidTopicError, check_path
 
-MOST = 50
-"""Rules that a cluster can have."""
+MAX_RULES = 50
+MAX_TEXT_LENGTH = 500
 
-LONGEST_TEXT = 500
-"""Characters of a rule's own text."""
+WEBHOOK_RECEIVER = "webhook"
 
-WEBHOOK = "webhook"
-"""The name of the receiver that is a webhook."""
+RECEIVER_NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,59}")
 
-RECEIVER = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,59}")
+MAX_DURATION_SECONDS = 86_400
 
-LONGEST = 86_400
-"""The longest time in a rule, in seconds."""
-
-_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9 ._-]{0,59}")
-_COMMON = ("kind", "severity", "for", "clear_for", "to", "text")
-_KEYS: dict[str, tuple[str, ...]] = {
+_RULE_NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9 ._-]{0,59}")
+_COMMON_KEYS = ("kind", "severity", "for", "clear_for", "to", "text")
+_KEYS_BY_KIND: dict[str, tuple[str, ...]] = {
     "no-quorum": (),
     "no-fault-tolerance": (),
     "server-down": (),
@@ -40,128 +35,134 @@ _KEYS: dict[str, tuple[str, ...]] = {
     "sessions": ("above", "clear"),
     "members": ("path", "below", "clear"),
 }
-"""What rules of each kind have besides. 'clear' may be left out."""
+"""The additional keys of each kind. All are required except ``clear``."""
 
 
 class Rule(msgspec.Struct, frozen=True, omit_defaults=True):
-    """Fires when its condition has been true for ``hold`` seconds, and ends when it has been over for ``clear_for``
-    seconds.
+    """An alert rule. It fires after ``for_seconds``, and resolves after being clear for ``clear_for`` seconds.
 
-    ``lag`` (transactions), ``latency`` (ms) and ``sessions`` (ended within a minute) fire ``above`` a value and are
-    over at ``clear`` or less. ``members`` of the group at ``path`` fires ``below`` a count, and is over from
-    ``clear`` on.
+    ``lag`` (transactions), ``latency`` (ms) and ``sessions`` (ended per minute) are breached ``above`` a value, and
+    clear at ``clear`` or less. ``members`` is breached when the group at ``path`` is ``below`` a size, and clears at
+    ``clear`` or more.
     """
 
     kind: RuleKind
     severity: Severity = "warning"
-    hold: float = msgspec.field(name="for", default=10)
+    for_seconds: float = msgspec.field(name="for", default=10)
     clear_for: float = 10
     above: float | None = None
     clear: float | None = None
     path: str = ""
     below: int | None = None
     to: tuple[str, ...] = ()
-    """The receivers of its alerts, by name; all of them if it is empty."""
+    """The names of the receivers. Empty for all of them."""
     text: str = ""
-    """What messages say besides, such as what to do."""
+    """Text to add to notifications, such as a link to a runbook."""
 
     @property
-    def over(self) -> float:
-        """The value at which the condition is over."""
+    def clear_threshold(self) -> float:
+        """The value at which the condition clears."""
         if self.clear is not None:
             return self.clear
         return float(self.below or 0) if self.kind == "members" else (self.above or 0) * 0.8
 
 
-DEFAULTS: dict[str, Rule] = {
-    "no-quorum": Rule("no-quorum", "critical", hold=3, clear_for=3),
-    "server-down": Rule("server-down", hold=5, clear_for=5),
-    "lag": Rule("lag", hold=30, clear_for=30, above=1_000, clear=100),
-    "stale": Rule("stale", hold=15, clear_for=5),
+DEFAULT_RULES: dict[str, Rule] = {
+    "no-quorum": Rule("no-quorum", "critical", for_seconds=3, clear_for=3),
+    "server-down": Rule("server-down", for_seconds=5, clear_for=5),
+    "lag": Rule("lag", for_seconds=30, clear_for=30, above=1_000, clear=100),
+    "stale": Rule("stale", for_seconds=15, clear_for=5),
     # Shards are also without a leader for a few seconds during an election, and while a collection is created.
-    "application": Rule("application", "critical", hold=15, clear_for=5),
-    "outside-quorum": Rule("outside-quorum", hold=30, clear_for=5),
-    "separate-installations": Rule("separate-installations", "critical", hold=3, clear_for=5),
+    "application": Rule("application", "critical", for_seconds=15, clear_for=5),
+    "outside-quorum": Rule("outside-quorum", for_seconds=30, clear_for=5),
+    "separate-installations": Rule("separate-installations", "critical", for_seconds=3, clear_for=5),
 }
-"""The rules if the configuration has none."""
+"""These apply if the configuration has no rules."""
 
 
-class BadRule(ValueError):
-    """Raised for a rule that is not valid. ``words`` say what is wrong with ``key`` of the rule ``name``."""
+class InvalidRuleError(ValueError):
+    """A rule is invalid. ``message`` describes the problem with ``key`` in the rule ``name``."""
 
-    def __init__(self, words: str, name: str = "", key: str = "") -> None:
-        super().__init__(words)
-        self.words, self.name, self.key = words, name, key
+    def __init__(self, message: str, name: str = "", key: str = "") -> None:
+        super().__init__(message)
+        self.message = message
+        self.name = name
+        self.key = key
 
 
-def parse(tables: Any) -> dict[str, Rule]:
-    """Read the tables of all rules, by name. Raise `BadRule`."""
+def parse_rules(tables: Any) -> dict[str, Rule]:
+    """Parse the rule tables, keyed by name. Raise `InvalidRuleError`."""
     if not isinstance(tables, dict):
-        raise BadRule("must be tables [clusters.NAME.alerts.RULE].")
-    if len(tables) > MOST:
-        raise BadRule(f"has {len(tables)} rules, but the limit is {MOST}.")
-    return {name: _rule(name, table) for name, table in tables.items()}
+        raise InvalidRuleError("must be tables [clusters.NAME.alerts.RULE].")
+    if len(tables) > MAX_RULES:
+        raise InvalidRuleError(f"has {len(tables)} rules, but the limit is {MAX_RULES}.")
+    return {name: _parse_rule(name, table) for name, table in tables.items()}
 
 
-def _rule(name: str, table: Any) -> Rule:
-    if not _NAME.fullmatch(name):
-        words = "the name must be 1 to 60 letters, digits, spaces, '.', '_' or '-', starting with a letter or digit."
-        raise BadRule(words, name[:60])
+def _parse_rule(name: str, table: Any) -> Rule:
+    if not _RULE_NAME_PATTERN.fullmatch(name):
+        message = "the name must be 1 to 60 letters, digits, spaces, '.', '_' or '-', starting with a letter or digit."
+        raise InvalidRuleError(message, name[:60])
     if not isinstance(table, dict):
-        raise BadRule("must be a table.", name)
-    kind = _chosen(name, table, "kind", get_args(RuleKind))
+        raise InvalidRuleError("must be a table.", name)
+    kind = _get_choice(name, table, "kind", get_args(RuleKind))
     if "severity" in table:
-        _chosen(name, table, "severity", get_args(Severity))
-    known = (*_COMMON, *_KEYS[kind])
+        _get_choice(name, table, "severity", get_args(Severity))
+    valid_keys = (*_COMMON_KEYS, *_KEYS_BY_KIND[kind])
     for key in table:
-        if key not in known:
-            raise BadRule(f"unknown key for the kind {kind}. Valid keys: {', '.join(known)}.", name, str(key)[:60])
-    for key in _KEYS[kind]:
+        if key not in valid_keys:
+            raise InvalidRuleError(
+                f"unknown key for the kind {kind}. Valid keys: {', '.join(valid_keys)}.", name, str(key)[:60]
+            )
+    for key in _KEYS_BY_KIND[kind]:
         if key not in table and key != "clear":
-            raise BadRule(f"is required for the kind {kind}.", name, key)
-    _check(name, kind, table)
-    _check_message(name, table)
+            raise InvalidRuleError(f"is required for the kind {kind}.", name, key)
+    _check_thresholds(name, kind, table)
+    _check_notification(name, table)
     try:
         return msgspec.convert(table, Rule)
     except msgspec.ValidationError:
-        raise BadRule("is not valid.", name) from None
+        raise InvalidRuleError("is not valid.", name) from None
 
 
-def _chosen(name: str, table: Mapping[str, Any], key: str, allowed: tuple[str, ...]) -> str:
+def _get_choice(name: str, table: Mapping[str, Any], key: str, allowed: tuple[str, ...]) -> str:
     value = table.get(key)
     if value is None or not isinstance(value, str) or value not in allowed:
-        what = "is required and must be" if key not in table else "must be"
-        raise BadRule(f"{what} one of {', '.join(allowed)}.", name, key)
+        requirement = "is required and must be" if key not in table else "must be"
+        raise InvalidRuleError(f"{requirement} one of {', '.join(allowed)}.", name, key)
     return value
 
 
-def _check(name: str, kind: str, table: Mapping[str, Any]) -> None:
+def _check_thresholds(name: str, kind: str, table: Mapping[str, Any]) -> None:
     for key in ("for", "clear_for"):
-        if key in table and not (_is_number(table[key]) and 0 <= table[key] <= LONGEST):
-            raise BadRule(f"must be a number of seconds from 0 to {LONGEST:,}.", name, key)
+        if key in table and not (_is_number(table[key]) and 0 <= table[key] <= MAX_DURATION_SECONDS):
+            raise InvalidRuleError(f"must be a number of seconds from 0 to {MAX_DURATION_SECONDS:,}.", name, key)
     for key in ("above", "clear"):
         if key in table and not (_is_number(table[key]) and 0 <= table[key] < 1e15):
-            raise BadRule("must be a non-negative number.", name, key)
+            raise InvalidRuleError("must be a non-negative number.", name, key)
     if "below" in table and not (type(table["below"]) is int and 1 <= table["below"] <= 100_000):
-        raise BadRule("must be an integer from 1 to 100,000.", name, "below")
+        raise InvalidRuleError("must be an integer from 1 to 100,000.", name, "below")
     if "path" in table:
         try:
             check_path(table["path"] if isinstance(table["path"], str) else "")
-        except BadTopic as bad:
-            raise BadRule(f"must be the path of a group. {bad.problem.message}", name, "path") from None
+        except InvalidTopicError as error:
+            raise InvalidRuleError(f"must be the path of a group. {error.problem.message}", name, "path") from None
     if "clear" in table and "above" in table and table["clear"] > table["above"]:
-        raise BadRule("must not exceed the value of above.", name, "clear")
+        raise InvalidRuleError("must not exceed the value of above.", name, "clear")
     if "clear" in table and kind == "members" and table["clear"] < table["below"]:
-        raise BadRule("must be at least the value of below.", name, "clear")
+        raise InvalidRuleError("must be at least the value of below.", name, "clear")
 
 
-def _check_message(name: str, table: Mapping[str, Any]) -> None:
-    to, text = table.get("to", []), table.get("text", "")
-    if not isinstance(to, list) or not all(isinstance(one, str) and RECEIVER.fullmatch(one) for one in to):
-        raise BadRule("must be a list of receiver names.", name, "to")
-    if not isinstance(text, str) or len(text) > LONGEST_TEXT or not text.isprintable():
-        raise BadRule(f"must be at most {LONGEST_TEXT} printable characters.", name, "text")
+def _check_notification(name: str, table: Mapping[str, Any]) -> None:
+    receivers = table.get("to", [])
+    text = table.get("text", "")
+    if not isinstance(receivers, list) or not all(
+        isinstance(receiver, str) and RECEIVER_NAME_PATTERN.fullmatch(receiver) for receiver in receivers
+    ):
+        raise InvalidRuleError("must be a list of receiver names.", name, "to")
+    if not isinstance(text, str) or len(text) > MAX_TEXT_LENGTH or not text.isprintable():
+        raise InvalidRuleError(f"must be at most {MAX_TEXT_LENGTH} printable characters.", name, "text")
 
 
 def _is_number(value: Any) -> bool:
-    return type(value) in (int, float) and value == value
+    return type(value) in (int, float) and value == value  # NaN is not equal to itself.

@@ -1,4 +1,4 @@
-"""Topic ``alerts``: firing and resolved alerts, and the delivery state of the receivers."""
+"""The ``alerts`` topic and its commands: firing and resolved alerts, and the delivery state of the receivers."""
 
 from __future__ import annotations
 
@@ -95,7 +95,7 @@ class Alerts(Message, frozen=True):
     """Which bridge sends alerts, if several elect one. Only the sender reports ``webhook`` and ``notifications``."""
 
 
-# Parameters and results of the calls that read, change and test the rules.
+# Parameters and results of the commands that read, change and test the rules.
 
 RuleTable = dict[str, Any]
 """A rule with the keys of the configuration file. See `zkbridge.protocol.alert_rules.parse`."""
@@ -119,7 +119,7 @@ class AlertRules(Message, frozen=True):
     changed_at: Ms | None = None
 
 
-class TryRule(Request, frozen=True):
+class EvaluateRule(Request, frozen=True):
     """``alerts.test``: evaluate a rule without saving it. With ``send``, also send a test notification."""
 
     name: str

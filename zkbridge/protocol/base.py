@@ -1,8 +1,7 @@
-"""What every message of the protocol is made of.
+"""Base types of the protocol.
 
-Absent means "not known" or "not so": a value that equals its default is left
-out of the JSON, and ``null`` never stands for anything but "removed" in a
-delta (see `zkbridge.protocol.patch`).
+A field that equals its default is omitted from the JSON. ``null`` appears only in patches, where it removes a key (see
+`zkbridge.protocol.patch`).
 """
 
 from __future__ import annotations
@@ -12,13 +11,13 @@ from collections.abc import Iterable
 import msgspec
 
 Ms = float
-"""A time in ms since 1970-01-01 UTC on the bridge's clock, with a fraction."""
+"""Unix time in milliseconds on the bridge's clock."""
 
 Hex = str
-"""A 64-bit number such as a zxid or a session id, as ``0x…``, because JavaScript cannot keep integers above 2**53."""
+"""A 64-bit number, such as a zxid or session ID, as ``0x…``. JavaScript loses precision above 2**53."""
 
 Path = str
-"""An absolute path of a znode, as ZooKeeper spells it: ``/``, ``/election/c_0000000003``."""
+"""An absolute znode path, such as ``/election/c_0000000003``."""
 
 
 class Message(msgspec.Struct, omit_defaults=True, frozen=True):
@@ -26,7 +25,7 @@ class Message(msgspec.Struct, omit_defaults=True, frozen=True):
 
 
 class Request(msgspec.Struct, omit_defaults=True, frozen=True, forbid_unknown_fields=True):
-    """A value that a client sends. Unknown fields are refused."""
+    """A value that a client sends. Unknown fields are rejected."""
 
 
 class Sources(Message, frozen=True):
@@ -49,17 +48,22 @@ class Sources(Message, frozen=True):
 
 
 class Problem(Message, frozen=True):
-    """An error. ``code`` is stable and machine-readable: lower-case words joined by hyphens.
-    ``message`` describes what failed, and ``hint`` what to do next."""
+    """An error in a frame or response.
+
+    Attributes:
+        code: A stable, machine-readable identifier: lowercase words joined by hyphens.
+        message: What failed.
+        hint: What to do next.
+    """
 
     code: str
     message: str
     hint: str = ""
 
 
-class Refused(Exception):
-    """Raised for a call that was not carried out. Only with the code 'unknown' it may have been."""
+class CommandError(Exception):
+    """A command failed. It had no effect, unless the code is ``unknown``."""
 
-    def __init__(self, code: str, text: str, hint: str = "") -> None:
-        super().__init__(text)
-        self.problem = Problem(code, text, hint)
+    def __init__(self, code: str, message: str, hint: str = "") -> None:
+        super().__init__(message)
+        self.problem = Problem(code, message, hint)

@@ -1,5 +1,4 @@
-"""Topic ``classroom``: the phones of a class that takes part in a lab, each as a candidate in the class's own election.
-Also its calls."""
+"""The ``classroom`` topic and its commands. Each student's phone is a candidate in the classroom's leader election."""
 
 from __future__ import annotations
 
@@ -7,171 +6,172 @@ from typing import Literal
 
 from zkbridge.protocol.base import Message, Ms, Request
 
-CLASS = "/class"
-"""The election of the phones. A candidate is an ephemeral sequential znode ``/class/c_N``, and its data are the name of
-its phone."""
+# Each candidate is an ephemeral sequential znode, /class/c_N, whose data is the participant's nickname.
+CLASSROOM_PATH = "/class"
 
-MOST = 350
-"""Phones that can be in line at the same time."""
+MAX_PARTICIPANTS = 350
 
-Why = Literal["", "left", "crashed", "asleep", "lost", "dismissed"]
+DepartureReason = Literal["", "left", "crashed", "asleep", "lost", "dismissed"]
 
 
 class Phone(Message, frozen=True):
-    """One phone, by its name."""
+    """A participant in the classroom's election."""
 
     state: Literal["in", "silent", "gone"]
-    """``in``: it has a znode, and its session is alive; ``silent``: it still has a znode, but its session gets no more
-    pings, and will expire; ``gone``: its znode was deleted."""
+    """``in``: it has a znode and a live session. ``unresponsive``: it still has a znode, but its session sends no pings
+    and will expire. ``gone``: its znode was deleted.
+    """
     since: Ms
     """When ``state`` began."""
     number: int
-    """The number at the end of the name of its znode, or of its last one. The phones stand in line by this number."""
-    reason: Why = ""
-    """Why it is silent or gone. If it is ``in``: why its znode before this one was deleted.
+    """The sequence number of its current or last znode, which determines its position in the election."""
+    reason: DepartureReason = ""
+    """Why it is unresponsive or gone. If it is ``in``, why its previous znode was deleted.
 
-    ``left``: it closed its session. ``crashed``: its owner pressed 'Crash'. ``asleep``: its page was closed, or does
-    not answer. ``lost``: its session or its znode ended though it was awake. ``dismissed``: the lecturer ended all
-    sessions."""
+    ``left``: it closed its session. ``crashed``: its owner pressed Crash. ``asleep``: its page was closed or stopped
+    responding. ``lost``: its session or znode ended while it was active. ``dismissed``: the lecturer ended all
+    sessions.
+    """
     watches: str = ""
-    """The name of the phone whose znode it watches. '' if it leads, or does not watch anything yet."""
+    """The nickname of the predecessor that it watches. Empty if it is the leader or has no watch yet."""
     fired_at: Ms | None = None
-    """When its watch fired the last time."""
+    """When its watch last fired."""
     fired_by: str = ""
-    """The name of the phone whose znode was deleted then."""
+    """The nickname of the participant whose departure fired the watch."""
 
 
 class Departure(Message, frozen=True):
-    """The end of a phone's znode, and whom that woke."""
+    """The deletion of a participant's znode, and the watches that it fired."""
 
     name: str
     number: int
     at: Ms
     """When the znode was deleted."""
-    reason: Why
+    reason: DepartureReason
     was_leader: bool = False
-    """Whether the phone led."""
+    """Whether the participant was the leader."""
     silent_since: Ms | None = None
-    """Since when it had been silent. The session lived on from then until ``at``."""
+    """When it stopped responding. Its session lasted from then until ``at``."""
     notified: list[str] = []
-    """The phones whose watch fired because of it."""
+    """The participants whose watches fired."""
     remaining_count: int = 0
-    """How many znodes were left in line."""
+    """The number of candidates that remained."""
 
 
 class Wave(Message, frozen=True):
-    """Several phones that went at about the same time."""
+    """Several participants that left at about the same time."""
 
     departed_count: int
     notified_count: int
-    """How many of the others were woken by that."""
+    """The number of other participants whose watches fired."""
     since: Ms
-    """When the first one went."""
+    """When the first one left."""
     until: Ms
-    reason: Why = ""
-    """'' if it was not the same for all."""
+    reason: DepartureReason = ""
+    """Empty if the reasons differ."""
 
 
 class Question(Message, frozen=True):
-    """What the class is asked before something happens. The right answer is nowhere in the topic until then."""
+    """A prediction question. The topic does not contain the correct answer until it is revealed."""
 
     id: str
     text: str
     options: dict[str, str]
-    """The possible answers, by their letters: ``a``, ``b`` …"""
+    """The options by letter: ``a``, ``b`` and so on."""
     answers: dict[str, int] = {}
-    """How many have chosen each option."""
+    """The number of votes for each option."""
     participant_count: int = 0
-    """How many phones are in line, together with the others who have answered."""
+    """The number of candidates, plus any other users who have voted."""
     open: bool = False
-    """Whether people can answer, and change their answer."""
+    """Whether users can vote and change their vote."""
     correct: str = ""
-    """The letter of the right answer; '' until it has happened."""
+    """The letter of the correct option. Empty until it is revealed."""
     explanation: str = ""
-    """Why that is right: one or two sentences."""
     source: Literal["lecturer", "scenario"] = "lecturer"
-    """Who says what was right."""
+    """Who reveals the correct answer."""
 
 
 class Classroom(Message, frozen=True):
-    """The same value for everybody. A phone knows its name, and finds its place in it."""
+    """The classroom's state. All users receive the same value, and each phone looks itself up by nickname."""
 
     admission: Literal["", "open", "closed"] = ""
-    """``closed``: only phones that are in line can return. '' if there is no lab, or if this is not known now."""
+    """``closed``: only existing participants can rejoin. Empty if there is no lab or the state is unknown."""
     timeout: int = 0
-    """The timeout of the phones' sessions, ms."""
+    """The participants' session timeout in ms."""
     phones: dict[str, Phone] = {}
-    """Those in line, and those that are gone but whose page is open, or that went within the last 10 s."""
+    """The candidates by nickname, plus those that left in the last 10 s or still have their page open."""
     leader: str = ""
-    """The phone that was elected, as long as it has its znode. It may be silent; then nobody does its work."""
+    """The elected participant. It remains the leader while it has its znode, even if it is unresponsive."""
     last: Departure | None = None
-    """The last phone that went."""
+    """The latest departure."""
     wave: Wave | None = None
-    """Set if several phones went at about the same time as the last one."""
+    """Set if the latest departure was one of several at about the same time."""
     question: Question | None = None
     unreachable: bool = False
-    """No server answers any phone, so nobody can lead, whatever the rest says."""
+    """Whether no participant can reach a server, so that the other fields may be stale."""
     follow_url: str = ""
-    """What the lecturer shows, for whoever wants to follow: the address of a page, with its query. '' if nothing."""
+    """The URL, including its query, of the page that the lecturer is presenting. Empty if there is none."""
 
 
-class Login(Request, frozen=True):
-    """``phone.join``, ``phone.leave``, ``phone.crash``: what the phone of the login ``by`` does."""
+class ParticipantRequest(Request, frozen=True):
+    """Parameters of ``phone.join``, ``phone.leave`` and ``phone.crash``. ``by`` is the participant's login."""
 
     by: str
 
 
-class Named(Message, frozen=True):
-    """What belongs to a login: the name of its phone, and its answer to the question that is asked."""
+class ParticipantIdentity(Message, frozen=True):
+    """A login's nickname, and its answer to the current question."""
 
     name: str = ""
-    """'' if it has not taken part."""
+    """Empty if the user has not joined."""
     question: str = ""
-    """The id of the question that it has answered; '' if there is none."""
+    """The ID of the question that the user has answered, if any."""
     answer: str = ""
 
 
-class Answer(Request, frozen=True):
-    """``phone.answer``: the login ``by`` chooses an option of a question. A closed class requires a phone."""
+class AnswerQuestion(Request, frozen=True):
+    """``phone.answer``: vote as the login ``by``. Once admission is closed, only participants can vote."""
 
     by: str
     question: str
     option: str
 
 
-class Ask(Request, frozen=True):
-    """``classroom.question``: ask the class, in place of the question before. ``options``: two to six answers."""
+class AskQuestion(Request, frozen=True):
+    """``classroom.question``: replace the current question. There must be two to six options."""
 
     text: str
     options: list[str]
     source: Literal["lecturer", "scenario"] = "lecturer"
 
 
-class Opened(Message, frozen=True):
-    """The id of the question that is asked now."""
+class QuestionOpened(Message, frozen=True):
+    """The ID of the new question."""
 
     id: str
 
 
-class Show(Request, frozen=True):
-    """``classroom.show``: let the class follow to this address of a page; '' ends it."""
+class ShowPage(Request, frozen=True):
+    """``classroom.show``: present a page for the class to follow. An empty URL stops the presentation."""
 
     url: str
 
 
-class Close(Request, frozen=True):
+class CloseVoting(Request, frozen=True):
     """``classroom.question.close``: close the voting, and reveal the answer if ``correct`` is given."""
 
     correct: str = ""
     explanation: str = ""
 
 
-class Heard(Request, frozen=True):
-    """``phone.heard``: logins whose pages have answered within the last seconds. Each web process says this once a
-    second, while pages show the class."""
+class ParticipantHeartbeat(Request, frozen=True):
+    """``phone.heard``: the logins whose browsers have responded in the last few seconds.
+
+    Each web process sends this once per second while the classroom topic has subscribers.
+    """
 
     logins: list[str]
 
 
-class Nothing(Request, frozen=True):
-    """``classroom.open``, ``classroom.close``, ``classroom.end``, ``classroom.question.skip``"""
+class NoParameters(Request, frozen=True):
+    """Parameters of ``classroom.open``, ``classroom.close``, ``classroom.end`` and ``classroom.question.skip``."""

@@ -20,23 +20,22 @@ from msgspec import Meta
 
 from zkbridge.protocol import alert_rules
 from zkbridge.protocol.alert_rules import Rule
-from zkbridge.protocol.config_fields import InvalidField, convert_fields
-from zkbridge.protocol.prefixes import at, below, covers
-from zkbridge.protocol.topics import BadTopic, check_path
+from zkbridge.protocol.config_fields import InvalidFieldError, convert_fields
+from zkbridge.protocol.prefixes import covers, get_prefixes_under, is_covered
+from zkbridge.protocol.topics import InvalidTopicError, check_path
 
 MAX_CLUSTERS = 40  # Each cluster has its own bridge process.
 
-# Default and allowed values of preview_bytes. Application detection needs at least 64 bytes.
-PREVIEW = 1_024
-PREVIEWS = range(64, 65_537)
+# Application detection needs at least 64 bytes.
+DEFAULT_PREVIEW_BYTES = 1_024
+PREVIEW_BYTES_RANGE = range(64, 65_537)
 
-# Default and allowed values of history_size_mb, which can also be 0.
-HISTORY_SIZE = 1_000
-HISTORY_SIZES = range(100, 100_000)
+# history_size_mb can also be 0, which disables the history.
+DEFAULT_HISTORY_SIZE_MB = 1_000
+HISTORY_SIZE_MB_RANGE = range(100, 100_000)
 
-# Default and allowed values of history_retention_days.
-HISTORY_RETENTION_DAYS = 30
-HISTORY_DAYS = range(1, 36_501)
+DEFAULT_RETENTION_DAYS = 30
+RETENTION_DAYS_RANGE = range(1, 36_501)
 
 # Fields of this type are resolved relative to the directory of the configuration file.
 LocalPath = Annotated[str, Meta(title="a path")]
@@ -44,12 +43,11 @@ VariableName = Annotated[
     str, Meta(pattern=r"^([A-Za-z_][A-Za-z0-9_]{0,99})?\Z", title="the name of an environment variable")
 ]
 ZnodePaths = Annotated[tuple[str, ...], Meta(title="a list of znode paths")]
-_HISTORY_SIZE_VALUES = f"an integer from {HISTORY_SIZES[0]} to {HISTORY_SIZES[-1]}, or 0"
+_HISTORY_SIZE_VALUES = f"an integer from {HISTORY_SIZE_MB_RANGE[0]} to {HISTORY_SIZE_MB_RANGE[-1]}, or 0"
 
 
 class Tls(msgspec.Struct, frozen=True, omit_defaults=True):
-    """Enables TLS to ZooKeeper, even if the table is empty. The server's certificate and hostname are always
-    verified."""
+    """Enables TLS to ZooKeeper, even if the table is empty. The certificate and hostname are always verified."""
 
     ca: LocalPath = ""
     """PEM file with the trusted certificate authorities. Defaults to the system's trust store."""
@@ -86,8 +84,10 @@ class Webhook(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Notifications(msgspec.Struct, frozen=True, omit_defaults=True):
-    """Sends alerts to email, chat and paging services through Apprise. Requires the `notifications` extra. Set exactly
-    one key."""
+    """Sends alerts to email, chat and paging services through Apprise.
+
+    Requires the `notifications` extra. Set exactly one key.
+    """
 
     urls_file: LocalPath = ""
     """File with one Apprise URL per line."""
@@ -146,7 +146,7 @@ class Cluster(msgspec.Struct, frozen=True, omit_defaults=True):
     """Subtrees whose znodes are shown without their data."""
     private: bool = False
     """Restricts the cluster to users who were granted `cluster.view` on this specific cluster."""
-    preview_bytes: Annotated[int, Meta(ge=PREVIEWS[0], le=PREVIEWS[-1])] = PREVIEW
+    preview_bytes: Annotated[int, Meta(ge=PREVIEW_BYTES_RANGE[0], le=PREVIEW_BYTES_RANGE[-1])] = DEFAULT_PREVIEW_BYTES
     """How much of each znode's data the bridge caches in memory and searches."""
     admin_port: Annotated[int, Meta(ge=0, le=65_535)] = 0
     """Port of the AdminServer on every server. With 0, the AdminServer is not used."""
@@ -155,9 +155,11 @@ class Cluster(msgspec.Struct, frozen=True, omit_defaults=True):
     history_dir: LocalPath = ""
     """Directory for the change history and chart data. By default, the history is stored in Zooscope's data directory
     and chart data is lost on restart."""
-    history_size_mb: Annotated[int, Meta(title=_HISTORY_SIZE_VALUES)] = HISTORY_SIZE
+    history_size_mb: Annotated[int, Meta(title=_HISTORY_SIZE_VALUES)] = DEFAULT_HISTORY_SIZE_MB
     """Disk limit of the change history, in millions of bytes. 0 disables the history and time travel."""
-    history_retention_days: Annotated[int, Meta(ge=HISTORY_DAYS[0], le=HISTORY_DAYS[-1])] = HISTORY_RETENTION_DAYS
+    history_retention_days: Annotated[int, Meta(ge=RETENTION_DAYS_RANGE[0], le=RETENTION_DAYS_RANGE[-1])] = (
+        DEFAULT_RETENTION_DAYS
+    )
     """How long the change history is retained."""
     alerts: dict[str, Rule] | None = None  # None selects `zkbridge.protocol.alert_rules.DEFAULTS`.
     webhook: Webhook | None = None
@@ -168,7 +170,7 @@ class Cluster(msgspec.Struct, frozen=True, omit_defaults=True):
     bridge sends all alerts."""
 
     @property
-    def signs_in(self) -> bool:
+    def has_credentials(self) -> bool:
         """Whether the bridge authenticates to ZooKeeper. Otherwise only its IP address identifies it."""
         has_certificate = self.tls is not None and bool(self.tls.certificate)
         return bool(self.digest_file or self.digest_env or self.sasl is not None or has_certificate)
@@ -215,11 +217,11 @@ _INLINE_SECRET_KEYS = {
 }
 
 
-class BadConfig(ValueError):
+class ConfigError(ValueError):
     """The configuration is invalid. The message is one line with the location and the reason."""
 
 
-class _InvalidKey(Exception):
+class _InvalidKeyError(Exception):
     """``key`` of a cluster's table, or of its ``subtable``, is invalid."""
 
     def __init__(self, message: str, key: str = "", subtable: str = "") -> None:
@@ -229,20 +231,20 @@ class _InvalidKey(Exception):
         self.subtable = subtable
 
 
-def parse(document: Mapping[str, Any], file_name: str, directory: str) -> tuple[Cluster, ...]:
-    """Parse ``{"clusters": {name: table}}``, resolving relative paths against ``directory``. Raise `BadConfig`."""
+def parse_clusters(document: Mapping[str, Any], file_name: str, directory: str) -> tuple[Cluster, ...]:
+    """Parse ``{"clusters": {name: table}}``, resolving relative paths against ``directory``. Raise `ConfigError`."""
     for key in document.keys() - {"clusters"}:
-        raise BadConfig(f"{file_name}: unknown key or table {key[:60]!r}. Only [clusters.NAME] tables are allowed.")
+        raise ConfigError(f"{file_name}: unknown key or table {key[:60]!r}. Only [clusters.NAME] tables are allowed.")
     tables = document.get("clusters")
     if not isinstance(tables, dict) or not tables:
-        raise BadConfig(f"{file_name} defines no cluster. Add a [clusters.NAME] table.")
+        raise ConfigError(f"{file_name} defines no cluster. Add a [clusters.NAME] table.")
     if len(tables) > MAX_CLUSTERS:
-        raise BadConfig(f"{file_name} has {len(tables)} clusters, but the maximum is {MAX_CLUSTERS}.")
+        raise ConfigError(f"{file_name} has {len(tables)} clusters, but the maximum is {MAX_CLUSTERS}.")
     return tuple(_from_table(name, table, file_name, directory) for name, table in tables.items())
 
 
 def from_variables(environ: Mapping[str, str], title: str, directory: str) -> Cluster:
-    """Build a cluster from ``ZOOSCOPE_*`` variables, deriving its name from ``title``. Raise `BadConfig`."""
+    """Build a cluster from ``ZOOSCOPE_*`` variables, deriving its name from ``title``. Raise `ConfigError`."""
 
     def read(struct: type[msgspec.Struct], subtable: str = "") -> dict[str, Any]:
         keys = [key for key in struct.__struct_fields__ if subtable or key not in _KEYS_WITHOUT_VARIABLE]
@@ -254,12 +256,12 @@ def from_variables(environ: Mapping[str, str], title: str, directory: str) -> Cl
     name = re.sub(r"[^A-Za-z0-9._-]+", "-", title).strip("-._")[:60] or "cluster"
     try:
         return _build_cluster(name, table, directory, from_text=True)
-    except _InvalidKey as error:
+    except _InvalidKeyError as error:
         key = "name" if error.key == "title" else error.key
-        raise BadConfig(f"{get_variable_name(key, error.subtable)}: {error.message}") from None
+        raise ConfigError(f"{get_variable_name(key, error.subtable)}: {error.message}") from None
 
 
-def cluster_variables() -> list[str]:
+def list_cluster_variables() -> list[str]:
     """Return the variables that configure a cluster if there is no configuration file, except `SECRET_VARIABLES`."""
     names = [get_variable_name(key) for key in Cluster.__struct_fields__ if key not in _KEYS_WITHOUT_VARIABLE]
     names += [get_variable_name(key, table) for table, struct in SUBTABLES.items() for key in struct.__struct_fields__]
@@ -267,10 +269,10 @@ def cluster_variables() -> list[str]:
 
 
 def reject_cluster_variables(environ: Mapping[str, str], context: str, advice: str) -> None:
-    """Raise `BadConfig` if one of `cluster_variables` is set, because it would be ignored ``context``."""
-    ignored = [name for name in cluster_variables() if environ.get(name, "").strip()]
+    """Raise `ConfigError` if one of `list_cluster_variables` is set, because it would be ignored ``context``."""
+    ignored = [name for name in list_cluster_variables() if environ.get(name, "").strip()]
     if ignored:
-        raise BadConfig(f"{', '.join(ignored)} would have no effect {context}. {advice}")
+        raise ConfigError(f"{', '.join(ignored)} would have no effect {context}. {advice}")
 
 
 def format_location(file_name: str, cluster_name: str, key: str, subtable: str = "") -> str:
@@ -300,16 +302,18 @@ def _refer_to_secret_variables(table: dict[str, Any], environ: Mapping[str, str]
 def _from_table(name: str, table: Any, file_name: str, directory: str) -> Cluster:
     if not _CLUSTER_NAME.fullmatch(name):
         message = "the name must be 1 to 60 letters, digits, '.', '_' or '-', and start with a letter or a digit."
-        raise BadConfig(f"{format_location(file_name, name[:60], '')}: {message}")
+        raise ConfigError(f"{format_location(file_name, name[:60], '')}: {message}")
     if not isinstance(table, dict):
-        raise BadConfig(f"{format_location(file_name, name, '')} must be a table.")
+        raise ConfigError(f"{format_location(file_name, name, '')} must be a table.")
     try:
         cluster = _build_cluster(name, table, directory, from_text=False)
         if not cluster.zookeeper.strip():
-            raise _InvalidKey("is required. Set it to the connect string, host:port,host:port[/chroot].", "zookeeper")
+            raise _InvalidKeyError(
+                "is required. Set it to the connect string, host:port,host:port[/chroot].", "zookeeper"
+            )
         return cluster
-    except _InvalidKey as error:
-        raise BadConfig(f"{format_location(file_name, name, error.key, error.subtable)}: {error.message}") from None
+    except _InvalidKeyError as error:
+        raise ConfigError(f"{format_location(file_name, name, error.key, error.subtable)}: {error.message}") from None
 
 
 def _build_cluster(name: str, table: Mapping[str, Any], directory: str, *, from_text: bool) -> Cluster:
@@ -320,7 +324,7 @@ def _build_cluster(name: str, table: Mapping[str, Any], directory: str, *, from_
     for subtable, struct in SUBTABLES.items():
         if subtable in table:
             if not isinstance(table[subtable], dict):
-                raise _InvalidKey("must be a table.", subtable)
+                raise _InvalidKeyError("must be a table.", subtable)
             _reject_unknown_keys(table[subtable], list(struct.__struct_fields__), subtable)
             values[subtable] = struct(**_convert_table(table[subtable], struct, subtable, directory, from_text))
     if _ALERTS in table:
@@ -332,9 +336,9 @@ def _build_cluster(name: str, table: Mapping[str, Any], directory: str, *, from_
 
 def _parse_rules(tables: Any) -> dict[str, alert_rules.Rule]:
     try:
-        return alert_rules.parse(tables)
-    except alert_rules.BadRule as bad:
-        raise _InvalidKey(bad.words, bad.key, f"{_ALERTS}.{bad.name}" if bad.name else _ALERTS) from None
+        return alert_rules.parse_rules(tables)
+    except alert_rules.InvalidRuleError as error:
+        raise _InvalidKeyError(error.message, error.key, f"{_ALERTS}.{error.name}" if error.name else _ALERTS) from None
 
 
 def _reject_unknown_keys(table: Mapping[str, Any], valid_keys: list[str], subtable: str) -> None:
@@ -347,7 +351,7 @@ def _reject_unknown_keys(table: Mapping[str, Any], valid_keys: list[str], subtab
             message = f"unknown key. Did you mean {matches[0]}?"
         else:
             message = f"unknown key. Valid keys: {', '.join(valid_keys)}."
-        raise _InvalidKey(message, key[:60], subtable)
+        raise _InvalidKeyError(message, key[:60], subtable)
 
 
 def _convert_table(
@@ -355,8 +359,8 @@ def _convert_table(
 ) -> dict[str, Any]:
     try:
         values = convert_fields(table, struct, from_text=from_text)
-    except InvalidField as error:
-        raise _InvalidKey(error.message, error.name, subtable) from None
+    except InvalidFieldError as error:
+        raise _InvalidKeyError(error.message, error.name, subtable) from None
     for field in msgspec.structs.fields(struct):
         if field.type == LocalPath and values.get(field.name):
             values[field.name] = posixpath.join(directory, values[field.name])
@@ -367,27 +371,27 @@ def _check(cluster: Cluster) -> None:
     """Apply the rules that the field annotations cannot express."""
     for key in ("title", "label"):
         if not getattr(cluster, key).isprintable():
-            raise _InvalidKey("must contain only printable characters.", key)
+            raise _InvalidKeyError("must contain only printable characters.", key)
     for key in ("protected", "hidden", "redacted"):
         for path in getattr(cluster, key):
             try:
                 check_path(path)
-            except BadTopic as error:
-                raise _InvalidKey(f"must be a list of znode paths. {error.problem.message}", key) from None
+            except InvalidTopicError as error:
+                raise _InvalidKeyError(f"must be a list of znode paths. {error.problem.message}", key) from None
     if cluster.election_path:
         _check_election(cluster)
     if "/" in cluster.hidden:
-        raise _InvalidKey("would hide the whole tree. Make the cluster private instead.", "hidden")
+        raise _InvalidKeyError("would hide the whole tree. Make the cluster private instead.", "hidden")
     for name, rule in (cluster.alerts or {}).items():
-        if rule.path and at(cluster.hidden, rule.path):
+        if rule.path and is_covered(cluster.hidden, rule.path):
             message = "is hidden on this cluster, so it cannot be monitored. Move the rule to a cluster that shows it."
-            raise _InvalidKey(message, "path", f"{_ALERTS}.{name}")
-    if cluster.history_size_mb and cluster.history_size_mb not in HISTORY_SIZES:
-        raise _InvalidKey(f"must be {_HISTORY_SIZE_VALUES}.", "history_size_mb")
+            raise _InvalidKeyError(message, "path", f"{_ALERTS}.{name}")
+    if cluster.history_size_mb and cluster.history_size_mb not in HISTORY_SIZE_MB_RANGE:
+        raise _InvalidKeyError(f"must be {_HISTORY_SIZE_VALUES}.", "history_size_mb")
     if cluster.digest_file and cluster.digest_env:
-        raise _InvalidKey("cannot be combined with digest_file.", "digest_env")
+        raise _InvalidKeyError("cannot be combined with digest_file.", "digest_env")
     if cluster.learner == "tls" and cluster.tls is None:
-        raise _InvalidKey("'tls' requires the cluster's tls table.", "learner")
+        raise _InvalidKeyError("'tls' requires the cluster's tls table.", "learner")
     if cluster.tls is not None:
         _check_tls(cluster.tls)
     if cluster.sasl is not None:
@@ -402,7 +406,7 @@ def _check(cluster: Cluster) -> None:
 
 def _require_exactly_one(table: msgspec.Struct, subtable: str, key: str, alternative: str) -> None:
     if bool(getattr(table, key)) == bool(getattr(table, alternative)):
-        raise _InvalidKey(f"set either {key} or {alternative}, but not both.", key, subtable)
+        raise _InvalidKeyError(f"set either {key} or {alternative}, but not both.", key, subtable)
 
 
 def _check_election(cluster: Cluster) -> None:
@@ -410,57 +414,57 @@ def _check_election(cluster: Cluster) -> None:
     concealed = (*cluster.hidden, *cluster.redacted)
     try:
         check_path(path)
-    except BadTopic as error:
-        raise _InvalidKey(f"must be a znode path. {error.problem.message}", "election_path") from None
+    except InvalidTopicError as error:
+        raise _InvalidKeyError(f"must be a znode path. {error.problem.message}", "election_path") from None
     if path == "/" or covers("/zookeeper", path):
-        raise _InvalidKey("must be a dedicated znode, such as /zooscope.", "election_path")
-    if at(concealed, path) or below(concealed, path):
-        raise _InvalidKey("must not be hidden or redacted, because Zooscope has to read it.", "election_path")
+        raise _InvalidKeyError("must be a dedicated znode, such as /zooscope.", "election_path")
+    if is_covered(concealed, path) or get_prefixes_under(concealed, path):
+        raise _InvalidKeyError("must not be hidden or redacted, because Zooscope has to read it.", "election_path")
     if cluster.webhook is None and cluster.notifications is None:
         message = "has no effect without an alert receiver. Add a webhook or notifications table, or remove this key."
-        raise _InvalidKey(message, "election_path")
+        raise _InvalidKeyError(message, "election_path")
 
 
 def _check_tls(tls: Tls) -> None:
     if tls.certificate and not tls.key:
-        raise _InvalidKey("is required if certificate is set.", "key", "tls")
+        raise _InvalidKeyError("is required if certificate is set.", "key", "tls")
     if tls.key and not tls.certificate:
-        raise _InvalidKey("is required if key is set.", "certificate", "tls")
+        raise _InvalidKeyError("is required if key is set.", "certificate", "tls")
     if tls.key_password_file and not tls.key:
-        raise _InvalidKey("has no effect without a key.", "key_password_file", "tls")
+        raise _InvalidKeyError("has no effect without a key.", "key_password_file", "tls")
 
 
 def _check_sasl(sasl: Sasl) -> None:
     if sasl.mechanism == "DIGEST-MD5":
         if not sasl.user:
-            raise _InvalidKey("is required for DIGEST-MD5.", "user", "sasl")
+            raise _InvalidKeyError("is required for DIGEST-MD5.", "user", "sasl")
         _require_exactly_one(sasl, "sasl", "password_file", "password_env")
     elif sasl.password_file or sasl.password_env:
         key = "password_file" if sasl.password_file else "password_env"
-        raise _InvalidKey("has no effect with GSSAPI, which uses a Kerberos ticket.", key, "sasl")
+        raise _InvalidKeyError("has no effect with GSSAPI, which uses a Kerberos ticket.", key, "sasl")
 
 
 def _check_bridges(bridges: Bridges) -> None:
     for key, addresses in (("listen", filter(None, [bridges.listen])), ("addresses", bridges.addresses)):
         for address in addresses:
-            if host_and_port(address) is None:
+            if split_host_port(address) is None:
                 message = f"{address[:60]!r} is not a host:port address such as zoo1.example:7400."
-                raise _InvalidKey(message, key, "bridges")
+                raise _InvalidKeyError(message, key, "bridges")
     if not bridges.listen and not bridges.addresses:
-        raise _InvalidKey("is required. List the bridges that web processes connect to.", "addresses", "bridges")
+        raise _InvalidKeyError("is required. List the bridges that web processes connect to.", "addresses", "bridges")
     if sum(map(bool, (bridges.redis_url, bridges.redis_url_file, bridges.redis_url_env))) > 1:
-        raise _InvalidKey("set only one of redis_url, redis_url_file and redis_url_env.", "redis_url", "bridges")
-    if bridges.redis_url and not is_redis(bridges.redis_url):
-        raise _InvalidKey("must be a redis:// or rediss:// URL.", "redis_url", "bridges")
+        raise _InvalidKeyError("set only one of redis_url, redis_url_file and redis_url_env.", "redis_url", "bridges")
+    if bridges.redis_url and not is_redis_url(bridges.redis_url):
+        raise _InvalidKeyError("must be a redis:// or rediss:// URL.", "redis_url", "bridges")
 
 
 def _check_webhook(webhook: Webhook) -> None:
     _require_exactly_one(webhook, "webhook", "url", "url_env")
-    if webhook.url and not is_web(webhook.url):
-        raise _InvalidKey("must be an http:// or https:// URL.", "url", "webhook")
+    if webhook.url and not is_valid_url(webhook.url):
+        raise _InvalidKeyError("must be an http:// or https:// URL.", "url", "webhook")
 
 
-def host_and_port(address: str) -> tuple[str, int] | None:
+def split_host_port(address: str) -> tuple[str, int] | None:
     """Split ``host:port``, where an IPv6 host is in brackets. Return None if the address is invalid."""
     match = re.fullmatch(r"(\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):([0-9]{1,5})", address)
     if match is None or not 0 < int(match[2]) < 65_536:
@@ -468,7 +472,7 @@ def host_and_port(address: str) -> tuple[str, int] | None:
     return match[1].strip("[]"), int(match[2])
 
 
-def is_web(url: str, *schemes: str) -> bool:
+def is_valid_url(url: str, *schemes: str) -> bool:
     """Return whether ``url`` is valid and has one of ``schemes``, by default http or https."""
     try:
         parts = urlsplit(url)
@@ -478,5 +482,5 @@ def is_web(url: str, *schemes: str) -> bool:
         return False
 
 
-def is_redis(url: str) -> bool:
-    return is_web(url, "redis", "rediss")
+def is_redis_url(url: str) -> bool:
+    return is_valid_url(url, "redis", "rediss")

@@ -1,6 +1,6 @@
 """Validation of settings that are declared as fields of a `msgspec.Struct`.
 
-A field's annotation is its validation rule. `describe_type` puts that rule into words, for both error messages and the
+A field's annotation is its validation rule. `describe_type` describes that rule, for both error messages and the
 configuration reference. Give an annotation a ``Meta(title=...)`` if the generic description is not precise enough.
 """
 
@@ -13,7 +13,7 @@ import msgspec
 from msgspec import inspect
 
 
-class InvalidField(ValueError):
+class InvalidFieldError(ValueError):
     """A field is missing or has an invalid value. The message never contains the value, which may be a secret."""
 
     def __init__(self, name: str, message: str) -> None:
@@ -26,23 +26,25 @@ def convert_fields(values: Mapping[str, Any], struct: type[msgspec.Struct], *, f
     """Validate ``values`` against the fields of ``struct``, and return them converted to the declared types.
 
     Args:
+        values: Raw values by field name.
+        struct: The type that declares the fields.
         from_text: The values come from environment variables. Numbers and booleans are then parsed from strings, lists
             from ``a, b`` and dictionaries from ``a=1, b=2``.
 
     Raises:
-        InvalidField: A required field is missing, or a value is invalid.
+        InvalidFieldError: A required field is missing, or a value is invalid.
     """
     converted = {}
     for field in msgspec.structs.fields(struct):
         if field.name not in values:
             if field.required:
-                raise InvalidField(field.name, "is required.")
+                raise InvalidFieldError(field.name, "is required.")
             continue
         value = _split(values[field.name], field.type) if from_text else values[field.name]
         try:
             converted[field.name] = msgspec.convert(value, field.type, strict=not from_text, dec_hook=_construct)
         except msgspec.ValidationError:
-            raise InvalidField(field.name, f"must be {describe_type(field.type)}.") from None
+            raise InvalidFieldError(field.name, f"must be {describe_type(field.type)}.") from None
     return converted
 
 

@@ -1,6 +1,6 @@
-"""Parameters and values of the calls about znodes: ``znode.…`` and ``subtree.…`` of `zkbridge.protocol.calls`.
+"""Parameters and results of the ``znode.*`` and ``subtree.*`` commands.
 
-Paths begin at the chroot. ``data`` is bytes here and base64 in JSON. Zxids are hex.
+Paths are relative to the chroot. In JSON, ``data`` is base64-encoded.
 """
 
 from __future__ import annotations
@@ -10,14 +10,13 @@ import hashlib
 from typing import Any, Literal
 
 from zkbridge.protocol.base import Hex, Message, Ms, Path, Problem, Request
-from zkbridge.protocol.znodes import Kind, Stat, Unseen
+from zkbridge.protocol.znodes import MissingDataReason, Stat, ZnodeKind
 
-LARGEST = 16_777_216
-"""Bytes of the longest data that Zooscope handles. Servers accept about 1 MB, unless ``jute.maxbuffer`` says
-otherwise."""
+# Servers accept about 1 MB unless ``jute.maxbuffer`` is raised.
+MAX_DATA_BYTES = 16_777_216
 
 
-class Ace(Request, frozen=True):
+class AclEntry(Request, frozen=True):
     """One entry of an ACL. ``perms`` are letters from 'cdrwa': create, delete, read, write, admin."""
 
     scheme: str
@@ -25,53 +24,49 @@ class Ace(Request, frozen=True):
     perms: str
 
 
-HIDDEN = ":x"
-"""The end of a 'digest' id whose digest the servers hide, because the reader may not change the ACL."""
+# Servers replace the digest of an ID with this if the reader lacks the ADMIN permission.
+HIDDEN_DIGEST_SUFFIX = ":x"
 
-UNKNOWN = (Ace("digest", HIDDEN, "cdrwa"),)
-"""Stands for an ACL that is not known. Like every ACL with a hidden digest, it cannot be restored."""
+# A placeholder that cannot be restored, like any other ACL with a hidden digest.
+UNKNOWN_ACL = (AclEntry("digest", HIDDEN_DIGEST_SUFFIX, "cdrwa"),)
 
-OPEN = (Ace("world", "anyone", "cdrwa"),)
-"""The ACL of a new znode by default."""
-
-READABLE = (Ace("world", "anyone", "r"),)
-"""Others can read, and do nothing else."""
+OPEN_ACL = (AclEntry("world", "anyone", "cdrwa"),)
+READ_ONLY_ACL = (AclEntry("world", "anyone", "r"),)
 
 
-def digest_of(user: str, password: str) -> str:
-    """The id of an entry with ZooKeeper's scheme 'digest' (DigestAuthenticationProvider)."""
+def make_digest_id(user: str, password: str) -> str:
+    """Return the ACL ID for the ``digest`` scheme, as ZooKeeper's ``DigestAuthenticationProvider`` computes it."""
     hashed = hashlib.sha1(f"{user}:{password}".encode(), usedforsecurity=False).digest()
     return f"{user}:{base64.b64encode(hashed).decode()}"
 
 
-class Create(Request, frozen=True):
-    """``znode.create``. Value: `Done` with the path that the server chose."""
+class CreateZnode(Request, frozen=True):
+    """``znode.create``. Returns a `WriteResult` with the path that the server assigned."""
 
     path: Path
     data: bytes = b""
-    kind: Kind = "persistent"
+    kind: ZnodeKind = "persistent"
     """An ``ephemeral`` znode belongs to the bridge's session and is deleted with it."""
     sequential: bool = False
     ttl: int = 0
-    """ms; for kind ``ttl`` only, from 1 up to 2**40 - 1."""
-    acl: list[Ace] = []
-    """If it is empty, everybody can do everything."""
+    """The TTL in ms, from 1 to 2**40 - 1. Only for the kind ``ttl``."""
+    acl: list[AclEntry] = []
+    """Empty for `OPEN_ACL`."""
     parents: bool = False
-    """Also create missing parents, as persistent znodes without data and with the same ACL. All are created, or
-    nothing."""
+    """Also create missing parents, in the same transaction, as empty persistent znodes with the same ACL."""
     highest: Path = ""
-    """The topmost parent that may be created; empty if there is no limit."""
+    """The topmost parent that can be created. Empty if there is no limit."""
 
 
 class SetData(Request, frozen=True):
-    """``znode.set``. ``version`` is the version that the person saw, or -1 to overwrite any."""
+    """``znode.set``. ``version`` is the expected version, or -1 for any."""
 
     path: Path
     data: bytes
     version: int
 
 
-class Delete(Request, frozen=True):
+class DeleteZnode(Request, frozen=True):
     """``znode.delete``, for a znode without children."""
 
     path: Path
@@ -82,136 +77,150 @@ class SetAcl(Request, frozen=True):
     """``znode.acl``."""
 
     path: Path
-    acl: list[Ace]
+    acl: list[AclEntry]
     aversion: int
 
 
-class Done(Message, frozen=True):
-    """The result of a change of one znode."""
+class WriteResult(Message, frozen=True):
+    """The result of a write to one znode."""
 
     path: Path
     stat: Stat | None = None
-    """The Stat after the change; none for a deleted znode."""
+    """The Stat after the write. None if the znode was deleted."""
     zxid: Hex = ""
     created_parents: list[Path] = []
-    """Parents that were created too."""
 
 
-class Read(Request, frozen=True):
+class ReadZnode(Request, frozen=True):
     """``znode.read``: the current state of one znode, after a sync."""
 
     path: Path
 
 
-class Whole(Message, frozen=True):
-    """A whole znode. ``acl`` is missing if it may not be read. ``kind`` is 'persistent' for containers and TTL znodes
-    too, because servers do not show the difference."""
+class ZnodeContents(Message, frozen=True):
+    """A znode with its complete data. ``acl`` is absent if it is unreadable.
+
+    ``kind`` is ``persistent`` for container and TTL znodes too, because servers do not report the difference.
+    """
 
     path: Path
     exists: bool
-    kind: Kind = "persistent"
+    kind: ZnodeKind = "persistent"
     sequential: bool = False
     locked: bool = False
     data: bytes = b""
     stat: Stat | None = None
-    acl: list[Ace] | None = None
+    acl: list[AclEntry] | None = None
     zxid: Hex = ""
-    """The last transaction that the server had seen when it answered."""
+    """The server's last zxid at the time of the reply."""
     redacted: bool = False
-    """The configuration hides its data, so ``data`` is empty."""
+    """Whether the configuration redacts the data, so that ``data`` is empty."""
     acl_problem: Problem | None = None
     """Why Zooscope cannot change the ACL, if that is known."""
     data_problem: Problem | None = None
-    """The same for the data."""
+    """Why Zooscope cannot change the data, if that is known."""
     identities: list[tuple[str, str]] | None = None
-    """How the servers know Zooscope, each with scheme and name; None if they do not say."""
+    """The scheme and name of each of Zooscope's identities. None if the servers do not report them."""
 
 
 class UseIdentity(Request, frozen=True):
-    """``identity.use``: a znode as the identity ``digest`` of this user and password sees it."""
+    """``identity.use``: read a znode with the ``digest`` identity of this user and password."""
 
     path: Path
     user: str
     password: str
 
 
-class Child(Message, frozen=True):
-    """``locked``: the identity may not read it."""
+class IdentityChild(Message, frozen=True):
+    """A child, and whether the identity is denied read access to it."""
 
     name: str
     locked: bool = False
 
 
-class Seen(Message, frozen=True):
-    """What another identity can access. ``permissions`` has the ACL letters that it is known to have.
-    ``unverified_permissions`` also apply if the password is correct, which ZooKeeper does not report."""
+class IdentityReadResult(Message, frozen=True):
+    """A znode as another identity sees it.
 
-    znode: Whole
+    ``permissions`` has the ACL letters that the identity is known to have. ``unverified_permissions`` also apply if the
+    password is correct, which ZooKeeper does not report.
+    """
+
+    znode: ZnodeContents
     permissions: str
     unverified_permissions: str = ""
     password: Literal["right", "wrong", ""] = ""
-    """Whether the ACL shows that the password is right, or that it is wrong. '' if it shows neither."""
+    """Whether the password matches the digest in the ACL. Empty if the ACL does not reveal that."""
     acl_known: bool = True
-    """False if neither the identity nor Zooscope may see the ACL. Then it may have more permissions."""
+    """False if neither the identity nor Zooscope can read the ACL. The identity may then have more permissions."""
     no_acl_entry: bool = False
-    """The ACL does not name it. It could read the data only because of the address or the certificate of Zooscope, or
-    because the servers ignore ACLs."""
-    children: list[Child] | None = None
-    """The first ones by name; None if it may not list them."""
+    """Whether the data was readable although the ACL does not name the identity. The cause is Zooscope's address or
+    certificate, or servers that skip ACL checks.
+    """
+    children: list[IdentityChild] | None = None
+    """The first children by name. None if the identity cannot list them."""
     omitted_count: int = 0
-    """The number of further children."""
+    """The number of remaining children."""
 
 
-class Look(Request, frozen=True):
-    """``znode.mark``. The path of a ``sequential`` znode is not complete, so only its parent counts."""
+class CaptureBaseline(Request, frozen=True):
+    """``znode.mark``. Only the parent of a ``sequential`` znode is recorded, because its path is not known yet."""
 
     path: Path
     sequential: bool = False
 
 
-class Mark(Message, frozen=True):
-    """The state just before a change. If the result is lost, the verdict is based on this. ``stat`` belongs to the
-    znode. ``above`` is its lowest existing ancestor, and ``parent`` is the Stat of that."""
+class WriteBaseline(Message, frozen=True):
+    """The state just before a write, used to determine the outcome if the reply is lost.
+
+    ``stat`` belongs to the znode, and ``parent`` to its nearest existing ``ancestor``.
+    """
 
     zxid: Hex
-    """The last known transaction. The change will have a higher one."""
+    """The last known zxid. The write will have a higher one."""
     session: Hex
     """The bridge's session."""
     timeout: int
-    """The session's, ms."""
+    """The session timeout in ms."""
     at: Ms
     stat: Stat | None = None
     above: Path = ""
     parent: Stat | None = None
 
 
-class Judge(Request, frozen=True):
-    """``znode.verdict``: ``method`` and ``params`` of the call whose result was lost, and the ``mark`` from before it.
-    The problem is ``invalid-state`` while the call may still take effect."""
+class ResolveOutcome(Request, frozen=True):
+    """``znode.verdict``: determine the outcome of a write whose reply was lost.
+
+    Fails with ``invalid-state`` while the write can still take effect.
+    """
 
     method: Literal["znode.create", "znode.set", "znode.delete", "znode.acl"]
     params: dict[str, Any]
-    mark: Mark
+    mark: WriteBaseline
 
 
-class Verdict(Message, frozen=True):
-    """What happened to a change whose result was lost, from the current state of the ensemble. ``undetermined`` if both
-    cases look the same, or if the ensemble cannot be asked."""
+class WriteOutcome(Message, frozen=True):
+    """The outcome of a write whose reply was lost, inferred from the current state of the ensemble.
+
+    It is ``undetermined`` if both outcomes would look the same, or if the ensemble is unreachable.
+    """
 
     verdict: Literal["applied", "not-applied", "undetermined"]
     words: str
-    """The reason, for people."""
+    """An explanation for the user."""
 
 
-class Count(Request, frozen=True):
-    """``subtree.count``: count the znodes at and below a path in the mirror."""
+class CountSubtree(Request, frozen=True):
+    """``subtree.count``: count a znode and its descendants in the mirror."""
 
     path: Path
 
 
 class SubtreeCount(Message, frozen=True):
-    """``sessions``: the number of ephemeral znodes by session. Containers and TTL znodes are not included, because
-    ZooKeeper shows them as persistent."""
+    """The size of a subtree.
+
+    ``sessions`` counts the ephemeral znodes of each session. Container and TTL znodes count as persistent, because
+    ZooKeeper reports them that way.
+    """
 
     path: Path
     exists: bool
@@ -219,28 +228,28 @@ class SubtreeCount(Message, frozen=True):
     bytes: int = 0
     ephemerals: int = 0
     locked: int = 0
-    """Znodes that the bridge may not read."""
+    """The number of znodes that the bridge cannot read."""
     largest: int = 0
-    """Bytes of the longest data."""
+    """The size of the largest value in bytes."""
     unlisted: int = 0
-    """Children that are not counted, because the bridge may not list them. There may be more below them."""
+    """The number of children that the bridge cannot list. They and their descendants are not counted."""
     deepest: int = 0
-    """The number of levels below ``path``."""
+    """The depth of the subtree, in levels under ``path``."""
     sessions: dict[Hex, int] = {}
     zxid: Hex = ""
 
 
-class Names(Request, frozen=True):
-    """``subtree.names``: the names of a znode's children in the mirror, sorted by code points."""
+class ListChildNames(Request, frozen=True):
+    """``subtree.names``: list a znode's children from the mirror, sorted by code point."""
 
     path: Path
     after: str = ""
-    """``next`` from the last answer; empty for the first."""
+    """The ``next`` cursor of the previous page. Empty for the first page."""
     limit: int = 1_000
 
 
-class Named(Message, frozen=True):
-    """``next`` is empty at the end."""
+class ChildNames(Message, frozen=True):
+    """One page of child names. ``next`` is empty on the last page."""
 
     path: Path
     exists: bool
@@ -248,36 +257,39 @@ class Named(Message, frozen=True):
     next: str = ""
     zxid: Hex = ""
     unlisted: int = 0
-    """Children that are missing here, because the bridge may not list them."""
+    """The number of children that are omitted because the bridge cannot list them."""
 
 
-class Page(Request, frozen=True):
-    """``subtree.page``: the next znodes of a subtree, sorted by path segments, parents first.
+class ReadSubtreePage(Request, frozen=True):
+    """``subtree.page``: read the next znodes of a subtree, sorted by path segment, parents first.
 
-    With data or ACLs, the znodes are read again, and also whether they may be read. Without both, everything comes from
-    the mirror, which notices a changed ACL late.
+    If data or ACLs are requested, the znodes are read from the server. Otherwise they come from the mirror, which
+    detects ACL changes with a delay.
     """
 
     path: Path
     after: str = ""
-    """``next`` from the last page; empty for the first. The znode with this path may no longer exist."""
+    """The ``next`` cursor of the previous page, which is a path that need not exist. Empty for the first page."""
     up: bool = False
-    """In the opposite order: children before their parents."""
+    """Reverse the order, so that children precede their parents."""
     data: bool = True
     acl: bool = True
     bytes: int = 400_000
     """The approximate size of a page. A larger znode has a page of its own."""
     znodes: int = 2_000
-    """How many may be on a page."""
+    """The maximum number of znodes per page."""
 
 
-class Entry(Message, frozen=True):
-    """A znode on a page. ``data`` and ``acl`` are missing if they were not requested, or if it is ``locked``. ``data``
-    is also missing if the data are null. ``locked``: the bridge may not read it, but may still know its ``acl`` if it
-    can administer the znode. ``unlisted``: children that are on no page, because the bridge may not list them."""
+class SubtreeEntry(Message, frozen=True):
+    """A znode in a `SubtreePage`.
+
+    ``data`` and ``acl`` are absent if they were not requested or the znode is ``unreadable``, except that the ADMIN
+    permission still reveals the ACL. ``data`` is also absent if it is null. ``unlisted`` counts the children that the
+    bridge cannot list, which appear on no page.
+    """
 
     path: Path
-    kind: Kind
+    kind: ZnodeKind
     version: int
     aversion: int
     czxid: Hex
@@ -287,65 +299,68 @@ class Entry(Message, frozen=True):
     owner: Hex = ""
     ttl: int = 0
     data: bytes | None = None
-    acl: list[Ace] | None = None
+    acl: list[AclEntry] | None = None
     locked: bool = False
     unlisted: int = 0
     sequence_counter: int = 0
-    """The number of its next sequential child; 0 if that is not known."""
-    unseen: Unseen = ""
-    """Only of a znode from the history: why it is ``locked``."""
+    """The number of its next sequential child, or 0 if that is unknown."""
+    unseen: MissingDataReason = ""
+    """Why a znode from the history is ``unreadable``."""
 
 
-class Paged(Message, frozen=True):
-    """``next`` is empty after the last page."""
+class SubtreePage(Message, frozen=True):
+    """One page of a subtree. ``next`` is empty on the last page."""
 
-    entries: list[Entry]
+    entries: list[SubtreeEntry]
     next: str = ""
     zxid: Hex = ""
 
 
-class Op(Request, frozen=True):
-    """One operation of ``subtree.apply``. ``do`` says which fields count, as in the requests above."""
+class Operation(Request, frozen=True):
+    """One operation of ``subtree.apply``. Its fields are those of the corresponding single-znode command."""
 
     do: Literal["create", "set", "delete", "check", "acl"]
     path: Path
     data: bytes | None = b""
-    """None for null data, which are not the same as empty data."""
-    kind: Kind = "persistent"
+    """None for null data, which ZooKeeper distinguishes from empty data."""
+    kind: ZnodeKind = "persistent"
     ttl: int = 0
-    acl: list[Ace] = []
+    acl: list[AclEntry] = []
     version: int = -1
     """The version of the data, or of the ACL for ``acl``."""
     keep: bool = False
-    """For a new znode: the ACL also lets the bridge create children and change the ACL later."""
+    """Extend a new znode's ACL so that the bridge can create its children and set the final ACL later."""
 
 
-class Apply(Request, frozen=True):
-    """``subtree.apply``: at most 1,000 operations with 900,000 bytes, or a single larger one.
+class ApplyBatch(Request, frozen=True):
+    """``subtree.apply``: apply up to 1,000 operations with 900,000 bytes in total, or a single larger one.
 
-    ``subtree.check`` has the same parameters and changes nothing. Its problem is ``too-large`` if a server would refuse
-    the request.
+    An ``atomic`` batch is one transaction, and cannot contain ``acl`` operations. Otherwise the operations run
+    separately, in order, even if some fail, and ``check`` is not allowed.
 
-    With ``atomic``, everything is one transaction, and ``acl`` is not possible. Otherwise each operation is carried out
-    by itself, in this order, even if others fail, and ``check`` is not possible.
+    ``subtree.check`` takes the same parameters and changes nothing. It fails with ``too-large`` if a server would
+    reject the request.
     """
 
-    ops: list[Op]
+    ops: list[Operation]
     atomic: bool = True
 
 
-class Failed(Message, frozen=True):
-    """Why an operation, or the whole transaction, was not carried out. ``at`` counts from 0."""
+class OperationFailure(Message, frozen=True):
+    """Why the operation at a zero-based index failed."""
 
     at: int
     problem: Problem
 
 
-class Applied(Message, frozen=True):
-    """``done`` operations were carried out. ``lost`` ones may have been, because the connection broke or there was no
-    answer. All others were not, and ``failed`` says why. For a transaction it names the operation that was wrong."""
+class BatchResult(Message, frozen=True):
+    """The result of a batch.
+
+    ``done`` operations were applied. ``lost`` operations got no reply, so they may have been applied. The rest were not
+    applied, for the reasons in ``failed``. For an atomic batch, ``failed`` names the operation that aborted it.
+    """
 
     done: int
     lost: int = 0
-    failed: list[Failed] = []
+    failed: list[OperationFailure] = []
     zxid: Hex = ""

@@ -1,4 +1,4 @@
-"""Topic ``ensemble``: the ZooKeeper servers and their quorum."""
+"""The ``ensemble`` and ``servers`` topics, and the commands that restart and reconfigure the ensemble."""
 
 from __future__ import annotations
 
@@ -8,13 +8,13 @@ from zkbridge.protocol.base import Hex, Message, Ms, Problem, Request
 
 Role = Literal["leading", "following", "observing", "standalone", "looking", "read-only", "down", "unknown"]
 
-VOTING: frozenset[Role] = frozenset({"leading", "following", "standalone"})
-"""Roles in which a server counts for the quorum."""
+VOTING_ROLES: frozenset[Role] = frozenset({"leading", "following", "standalone"})
+"""Roles that count toward the quorum."""
 
-SERVING = VOTING | {"observing"}
-"""Roles in which a server accepts changes from clients."""
+SERVING_ROLES = VOTING_ROLES | {"observing"}
+"""Roles in which a server accepts writes from clients."""
 
-NOT_SERVING: frozenset[Role] = frozenset({"looking", "read-only"})
+NOT_SERVING_ROLES: frozenset[Role] = frozenset({"looking", "read-only"})
 """Roles in which a server is running, but outside the quorum."""
 
 Contact = Literal["answers", "lost", "never"]
@@ -23,13 +23,16 @@ ProcessState = Literal["running", "stopped", "killed", "exited", "paused"]
 
 
 class Server(Message, frozen=True):
-    """One server. ``looking``: it answers but serves nobody (no leader known to it). ``down``: it does not answer, and
-    there is evidence that it failed. ``unknown``: there is no evidence either way."""
+    """One ZooKeeper server.
+
+    Its role is ``looking`` if it responds but has no leader, and ``down`` if it does not respond and there is evidence
+    that it failed. It is ``unknown`` if there is no evidence either way.
+    """
 
     id: str
-    """Its number in the configuration, or host:port if that is not known."""
+    """The server ID from the configuration, or host:port if that is unknown."""
     address: str
-    """host:port for clients; empty if it is not known."""
+    """The client address as host:port. Empty if it is unknown."""
     role: Role
     since: Ms
     """When it was first seen in this role."""
@@ -37,16 +40,17 @@ class Server(Message, frozen=True):
     decisive: bool = False
     """Whether the quorum is lost if this server alone fails."""
     group: str = ""
-    """The number of its group, if the quorum has groups."""
+    """The ID of its group in a hierarchical quorum."""
     weight: int = 1
     """The weight of its vote in the group."""
     version: str = ""
     zxid: Hex = ""
     behind: int | None = None
-    """Transactions behind the leader. If its zxid is from an earlier epoch, this is known only if another server had
-    the same zxid and none had a higher one."""
+    """Transactions behind the leader. If its zxid is from an earlier epoch, the lag is known only if that zxid was the
+    last one of the epoch on another server.
+    """
     latency: float | None = None
-    """Average latency in ms of all requests since it got its role, as it reports it."""
+    """The average request latency in ms since it took its role, as the server reports it."""
     connections: int | None = None
     outstanding: int | None = None
     znodes: int | None = None
@@ -54,16 +58,15 @@ class Server(Message, frozen=True):
     """In a lab: the state of its process."""
     pid: int | None = None
     reason: str = ""
-    """Why it is down or unknown. For a server that serves: why it does not answer Zooscope as the others do."""
+    """Why it is down or unknown, or why a running server does not respond to Zooscope's probes."""
     guessed: bool = False
-    """Whether ``address`` is a guess. Then a missing answer says nothing about the server."""
+    """Whether ``address`` is a guess. If so, a missing response is no evidence of a failure."""
     recent: float | None = None
-    """Average latency in ms of recent requests: those between its last two answers to ``mntr`` or ``monitor``."""
+    """The average request latency in ms between the last two ``mntr`` or ``monitor`` responses."""
     requests: int | None = None
-    """The number of these recent requests."""
+    """The number of requests in that interval."""
     link: str = ""
-    """In a lab: the state of its links to other servers, if they are broken: 'cut off', 'cut one way', 'partly cut
-    off', 'slow'"""
+    """In a lab: the fault on its links to other servers, if any. See `zkbridge.protocol.lab.LinkFault`."""
     link_since: Ms | None = None
     """When the first of these faults began."""
     actions: list[str] = []
@@ -71,7 +74,7 @@ class Server(Message, frozen=True):
     since_or_earlier: bool = False
     """Whether it may have had this role before ``since``, because Zooscope did not see the change."""
     contact: Contact = "answers"
-    """Whether it answers Zooscope, has stopped answering, or has never answered at its current address."""
+    """Whether it responds to Zooscope, has stopped responding, or has never responded at its current address."""
 
 
 class Quorum(Message, frozen=True):
@@ -86,13 +89,13 @@ class Quorum(Message, frozen=True):
     required: int
     up: int
     fault_tolerance: int
-    """How many more servers can fail, whichever they are."""
+    """How many more servers can fail in the worst case."""
     has_quorum: bool
     message: str
-    """The same in words: 'needs 2 of 3, can lose 1'"""
+    """A description, such as "needs 2 of 3, can lose 1"."""
     unit: Literal["servers", "groups", "votes"] = "servers"
     uncertain: bool = False
-    """Whether it is not known if there is a quorum. Then ``has_quorum`` is false."""
+    """Whether the existence of a quorum is unknown. ``has_quorum`` is then false."""
     unknown: int = 0
     """The number of voters whose role is ``unknown``."""
     lower_bound: bool = False
@@ -105,17 +108,17 @@ class Ensemble(Message, frozen=True):
     servers: dict[str, Server]
     quorum: Quorum
     leader: str = ""
-    """The id of the server that leads."""
+    """The leader's server ID."""
     epoch: int | None = None
-    """The epoch of the ensemble's leader, which is the high half of its zxid. It is not the epoch of frames."""
+    """The leader's epoch, which is the high half of its zxid. It is unrelated to the epoch of frames."""
     tick: int = 0
     """tickTime in ms; 0 if it is not known."""
     missing: str = ""
     """What the servers do not report, and the setting that would help."""
     processes: dict[str, ProcessState] = {}
-    """In a lab: processes of servers that are not members, because they have not joined yet or were removed. By id."""
+    """In a lab: the processes, by server ID, of servers that have not joined the ensemble yet or were removed."""
     answered: bool = True
-    """Whether any server has ever answered. Until then, nothing is known about the quorum."""
+    """Whether any server has ever responded. Until then, nothing is known about the quorum."""
     lost_since: Ms | None = None
     """Since when there has been no quorum. Every page and alert uses this time."""
     unidentified_outside: int = 0
@@ -124,25 +127,25 @@ class Ensemble(Message, frozen=True):
     """Addresses of the connect string that lead to another ensemble or standalone server than the one shown."""
 
 
-# Topic ``servers``: what servers tell beyond topic ``ensemble``, their quorum in words, and who has led them.
+# The ``servers`` topic: additional metrics, a description of the quorum, and the leader history.
 
 
 class MissingMetrics(Message, frozen=True):
-    """Something that a server did not tell."""
+    """A source of metrics that is unavailable for a server."""
 
     source: Literal["mntr", "AdminServer", "hidden"]
-    """Where it would come from; ``hidden``: it is left out because some znodes are hidden on this cluster."""
+    """``hidden`` means that the metrics are withheld because the cluster has hidden znodes."""
     reason: str
     setting: str = ""
-    """Which setting would help."""
+    """The server setting that would enable the source."""
 
 
 class ServerDetail(Message, frozen=True):
-    """What one server told beyond `Server`."""
+    """The metrics of one server beyond those in `Server`."""
 
     latency_min: float | None = None
     latency_max: float | None = None
-    """The shortest and the longest latency in ms since it got its role."""
+    """The minimum and maximum request latency in ms since the server took its role."""
     source: Literal["", "mntr", "AdminServer"] = ""
     """Where the fields from ``watches`` to ``observers`` come from."""
     watches: int | None = None
@@ -150,13 +153,13 @@ class ServerDetail(Message, frozen=True):
     data_size: int | None = None
     """The approximate size of all paths and data, in bytes."""
     serving: Ms | None = None
-    """When it began to serve in its role. Each election begins this again."""
+    """When it started serving in its current role. Each election resets this."""
     open_files: int | None = None
     max_files: int | None = None
     followers: int | None = None
-    """If it leads: voters that follow it and are in sync."""
+    """On the leader: the number of synced followers."""
     observers: int | None = None
-    """If it leads: observers that are in sync."""
+    """On the leader: the number of synced observers."""
     snapshot_zxid: Hex = ""
     snapshot_at: Ms | None = None
     """When that snapshot was written, by the server's clock."""
@@ -164,20 +167,20 @@ class ServerDetail(Message, frozen=True):
 
 
 class QuorumGroup(Message, frozen=True):
-    """Voters that need more than half of their weight. A quorum by majority is one group, in which each weighs 1."""
+    """Voters that need a majority of their total weight. A simple majority quorum is one group with weights of 1."""
 
     name: str
-    """Its number in the configuration; empty if there are no groups."""
+    """The group ID from the configuration. Empty if the quorum is not hierarchical."""
     weight: int
     required: int
     up_weight: int
-    """The weight of the servers that answer."""
+    """The total weight of the servers that are up."""
     weights: dict[str, int]
     """The weight of each voter, by id."""
 
 
 class QuorumSummary(Message, frozen=True):
-    """The quorum in words and numbers."""
+    """A description of the quorum, with its arithmetic."""
 
     headline: str
     """Such as '3 of 5 up: can lose none'"""
@@ -190,28 +193,27 @@ class QuorumSummary(Message, frozen=True):
 
 
 class LeaderTerm(Message, frozen=True):
-    """For how long one server led. A new election makes a new one, be it of the same server."""
+    """The period in which one server was the leader. Each election starts a new term, even for the same server."""
 
     epoch: int
     leader: str
     since: Ms
-    """When it began to lead."""
     exact: bool = False
-    """Whether ``since`` is from the leader itself. Otherwise it is when Zooscope first saw it lead."""
+    """Whether the leader reported ``since``. Otherwise it is when Zooscope first observed the term."""
     first_observed: bool = False
-    """Whether it is the first leader that Zooscope saw. It may have led before that."""
+    """Whether this is the first term that Zooscope observed. It may have started earlier."""
     until: Ms | None = None
-    """When Zooscope first saw that it no longer led."""
+    """When Zooscope observed the end of the term."""
     reason: str = ""
     """Why it ended, if that is known."""
     gap_low: float | None = None
-    """How long nobody led before it, in ms: at least."""
+    """A lower bound, in ms, for the time without a leader before this term."""
     gap_high: float | None = None
-    """And at most."""
+    """The corresponding upper bound."""
     election: float | None = None
-    """How long the vote took, in ms, as the leader measured it."""
+    """The duration of the election in ms, as the leader measured it."""
     outage: float | None = None
-    """How long the leader itself had no leader, in ms, as it measured it."""
+    """How long this server was unavailable before the term, in ms, as it measured it."""
 
 
 class RestartedServer(Message, frozen=True):
@@ -220,46 +222,49 @@ class RestartedServer(Message, frozen=True):
     state: Literal["pending", "restarting", "restarted", "skipped"] = "pending"
     """``restarting``: the server is down. ``restarted``: it is serving again. ``skipped``: a user skipped it."""
     down_at: Ms | None = None
-    """Since when it did not answer."""
+    """When it stopped responding."""
     up_at: Ms | None = None
-    """When it served again."""
+    """When it resumed serving."""
 
 
 class RollingRestart(Message, frozen=True):
     """The progress of a rolling restart."""
 
     user: str
-    """Who began it."""
+    """The user who started it."""
     started_at: Ms
     servers: dict[str, RestartedServer]
     message: str
     """What to do now, or what to wait for."""
     next: str = ""
-    """The server that is to be restarted next."""
+    """The ID of the server to restart next."""
     safe: bool = False
     """Whether it can be restarted now."""
     ended_at: Ms | None = None
     forced: bool = False
-    """Whether the quorum may be lost meanwhile."""
+    """Whether the user accepted that the quorum may be lost."""
 
 
 class Servers(Message, frozen=True):
     details: dict[str, ServerDetail]
-    """The servers by id, without those that are down or know no leader."""
+    """Metrics by server ID. Servers that are down or have no leader are omitted."""
     quorum: QuorumSummary
     terms: dict[str, LeaderTerm]
-    """The last 50, by number. The latest has the highest number."""
+    """The last 50 terms, keyed by an increasing number."""
     observed_since: Ms
-    """Since when Zooscope has watched who leads."""
+    """The start of the leader history."""
     leaderless_since: Ms | None = None
     """Since when there has been no quorum, and so no leader."""
     restart: RollingRestart | None = None
-    """The one that is under way, or else the last one."""
+    """The current rolling restart, or else the last one."""
 
 
 class RestartServers(Request, frozen=True):
-    """``ensemble.restart``. ``skip`` continues without the server ``id``, and ``cancel`` stops. Answered with the
-    `RollingRestart`. Refused with 'would-lose-quorum' if the quorum needs all servers, unless with ``force``."""
+    """``ensemble.restart``: start or cancel a rolling restart, or skip the server ``id``.
+
+    Returns the `RollingRestart`. Fails with ``would-lose-quorum`` if the quorum needs every server, unless ``force`` is
+    set.
+    """
 
     action: Literal["start", "skip", "cancel"] = "start"
     id: str = ""
@@ -267,13 +272,13 @@ class RestartServers(Request, frozen=True):
     by: str = ""
 
 
-# Parameters and values of the calls that change who belongs to an ensemble.
+# Dynamic reconfiguration:
 #
-# ``ensemble.preview`` (`Reconfigure` → `Preview`) tells what would become of it and changes nothing;
-# ``ensemble.reconfig`` (`Reconfigure` → `Reconfigured`) changes it, once; ``ensemble.verdict`` (`JudgeMembers` →
-# `zkbridge.protocol.editing.Verdict`) tells what became of a change whose result was lost.
+# - ``ensemble.preview`` takes `Reconfigure`, returns a `Preview`, and changes nothing.
+# - ``ensemble.reconfig`` takes `Reconfigure` and returns `Reconfigured`. It is never retried.
+# - ``ensemble.verdict`` takes `ResolveReconfigOutcome` and returns the outcome of a change whose reply was lost.
 
-Vote = Literal["participant", "observer"]
+PeerType = Literal["participant", "observer"]
 
 
 class ServerSpec(Request, frozen=True):
@@ -282,33 +287,32 @@ class ServerSpec(Request, frozen=True):
     id: str
     host: str
     quorum: int
-    """Port on which it takes its followers, while it leads."""
+    """The port on which the server accepts followers while it is the leader."""
     election: int
     client: int
-    """Port for clients."""
-    role: Vote = "participant"
+    role: PeerType = "participant"
     client_host: str = ""
 
 
 class Reconfigure(Request, frozen=True):
-    """What is wanted. ``version`` is that of the configuration that somebody has seen; '' for whatever there is."""
+    """A membership change. ``version`` is the expected configuration version, or empty for any."""
 
     version: Hex = ""
     add: list[ServerSpec] = []
     remove: list[str] = []
-    roles: dict[str, Vote] = {}
-    """Members that get or lose their vote, by id."""
+    roles: dict[str, PeerType] = {}
+    """New roles for existing members, by server ID."""
     force: bool = False
-    """Add a server although it does not answer, or has not caught up. A quorum is never lost by it."""
+    """Add a server even if it is unreachable or has not caught up. A change that loses the quorum is still rejected."""
 
 
 class MemberStatus(Message, frozen=True):
     """The current status of a server in the new configuration."""
 
     message: str
-    """'is a follower, in sync'"""
+    """A description, such as "is a follower, in sync"."""
     counts: bool = False
-    """Whether it counts for the new configuration's quorum at once."""
+    """Whether it counts toward the new configuration's quorum immediately."""
     in_sync: bool = False
     """Whether it is a follower or an observer that has caught up with the leader."""
 
@@ -322,10 +326,10 @@ class Preview(Message, frozen=True):
     quorum_before: Quorum
     quorum_after: Quorum
     message: str
-    """'4 voters, quorum of 3, fault tolerance stays at 1'"""
+    """A description, such as "4 voters, quorum of 3, fault tolerance stays at 1"."""
     answers: dict[str, MemberStatus]
     notes: list[str] = []
-    """What is to be known before it is done: a new election, processes that go on."""
+    """Side effects, such as a new election or a removed server that keeps running."""
     refused: Problem | None = None
 
 
@@ -336,12 +340,14 @@ class Reconfigured(Message, frozen=True):
     members: list[ServerSpec]
     message: str
     reconciled: bool = False
-    """The answer was lost, and the configuration read instead."""
+    """Whether the reply was lost, and the result was read from the configuration instead."""
 
 
-class JudgeMembers(Request, frozen=True):
-    """``wanted``: the change whose end is not known; requested at ``at``. Answered with problem ``invalid-state``
-    while it may still take effect."""
+class ResolveReconfigOutcome(Request, frozen=True):
+    """Determine the outcome of ``request``, which was sent at ``at`` and got no reply.
+
+    Fails with ``invalid-state`` while the change can still take effect.
+    """
 
     wanted: Reconfigure
     at: Ms

@@ -1,4 +1,4 @@
-"""Topics ``summary`` and ``timeline``: what happened, told and drawn. Both come from one chronicle."""
+"""The ``summary`` and ``timeline`` topics, which present the event log as sentences and as a diagram."""
 
 from __future__ import annotations
 
@@ -6,36 +6,36 @@ from typing import Literal
 
 from zkbridge.protocol.base import Hex, Message, Ms, Path, Sources
 
-MarkOn = Literal["node", "server", "znode", "session", "storage"]
+MarkerTarget = Literal["node", "server", "znode", "session", "storage"]
 
 
 class Part(Message, frozen=True):
-    """A run of the sentence. ``numeral`` parts are drawn as the disc that recurs on the figure."""
+    """A span of a summary sentence. A ``numeral`` is drawn as a numbered marker, which also appears in the diagram."""
 
     text: str
     kind: Literal["text", "node", "server", "system", "znode", "numeral"] = "text"
     ref: str = ""
-    """The id of the node or server, or the path of the system or znode."""
+    """The ID of the node or server, or the path of the application or znode."""
 
 
 class Mark(Message, frozen=True):
-    """Where a numeral stands. ``event`` is its place on the timeline."""
+    """The position of a numbered marker. ``event`` is the ID of its timeline event."""
 
     n: int
     at: Ms
-    on: MarkOn
+    on: MarkerTarget
     ref: str
     event: str = ""
     path: Path = ""
-    """The znode whose row in the tree shows it."""
+    """The znode whose row in the tree shows the marker."""
     label: str = ""
-    """In words: 'session expired'"""
+    """A description, such as "session expired"."""
     also: list[str] = []
-    """Ids of further nodes or servers to which the same happened. The numeral stands at each of them."""
+    """The IDs of other nodes or servers that the event affected. Each of them shows the marker too."""
 
 
 class SummaryEntry(Message, frozen=True):
-    """One happening. ``open`` while more of it is expected (a session that is dying)."""
+    """One chain of related events. It is ``open`` while more are expected, such as a pending session expiry."""
 
     id: str
     at: Ms
@@ -47,14 +47,17 @@ class SummaryEntry(Message, frozen=True):
 
 
 class Summary(Message, frozen=True):
-    """``order`` holds the ids of ``entries``, oldest first; the last 50. The headline is last: that there is no
-    quorum, that a system has no leader, or else the worst of what happened at the same time."""
+    """The last 50 entries. ``order`` lists their IDs, oldest first.
+
+    The last entry is the headline: a lost quorum, an application without a leader, or else the most severe of the
+    latest concurrent entries.
+    """
 
     entries: dict[str, SummaryEntry]
     order: list[str]
 
 
-MomentKind = Literal[
+TimelineEventKind = Literal[
     "session",
     "created",
     "deleted",
@@ -83,17 +86,17 @@ MomentKind = Literal[
 
 
 class TimelineEvent(Message, frozen=True):
-    """A point on a lane. ``delta`` is ms since the cause that ``cause`` names, or since the burst began."""
+    """A point on a lane. ``delta`` is the time in ms since its cause, or since the start of its burst."""
 
     id: str
     lane: str
     at: Ms
-    kind: MomentKind
+    kind: TimelineEventKind
     label: str
     zxid: Hex = ""
     delta: float | None = None
     cause: str = ""
-    """The id of the moment that caused it."""
+    """The ID of the event that caused this one."""
     path: Path = ""
     short_label: str = ""
     """A shorter form of ``label``, if there is one."""
@@ -104,7 +107,7 @@ SpanKind = Literal["alive", "leading", "silent", "paused", "gap", "down"]
 
 
 class Span(Message, frozen=True):
-    """A stretch of a lane; without ``end`` it goes on."""
+    """A time range on a lane. It has no ``end`` while it lasts."""
 
     id: str
     lane: str
@@ -121,7 +124,7 @@ class Lane(Message, frozen=True):
 
 
 class Timeline(Message, frozen=True):
-    """The last ten minutes, at most 600 moments; what was cut is counted in ``omitted_count``."""
+    """The last ten minutes, limited to 600 events. ``omitted_count`` counts those beyond the limit."""
 
     lanes: list[Lane]
     events: dict[str, TimelineEvent]

@@ -1,9 +1,9 @@
-"""The frames between bridge, hub and page. The same ones travel on both hops.
+"""WebSocket frames. The bridge-to-hub and hub-to-browser connections use the same ones.
 
-Client to server: `Subscribe`, `Unsubscribe`, `Ack`, and from a hub `Call` and `Present`.
-Server to client: `Hello`, `Heartbeat`, `Snapshot`, `Delta`, `ErrorFrame`, and to a hub `Result`.
-Only to a hub: `Limits`.
-Through Redis, to all hubs: `Snapshot`, `Delta`, `Published`.
+- Client to server: `Subscribe`, `Unsubscribe` and `Ack`. A hub also sends `Call` and `Presence`.
+- Server to client: `Hello`, `Heartbeat`, `Snapshot`, `Delta` and `ErrorFrame`. A hub also receives `Result` and
+  `Limits`.
+- Through Redis, to all hubs: `Snapshot`, `Delta` and `Published`.
 """
 
 from __future__ import annotations
@@ -14,56 +14,50 @@ import msgspec
 
 from zkbridge.protocol.base import Message, Ms, Problem, Request
 
-PROTOCOL = 1
-"""Rises when a client written for the number before would misread a frame."""
+# Increment this when an older client would misinterpret a frame.
+PROTOCOL_VERSION = 1
 
-MAX_FRAME = 65_536
-"""Bytes of the largest frame that a page may send."""
+MAX_BROWSER_FRAME_BYTES = 65_536
+MAX_HUB_FRAME_BYTES = 25_165_824  # Fits `zkbridge.protocol.editing.MAX_DATA_BYTES` in base64.
+MAX_BRIDGE_FRAME_BYTES = 67_108_864
 
-MAX_HUB_FRAME = 25_165_824
-"""The same of a hub, whose calls carry data of znodes (`zkbridge.protocol.editing.LARGEST`) in base64."""
+# A web process disconnects from a bridge, or from Redis, after this long without a frame. Heartbeats come every second.
+HEARTBEAT_TIMEOUT_SECONDS = 2.5
 
-MAX_BRIDGE_FRAME = 67_108_864
-"""The same of a bridge."""
+QuotaUsage = tuple[int, int, int]
+"""A user's number of browser connections, parameterized topics and searches."""
 
-MAX_SILENCE = 2.5
-"""Seconds without a frame after which a web process gives up a bridge, or Redis. There is a beat each second."""
-
-Places = tuple[int, int, int]
-"""Of one person: pages, topics with parameters, and searches."""
-
-MOST_PLACES: Places = (100, 400, 16)
-"""What one person may have open on a cluster, in all web processes together."""
-
-NO_PLACES: Places = (0, 0, 0)
+# The limit per user and cluster, across all web processes.
+USER_QUOTA: QuotaUsage = (100, 400, 16)
+NO_QUOTA_USAGE: QuotaUsage = (0, 0, 0)
 
 ClusterCondition = Literal["connecting", "live", "catching-up", "stale", "read-only", "no-quorum", "down"]
-"""Of a cluster, in one word: as in topic ``status``, or 'down' where its bridge is."""
+"""The state from the ``status`` topic, or ``down`` if the cluster's bridge is down."""
 
 
 class Subscribe(Request, frozen=True, tag_field="op", tag="subscribe"):
-    """Ask for a topic: one `Snapshot` now, then `Delta` frames. A second time asks for a fresh snapshot."""
+    """Request one `Snapshot`, followed by `Delta` frames. Subscribing again requests a new snapshot."""
 
     topic: str
 
 
 class Unsubscribe(Request, frozen=True, tag_field="op", tag="unsubscribe"):
-    """End a topic. No answer; frames already on the way may still arrive."""
+    """End a subscription. There is no reply, and frames that are in flight may still arrive."""
 
     topic: str
 
 
 class Ack(Request, frozen=True, tag_field="op", tag="ack"):
-    """A page says how many frames it has taken in since the socket opened.
+    """Report how many frames the browser has processed since it connected.
 
-    Obligation of the page: at least every 16 frames and, with any unacknowledged, every 500 ms.
+    The browser must send this at least every 16 frames, and every 500 ms while any frame is unacknowledged.
     """
 
     n: int
 
 
 class Call(Request, frozen=True, tag_field="op", tag="call"):
-    """A hub asks the bridge to act. Pages never send this: they use HTTP."""
+    """Run a command on the bridge. Only hubs send this; browsers use the REST API."""
 
     id: int
     method: str
@@ -71,30 +65,30 @@ class Call(Request, frozen=True, tag_field="op", tag="call"):
     by: str = ""
 
 
-class Present(Request, frozen=True, tag_field="op", tag="present"):
-    """A hub says how many pages it has, and who has them. The bridge tells the other hubs."""
+class Presence(Request, frozen=True, tag_field="op", tag="present"):
+    """Report a hub's browser connections. The bridge forwards the totals to the other hubs."""
 
     viewers: Annotated[int, msgspec.Meta(ge=0, le=100_000)]
-    people: dict[str, Places] = {}
-    """What people have open at this hub. Only those are here for whom it has changed."""
+    users: dict[str, QuotaUsage] = {}
+    """The quota usage at this hub, only for the users whose usage has changed."""
 
 
 class HubSubscribe(Subscribe, frozen=True, tag="subscribe"):
-    """``turn``: how many topics the person has who asked for it; 0 for what every page needs. If the bridge has more to
-    compute than it has time for, topics with a lower number go first. Subscribe again to change only the number.
-    """
+    """A hub's subscription. Subscribing again changes only the priority."""
 
-    turn: int = 0
+    priority: int = 0
+    """The requesting user's topic count, or 0 for topics that every page needs. An overloaded bridge computes topics
+    with lower numbers first."""
     published: bool = False
-    """Whether the frames come through Redis (`Published`), and no longer on this connection."""
+    """Whether the hub receives the topic's frames through Redis instead of this connection."""
 
 
 ClientFrame = Subscribe | Unsubscribe | Ack
-HubFrame = HubSubscribe | Unsubscribe | Call | Present
+HubFrame = HubSubscribe | Unsubscribe | Call | Presence
 
 
 class ClusterTitle(Message, frozen=True):
-    """A cluster that this Zooscope shows; its pages and sockets are below ``/c/NAME``."""
+    """A configured cluster. Its pages and WebSocket are under ``/c/NAME``."""
 
     name: str
     title: str
@@ -103,55 +97,53 @@ class ClusterTitle(Message, frozen=True):
 
 
 class Hello(Message, frozen=True, tag_field="type", tag="hello"):
-    """First frame on any socket. ``run`` changes when the bridge is started anew."""
+    """The first frame of a connection. ``run`` changes when the bridge restarts."""
 
     run: str
     cluster: str
     at: Ms
     lab: bool = False
-    protocol: int = PROTOCOL
+    protocol: int = PROTOCOL_VERSION
     role: Literal["", "viewer", "operator", "admin"] = ""
     user: str = ""
     permissions: list[str] = []
-    """The permissions that the user has at least somewhere; ``GET /api/me`` says where."""
+    """The permissions that the user has on at least one path. ``GET /api/me`` lists the paths."""
     read_only: bool = False
-    """Whether Zooscope was started without ``--allow-changes``, so that nobody can change the tree."""
+    """Whether Zooscope runs without ``--allow-changes``, so that no user can change the tree."""
     name: str = ""
-    """The name of this cluster in addresses, if there are several."""
+    """The cluster's name in URLs, if there are several clusters."""
     clusters: list[ClusterTitle] = []
-    """All clusters that the user may look at; empty if there is only one."""
+    """All clusters that the user is allowed to view. Empty if there is only one."""
     hidden: list[str] = []
     redacted: list[str] = []
     """The paths that the bridge hides and redacts. Only web processes receive them, never browsers."""
 
 
 class Heartbeat(Message, frozen=True, tag_field="type", tag="heartbeat"):
-    """Once a second. From the hub it also says how the bridge is doing."""
+    """Sent every second. A hub's heartbeat includes the state of the bridge."""
 
     at: Ms
     bridge: Literal["up", "unresponsive", "down"] = "up"
     since: Ms | None = None
-    """Since when that is so. From the bridge: since when it has answered without a pause."""
+    """When ``bridge`` took this value. From a bridge: since when it has been responsive."""
     viewers: int = 0
-    """The open pages of this cluster. From the bridge: those of other web processes."""
+    """The number of browser connections to this cluster. From a bridge: those of the other web processes."""
     states: dict[str, ClusterCondition] = {}
-    """If there are several clusters: the state of each, by name, as in `zkbridge.protocol.status.Status`; ``down``
-    if its bridge is down."""
+    """The state of each cluster by name, if there are several."""
     command: str = ""
-    """From the hub, if no bridge has answered since the web process started: the command that starts one."""
+    """The command that starts a bridge. A hub sends it until a bridge has responded for the first time."""
     bridges_down: list[str] = []
-    """From the hub, to admins, if there are several bridges: the addresses at which none answers."""
+    """The addresses of unreachable bridges, if there are several bridges. A hub sends this only to admins."""
 
 
 class Limits(Message, frozen=True, tag_field="type", tag="limits"):
-    """To a hub, when it has changed: people who have as many places as one person may, at all hubs together, and how
-    many of them this hub can give."""
+    """The users who have reached `USER_QUOTA` across all hubs, with this hub's share of it. Sent when it changes."""
 
-    people: dict[str, Places] = {}
+    users: dict[str, QuotaUsage] = {}
 
 
 class Snapshot(Message, frozen=True, tag_field="type", tag="snapshot"):
-    """The whole value of a topic. It replaces whatever the client had."""
+    """The complete value of a topic. It replaces the client's current value."""
 
     topic: str
     epoch: int
@@ -169,16 +161,16 @@ class Delta(Message, frozen=True, tag_field="type", tag="delta"):
 
 
 class ErrorFrame(Message, frozen=True, tag_field="type", tag="error"):
-    """A frame of the client was refused, or a topic ended by itself."""
+    """A client frame was rejected, or the server ended a subscription."""
 
     problem: Problem
     topic: str = ""
 
 
 class Result(Message, frozen=True, tag_field="type", tag="result"):
-    """The end of a `Call`: ``value``, or ``problem``.
+    """The reply to a `Call`, with either ``value`` or ``problem``.
 
-    ``unknown`` in ``problem.code`` says that the call may or may not have taken effect.
+    If the problem's code is ``unknown``, the command may or may not have taken effect.
     """
 
     id: int
@@ -187,13 +179,13 @@ class Result(Message, frozen=True, tag_field="type", tag="result"):
 
 
 class Published(Message, frozen=True, tag_field="type", tag="published"):
-    """Once a second from a bridge that publishes topics through Redis. ``number`` rises by one each time."""
+    """The heartbeat of a bridge that publishes through Redis. Sent every second, with consecutive ``number`` values."""
 
     number: int
     last: dict[str, tuple[int, int]] = {}
-    """The epoch and seq of the last frame of each topic that was published since the message before."""
+    """The ``epoch`` and ``seq`` of the latest frame of each topic that changed since the previous heartbeat."""
 
 
-def channel(run: str, topic: str = "") -> str:
-    """The Redis channel of a topic, or of `Published`, for the bridge's run in `Hello`."""
+def get_redis_channel(run: str, topic: str = "") -> str:
+    """Return the Redis channel of a topic, or that of `Published` frames if ``topic`` is empty."""
     return f"zooscope:{run}:{topic}"

@@ -1,4 +1,4 @@
-"""Topic ``groups``: the systems, elections, locks and registries found anywhere in the tree."""
+"""The ``groups`` and ``diagram`` topics: the applications, elections, locks and registries detected in the tree."""
 
 from __future__ import annotations
 
@@ -6,98 +6,101 @@ from typing import Literal
 
 from zkbridge.protocol.base import Hex, Message, Ms, Path, Sources
 
-Kind = Literal["", "election", "lock", "membership", "registry"]
-"""'': sessions hold ephemerals there, and no known system has that layout."""
+GroupKind = Literal["", "election", "lock", "membership", "registry"]
+"""Empty if sessions own ephemerals there, but the layout matches no known application."""
 
-Condition = Literal["ok", "attention", "broken", "unknown"]
+GroupHealth = Literal["ok", "attention", "broken", "unknown"]
 """``broken``: a required leader is missing, or data is unavailable. ``unknown``: not enough is known to call it ok."""
 
 
-_LONG = 24
-"""Letters of a name that a person still reads: '_c_<UUID>-latch-0000000001' is longer."""
+# Longer znode names, such as Curator's "_c_<UUID>-latch-0000000001", are not shown as member names.
+_MAX_READABLE_NAME_LENGTH = 24
 
 
 class Member(Message, frozen=True):
     path: Path
     session: Hex = ""
-    """Its ephemeral owner; '' where its znode is persistent: a service, or a place in line that no session holds."""
+    """The ephemeral owner. Empty if the znode is persistent, such as a service entry or an orphaned candidate."""
     number: int | None = None
     label: str = ""
-    """What its system calls it; at most 200 characters."""
+    """The application's name for the member, at most 200 characters."""
     shares: bool = False
-    """A reader: it holds the lock together with others, and waits only for a writer."""
+    """Whether it is a reader, which shares the lock with other readers and waits only for writers."""
     note: str = ""
-    """What its system tells of it, in a few words: 'replica, 0 bytes behind'."""
+    """A short status from the application, such as "replica, 0 bytes behind"."""
 
     @property
-    def called(self) -> str:
-        """Its label, or else the name of its znode if that is short and sequential, or else its session.
+    def display_name(self) -> str:
+        """The label, or else the znode's name if it is short and sequential, or else the session.
 
-        A fixed name such as 'leader' describes a role and does not identify a member.
+        A fixed name such as "leader" describes a role and does not identify a member.
         """
-        own = self.path.rpartition("/")[2]
-        if self.label or not self.session or (len(own) <= _LONG and own[-9:].isdigit()):
-            return self.label or own
+        znode_name = self.path.rpartition("/")[2]
+        if (
+            self.label
+            or not self.session
+            or (len(znode_name) <= _MAX_READABLE_NAME_LENGTH and znode_name[-9:].isdigit())
+        ):
+            return self.label or znode_name
         return f"session {self.session}"
 
 
 class MissingMember(Message, frozen=True):
-    """A member that went away in the last 24 hours and has not come back."""
+    """A member that left in the last 24 hours and has not returned."""
 
     name: str
     since: Ms | None = None
-    """None where it went while Zooscope saw nothing."""
+    """None if it left while Zooscope was not connected."""
 
 
 class Group(Message, frozen=True):
     path: Path
-    kind: Kind
+    kind: GroupKind
     layout: str
-    """The system or recipe; '' where no known one has this layout."""
+    """The name of the application or recipe. Empty if the layout is not recognized."""
     members: list[Member]
-    """In the group's own order: by sequence number, else by name."""
+    """Sorted by sequence number if there is one, and otherwise by name."""
     leader: Path = ""
-    """'' also where the first in line is persistent."""
+    """Empty if there is no leader, which includes the case that the first candidate is persistent."""
     leader_session: Hex = ""
-    """The session of that. Where a znode is deleted and made again, another one may lead under the same path."""
+    """The leader's session. It distinguishes successive leaders that use the same path."""
     since: Ms | None = None
-    """When the leader made the znode that only who leads has, on the ensemble's clock. None where no znode tells since
-    when it leads."""
+    """The ``ctime`` of the znode that only the leader has. None if the layout has no such znode."""
     certain: bool = True
-    """False where two readings are possible (election or lock)."""
+    """False if the layout is ambiguous, such as one that both elections and locks use."""
     reason: str = ""
-    """How it was recognised, in words."""
+    """How the layout was recognized."""
     line: bool = False
-    """Its members stand in line by number: the first leads or holds the lock, each other waits for one before it."""
+    """Whether members queue by sequence number: the first leads or holds the lock, and the others wait."""
     role: str = ""
-    """What its system calls who leads: 'primary', 'controller', 'holder'; '' where it has no word for it."""
+    """The application's term for its leader, such as "primary", "controller" or "holder". Can be empty."""
     name: str = ""
-    """Its name in its own configuration, such as that of a database cluster."""
-    state: Condition = "unknown"
+    """The name from the application's own configuration, such as that of a database cluster."""
+    state: GroupHealth = "unknown"
     message: str = ""
-    """How it is, in one or two plain sentences."""
+    """A description of the state in one or two sentences."""
     problems: list[str] = []
-    """What needs attention, a sentence each."""
+    """One sentence per problem."""
     critical: list[str] = []
     """The problems in ``problems`` that make data unavailable, such as shards without a leader."""
     next: Path = ""
-    """Who leads when the leader is lost, where that is known."""
+    """The leader's successor, if it is known."""
     no_failover: str = ""
-    """Why nobody would, a sentence; '' where somebody may."""
+    """Why no member could take over. Empty if one can."""
     stable_names: bool = False
-    """Its members keep their names: one that comes back has the name that it had."""
+    """Whether members keep their names when they rejoin."""
     missing: list[MissingMember] = []
-    """Those that are missing, where names are ``stable_names``. ``state`` and ``message`` tell of them too."""
+    """Tracked only with ``stable_names``. Missing members also affect ``state`` and ``message``."""
     failed: bool = False
-    """Its declaration failed: who leads it is not known."""
+    """Whether the application's declaration raised an error, so that the leader is unknown."""
     incomplete: bool = False
     """Some of its data is unread, malformed or too large to analyze, so it may have problems that are not listed."""
     sources: Sources | None = None
 
     @property
-    def leads(self) -> str:
-        """What the leader is called; '' while nobody leads."""
-        return next((member.called for member in self.members if self.leader and member.path == self.leader), "")
+    def leader_name(self) -> str:
+        """The leader's display name, or an empty string if there is no leader."""
+        return next((member.display_name for member in self.members if self.leader and member.path == self.leader), "")
 
 
 LossReason = Literal["unknown", "expired", "released"]
@@ -117,16 +120,16 @@ class FailoverTiming(Message, frozen=True):
 
 
 class Leadership(Message, frozen=True):
-    """A time in which one session led a group, or nobody."""
+    """A period in which one session led a group, or in which it had no leader."""
 
     leader: str
-    """What the leader is called; '' while nobody led."""
+    """The leader's display name. Empty for a period without a leader."""
     since: Ms
     until: Ms | None = None
     """None while it lasts."""
     session: Hex = ""
     since_or_earlier: bool = False
-    """It was so already when Zooscope looked, at ``since``: it may have begun earlier."""
+    """Whether ``since`` is only the first observation, so that the period may have started earlier."""
     sources: Sources | None = None
     failover: FailoverTiming | None = None
     """The failover that started this term, if Zooscope observed all of it."""
@@ -135,98 +138,100 @@ class Leadership(Message, frozen=True):
 class Groups(Message, frozen=True):
     groups: dict[Path, Group]
     leader_history: dict[Path, list[Leadership]] = {}
-    """Who led each group in the last 24 hours, the first first. What was before the first is not known."""
+    """Each group's leader terms of the last 24 hours, oldest first. Nothing is known before the first."""
     omitted_count: int = 0
-    """Groups that are left out, because there are too many to send. Those that need attention are sent first."""
+    """The number of groups beyond the size limit. Groups with problems are sent first."""
 
 
-# Topic ``diagram`` (or ``diagram?group=PATH``): the nodes of the application, in fixed slots.
+# The ``diagram`` topic (or ``diagram?group=PATH``): an application's nodes, in fixed slots.
 
 NodeState = Literal["starting", "alive", "silent", "paused", "dead", "unheld"]
 
 
 class Fired(Message, frozen=True):
-    """A watch that fired: drawn as a fading arc for 10 s."""
+    """A watch that fired. The diagram draws it as an arc that fades over 10 s."""
 
     on: str
-    """Id of the node whose znode was watched."""
+    """The ID of the node whose znode was watched."""
     path: Path
     at: Ms
 
 
 class Node(Message, frozen=True):
-    """A process of the application: one of the lab's, or a session seen in a group of the tree.
+    """An application process: a lab node, or a session that owns a member of a group.
 
-    ``silent``: its process is gone or unheard while its session still lives.
-    ``dead``: its znodes are gone; it stays as a tombstone until dismissed.
-    ``unheld``: no process, but a persistent znode in line. Its id is the path. Everybody behind it waits until somebody
-    deletes it.
-    What the tree says: ``znode``, ``place``, ``leads``.
-    What the node itself says: ``elected_at``, ``acknowledges``, ``connection``.
+    States:
+
+    - ``unresponsive``: the process has exited or stopped responding, but its session has not expired yet.
+    - ``dead``: its znodes were deleted. It remains as a tombstone until it is dismissed.
+    - ``orphaned``: a persistent candidate without a process, whose ID is its path. It blocks all later candidates.
+
+    ``znode``, ``position`` and ``leads`` are derived from the tree. ``elected_at``, ``acknowledges`` and ``connection``
+    are reported by the node itself.
     """
 
     id: str
     name: str
     slot: int
     numeral: str
-    """The number of a lab's node; '' for others."""
+    """The number of a lab node. Empty for other nodes."""
     state: NodeState
     since: Ms
     joined_at: Ms | None = None
     session: Hex = ""
     timeout: int = 0
-    """Negotiated, ms."""
+    """The negotiated session timeout in ms."""
     requested_timeout: int = 0
-    """Asked for, ms."""
+    """The requested session timeout in ms."""
     server: str = ""
-    """Id of the server that its session is on."""
+    """The ID of the server that it is connected to."""
     last_seen_at: Ms | None = None
-    """Last sign of life that its server reports."""
+    """The session's last activity, as its server reports it."""
     group: Path = ""
     znode: Path = ""
-    """Its candidate or member in the group on the stage; of a dead node, the last one."""
+    """Its znode in the displayed group. For a dead node, its last one."""
     number: int | None = None
     place: int | None = None
-    """1 leads, 2 is next. None where the order does not say who leads: several may hold a read lock at once, and an
-    explicit leader need not have the lowest number."""
+    """Its position in the election, where 1 is the leader. None if the order does not determine the leader, as with
+    read locks or an explicit leader znode.
+    """
     leads: bool = False
     leads_since: Ms | None = None
     watches: list[str] = []
-    """Ids of the nodes whose znodes it watches, 8 at the most: as its own requests show; where nobody reads these, of a
-    lab's node as it says itself, and of others as servers listed it. Then an empty list means that it is not known whom
-    they watch."""
+    """The IDs of up to 8 nodes whose znodes it watches. The source is its traced requests, or else a lab node's own
+    report, or else the servers' watch lists. In the last case, an empty list means unknown.
+    """
     traced: bool = False
-    """Whether its requests are read."""
+    """Whether its requests pass through the tracing proxy."""
     problem: str = ""
-    """What its requests show that it does wrong in the group's election: one or two sentences."""
+    """A mistake in its election logic that tracing has found, in one or two sentences."""
     elected_at: Ms | None = None
-    """When the node itself learnt that it leads."""
+    """When the node learned that it is the leader."""
     acknowledges: str = ""
-    """Id of the node that this node says leads."""
+    """The ID of the node that it considers the leader."""
     connection: Literal["", "connected", "suspended", "lost"] = ""
     owns: list[Path] = []
     expires_at: Ms | None = None
-    """While silent or paused: when its session will expire."""
+    """When its session will expire, if it is unresponsive or paused."""
     expiry: Literal["", "server", "estimated"] = ""
-    """Where ``expires_at`` comes from: the ensemble's leader, or our own reckoning."""
+    """Whether the ensemble's leader reported ``expires_at``, or Zooscope estimated it."""
     cause: str = ""
-    """Of a dead or silent one: 'kill -9', 'stopped', 'paused too long', 'its session expired'."""
+    """Why it is dead or unresponsive, such as "kill -9" or "its session expired"."""
     ended_at: Ms | None = None
     """When its process ended."""
     detection_ms: float | None = None
-    """ms from the end of the process to the deletion of its znodes."""
+    """The time from the end of the process until the deletion of its znodes."""
     fired: Fired | None = None
     link: str = ""
-    """How its links to servers are, where a lab cut them or slowed them down: 'cut off', 'cut one way', 'partly cut
-    off', 'slow'."""
+    """The fault on its links to the servers, if any. See `zkbridge.protocol.lab.LinkFault`."""
     pid: int | None = None
     lab: bool = False
     actions: list[str] = []
-    """What makes sense now: of ``stop``, ``kill``, ``pause``, ``resume``, ``start``, ``dismiss``."""
+    """The actions that are possible now: ``stop``, ``kill``, ``pause``, ``resume``, ``start``, ``dismiss``."""
     sources: Sources | None = None
 
 
-Way = Literal["", "killed", "stopped", "paused", "cut off", "ended"]
+FailureCause = Literal["", "killed", "stopped", "paused", "cut off", "ended"]
 
 
 class Failover(Message, frozen=True):
@@ -236,35 +241,35 @@ class Failover(Message, frozen=True):
     before: str
     after: str
     detection_ms: float | None = None
-    """ms from when the old leader was killed, paused, cut off …, as ``cause`` says, to the deletion of its znode."""
+    """The time from the previous leader's failure until the deletion of its znode."""
     election_ms: float | None = None
-    """ms from that deletion to the new leader's own word."""
-    cause: Way = ""
-    """How the old leader was lost; '' where that is not known. 'ended': a person ended its session."""
+    """The time from that deletion until the new leader reported its election."""
+    cause: FailureCause = ""
+    """How the previous leader failed, or empty if that is unknown. ``ended`` means that a user expired its session."""
 
 
 class Diagram(Message, frozen=True):
     nodes: dict[str, Node]
     group: Path = ""
     layout: str = ""
-    """How the group is laid out: 'course', 'kazoo Lock or Election', 'Curator LeaderLatch' …"""
+    """The name of the group's layout, such as "course" or "Curator LeaderLatch"."""
     leader: str = ""
     role: str = ""
-    """What its system calls the leader; '' where it has no word for it."""
+    """The application's term for its leader. Can be empty."""
     next: str = ""
     slots: int = 0
-    """Highest slot in use + 1."""
+    """The highest slot in use, plus one."""
     failover: Failover | None = None
     expiry_low: int = 0
     expiry_high: int = 0
-    """Of a killed node: its znodes go between these, ms after the kill."""
+    """The bounds, in ms, of the time from killing a node until the deletion of its znodes."""
     blocked_by: Path = ""
-    """The first znode in line, where it is persistent: then nobody leads until it is deleted."""
+    """The first candidate, if it is persistent. There is no leader until it is deleted."""
     watches_listed_at: Ms | None = None
-    """When servers listed the watches that are shown, where that was more than 5 s ago."""
+    """When the servers listed the displayed watches, if that was more than 5 s ago."""
     leaderless: bool = False
-    """Nobody leads the ensemble: until somebody does, no session expires, and none can be closed."""
+    """Whether the ensemble has no leader. Sessions then neither expire nor close."""
     followed: Path = ""
     """The group whose members have lanes on the timeline."""
     followed_leader: str = ""
-    """Name of who leads that."""
+    """The name of that group's leader."""

@@ -1,29 +1,29 @@
-"""The calls ``history.read``, for changes that were recorded, ``history.subtree``, for what was there before one, and
-``history.topic``, for what pages showed at a moment."""
+"""Parameters and results of the ``history.*`` commands, which query the change history."""
 
 from __future__ import annotations
 
 from typing import Literal
 
 from zkbridge.protocol.base import Hex, Message, Ms, Path, Request
-from zkbridge.protocol.editing import Ace, Entry
-from zkbridge.protocol.znodes import Unseen
+from zkbridge.protocol.editing import AclEntry, SubtreeEntry
+from zkbridge.protocol.znodes import MissingDataReason
 
-MOST = 1_000
-"""Changes in one answer."""
+MAX_CHANGES_PER_PAGE = 1_000
 
 
 class ReadHistory(Request, frozen=True):
-    """Changes of ``path``, and with ``recursive`` of its descendants, in a span of time. ``after`` and ``before`` are
-    ids of changes, or zxids, and only changes beyond them are wanted. If there are more than ``limit``, the first ones
-    are given, or with ``latest`` the last ones."""
+    """``history.read``: list the changes of ``path``, and with ``recursive`` of its descendants, in a time range.
+
+    ``after`` and ``before`` are exclusive bounds, each a change ID or a zxid. If there are more than ``limit`` changes,
+    the first ones are returned, or with ``latest`` the last ones.
+    """
 
     path: Path
     recursive: bool = False
     kind: Literal["", "created", "data", "deleted", "acl"] = ""
     """Only changes of this kind."""
     text: str = ""
-    """Only changes of znodes whose path has this text, in any case of letters."""
+    """Only changes of znodes whose path contains this text, ignoring case."""
     since: Ms = 0.0
     until: Ms = 1e15
     after: str = ""
@@ -31,16 +31,15 @@ class ReadHistory(Request, frozen=True):
     limit: int = 100
     latest: bool = False
     gaps: bool = False
-    """Also the gaps between changes."""
+    """Also list gaps in the history."""
     session: Hex = ""
     """Only changes by this session."""
     data: bool = True
-    """False: leave out the data. Then no ACL has to be checked."""
+    """If false, omit the data, which avoids the ACL checks."""
 
 
 class PastChange(Message, frozen=True):
-    """One recorded change. A 'gap' is a time in which Zooscope did not hear all changes, from ``since`` to ``at``; it
-    has no ``path``."""
+    """One recorded change. A ``gap`` has no path, and means that changes from ``since`` to ``at`` may be missing."""
 
     id: str
     zxid: Hex
@@ -48,35 +47,35 @@ class PastChange(Message, frozen=True):
     kind: Literal["created", "data", "deleted", "acl", "gap"]
     path: Path = ""
     session: Hex = ""
-    """Whose request it was; '' if that is not known."""
+    """The session that made the change. Empty if it is unknown."""
     author: str = ""
-    """The person who made the change through Zooscope, or else what the session is called; '' if that is not known."""
+    """The user who made the change through Zooscope, or else the session's name. Empty if it is unknown."""
     version: int | None = None
-    """Of the data, or with 'acl' of the ACL, after the change."""
+    """The data version after the change, or the ACL version for the kind ``acl``."""
     writes: int = 1
-    """How many writes this one stands for. Only the last one's data are known."""
+    """The number of writes that were coalesced into this change. Only the data of the last one is known."""
     certain: bool = True
-    """False if ``zxid`` is only the highest possible one."""
+    """False if ``zxid`` is only an upper bound."""
     data: bytes | None = None
-    """After the change. If they are missing, ``missing_reason`` says why; otherwise they are null."""
-    missing_reason: Unseen = ""
-    acl: list[Ace] | None = None
+    """The data after the change. If it is absent without a ``missing_reason``, the data was null."""
+    missing_reason: MissingDataReason = ""
+    acl: list[AclEntry] | None = None
     since: Ms | None = None
-    """The beginning of a gap; 0 if nothing was recorded before it. Of a change that was found after a gap, and of which
-    the time is not known otherwise: it was made between ``since`` and ``at``."""
+    """The start of a gap, or 0 if nothing was recorded before it. For a change that was detected after a gap, the
+    earliest time at which it can have happened.
+    """
     client: str = ""
-    """The address of the session's client; '' if it is not known."""
+    """The address of the session's client. Empty if it is unknown."""
 
 
 class History(Message, frozen=True):
-    """The changes, oldest first. There can be fewer than ``limit`` before the end, if their data are long."""
+    """A page of changes, oldest first. Large values can make any page shorter than ``limit``."""
 
     changes: list[PastChange]
 
 
-class ReadDifferences(Request, frozen=True):
-    """``history.differences``: what is different at and below ``path`` between two moments. ``after``: ``next`` of the
-    last page."""
+class ReadDiff(Request, frozen=True):
+    """``history.differences``: diff a subtree between two points in time. ``after`` is the previous ``next``."""
 
     path: Path
     since: Ms
@@ -84,51 +83,54 @@ class ReadDifferences(Request, frozen=True):
     after: Path = ""
 
 
-class Pair(Message, frozen=True):
-    """One znode at both moments; absent where it did not exist. ``czxid`` and ``aversion`` are not known."""
+class ZnodeDiff(Message, frozen=True):
+    """One znode at both points in time, or None if it did not exist. ``czxid`` and ``aversion`` are unknown."""
 
     path: Path
-    then: Entry | None = None
-    now: Entry | None = None
+    then: SubtreeEntry | None = None
+    now: SubtreeEntry | None = None
 
 
-class Differences(Message, frozen=True):
-    """In the order of subtrees. ``gaps``: times in which Zooscope did not hear all changes, and in which one of the
-    moments lies."""
+class DiffPage(Message, frozen=True):
+    """A page of a diff, in subtree order. ``gaps`` lists the history gaps that contain either point in time."""
 
-    pairs: list[Pair]
+    pairs: list[ZnodeDiff]
     gaps: list[tuple[Ms, Ms]] = []
     next: Path = ""
 
 
-class PastPage(Request, frozen=True):
-    """Znodes at and below ``path`` as they were just before a change, whose id or zxid is ``before``. If it deleted
-    ``path``, they are those from before the deletions that ended with it. ``after``: ``next`` of the last page, whose
-    ``before`` is then sent too."""
+class ReadPastSubtree(Request, frozen=True):
+    """``history.subtree``: read a subtree as it was just before the change whose ID or zxid is ``before``.
+
+    If that change deleted ``path``, the result is the subtree before the recursive delete started. To continue, pass
+    the previous page's ``next`` as ``after``, together with its ``before``.
+    """
 
     path: Path
     before: str
     after: Path = ""
 
 
-class PastPaged(Message, frozen=True):
-    """As `zkbridge.protocol.editing.Paged`, but ``czxid`` and ``aversion`` are not known, and an ACL that is not known
-    is `zkbridge.protocol.editing.UNKNOWN`. ``locked``: Zooscope may not read the znode today, or its data were not
-    recorded. ``before``: the id of the first change after this moment."""
+class PastSubtreePage(Message, frozen=True):
+    """A page of a past subtree. ``before`` is the ID of the first change after this point in time.
 
-    entries: list[Entry]
+    ``czxid`` and ``aversion`` are unknown, and an unknown ACL is `zkbridge.protocol.editing.UNKNOWN_ACL`. An entry is
+    ``unreadable`` if Zooscope cannot read the znode now, or if its data was not recorded.
+    """
+
+    entries: list[SubtreeEntry]
     before: str
     next: Path = ""
 
 
 class ReadTopic(Request, frozen=True):
-    """The value of a topic at a moment. ``topic`` is ``children``, ``znode`` or ``changes``, with its parameters."""
+    """``history.topic``: the value of a ``children``, ``znode`` or ``changes`` topic at a point in time."""
 
     topic: str
     at: Ms
 
 
 class PastTopic(Message, frozen=True):
-    """``value``: a `Children`, `Znode` or `Changes`, as the topic has it."""
+    """The past value of a topic: a `Children`, `Znode` or `Changes`."""
 
     value: Message

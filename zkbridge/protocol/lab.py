@@ -1,4 +1,4 @@
-"""Topic ``lab``: what is broken in a lab, and what its processes use."""
+"""The ``lab`` topic: injected faults, and the resource usage of the lab's processes."""
 
 from __future__ import annotations
 
@@ -18,80 +18,79 @@ FaultKind = Literal[
 
 
 class Fault(Message, frozen=True):
-    """Something that was broken and not put right yet."""
+    """An active fault."""
 
     id: str
     kind: FaultKind
-    """What was done. ``server.exit``: a server ended by itself, or from outside Zooscope."""
+    """The action that caused it. ``server.exit`` means that a server exited without an action in Zooscope."""
     subject: str
-    """``node-3`` or ``server-1``. For a link: one end, which can be ``ensemble``."""
+    """A process, such as ``node-3`` or ``server-1``. For a link, one of its ends, which can be ``ensemble``."""
     since: Ms
     undo: str
-    """The method that repairs it."""
+    """The command that reverts it."""
     to: str = ""
     """The other end of a link."""
     both: bool = True
-    """For a link: both ways, or only from ``subject`` to ``to``."""
+    """For a link: whether both directions are affected, or only the one from ``subject`` to ``to``."""
     until: Ms | None = None
-    """When the lab repairs it by itself."""
+    """When the lab reverts it automatically."""
     user: str = ""
-    """Who did it."""
+    """The user who injected it."""
     message: str = ""
-    """How slow a link is: '+200 ms ± 50, 64 kB/s, 10% loss'"""
+    """The settings of a slow link, such as "+200 ms ± 50, 64 kB/s, 10% loss"."""
 
 
 class Link(Message, frozen=True):
-    """One direction of a link that is not open."""
+    """One direction of a faulty link."""
 
     origin: str
     to: str
     state: Literal["cut", "slow"]
     message: str = ""
-    """How slow it is."""
+    """The settings of a slow link."""
 
 
 class Process(Message, frozen=True):
-    """What a process takes of the machine."""
+    """The resource usage of a process."""
 
     memory: int
-    """Its memory in bytes."""
+    """Memory in bytes."""
     cpu: float = 0.0
-    """Its share of one core."""
+    """CPU usage as a fraction of one core."""
 
 
 class EndedNode(Message, frozen=True):
-    """A node whose process has ended; `node.start` starts it again once its znodes are gone."""
+    """A node whose process has exited. ``node.start`` restarts it once its znodes are deleted."""
 
     at: Ms
     reason: str
-    """Such as 'kill -9', 'stopped', 'exit code 1'"""
+    """Such as "kill -9", "stopped" or "exit code 1"."""
 
 
 class Machine(Message, frozen=True):
     total: int
     """Memory in bytes."""
     free: int
-    """Memory that processes can still get, in bytes."""
+    """Available memory in bytes."""
     cores: int
 
 
 class Lab(Message, frozen=True):
     faults: dict[str, Fault]
-    """What is broken now, by id, oldest first."""
+    """Active faults by ID, oldest first."""
     links: dict[str, Link]
-    """Links that do not work normally, by direction, such as ``node-3>server-1``."""
+    """Faulty links by direction, such as ``node-3>server-1``."""
     processes: dict[str, Process]
-    """The running processes, by name; measured every 2 s."""
+    """The running processes by name, measured every 2 s."""
     nodes: int = 0
-    """How many nodes run."""
+    """The number of running nodes."""
     max_nodes: int = 0
-    """How many can run."""
     network: bool = False
-    """Whether links can be cut and slowed down. Not every system can do this."""
+    """Whether this operating system supports network fault injection."""
     machine: Machine | None = None
     ended: dict[str, EndedNode] = {}
-    """Nodes that have ended and were neither started again nor dismissed, by name; at most 40. ``lab.heal`` does not
-    start them."""
+    """Up to 40 exited nodes, by name, that were neither restarted nor dismissed. ``lab.heal`` does not start them."""
     quorum_warnings: dict[str, str] = {}
-    """Links between servers that cannot be cut without losing the quorum, and why. Keys are as in ``links``, and the
-    second end can be ``ensemble``."""
+    """A warning for each link between servers whose partition would lose the quorum. The keys are as in ``links``, and
+    the second end can be ``ensemble``.
+    """

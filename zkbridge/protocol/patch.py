@@ -1,7 +1,6 @@
-"""Differences between two values of a topic, as JSON merge patches (RFC 7396). Pure.
+"""JSON merge patches (RFC 7396) between two values of a topic.
 
-Values are JSON objects without ``null``: in a patch ``null`` removes a key.
-An array is replaced as a whole.
+Values are JSON objects without ``null``, because ``null`` in a patch removes a key. Arrays are replaced as a whole.
 """
 
 from __future__ import annotations
@@ -12,41 +11,45 @@ import msgspec
 
 Json = dict[str, Any]
 
-_wire = msgspec.json.Encoder().encode
+_encode_json = msgspec.json.Encoder().encode
 
 
-def difference(old: Json, new: Json) -> Json:
-    """The smallest merge patch that turns ``old`` into ``new``; empty when they are equal."""
+def create_patch(old: Json, new: Json) -> Json:
+    """Return the smallest merge patch that turns ``old`` into ``new``. It is empty if they are equal."""
     patch: Json = dict.fromkeys(old.keys() - new.keys())
     for key, value in new.items():
-        before = old.get(key)
-        if before is value:
+        previous = old.get(key)
+        if previous is value:
             continue
         if key not in old:
             patch[key] = value
-        elif isinstance(before, dict) and isinstance(value, dict):
-            inner = difference(before, value)
-            if inner:
-                patch[key] = inner
-        elif not _same(before, value):
+        elif isinstance(previous, dict) and isinstance(value, dict):
+            nested_patch = create_patch(previous, value)
+            if nested_patch:
+                patch[key] = nested_patch
+        elif not _is_json_equal(previous, value):
             patch[key] = value
     return patch
 
 
-def _same(one: Any, other: Any) -> bool:
-    """As JSON: Python holds True, 1 and 1.0 for equal, and lists of them."""
-    return type(one) is type(other) and one == other and (not isinstance(one, list) or _wire(one) == _wire(other))
+def _is_json_equal(left: Any, right: Any) -> bool:
+    """Compare two values as JSON. Python's ``==`` treats True, 1 and 1.0 as equal, also inside lists."""
+    return (
+        type(left) is type(right)
+        and left == right
+        and (not isinstance(left, list) or _encode_json(left) == _encode_json(right))
+    )
 
 
-def apply(value: Json, patch: Json) -> Json:
-    """``value`` with ``patch`` applied, as a new object; ``value`` is left as it was."""
+def apply_patch(value: Json, patch: Json) -> Json:
+    """Return a copy of ``value`` with ``patch`` applied."""
     result = dict(value)
     for key, change in patch.items():
         if change is None:
             result.pop(key, None)
         elif isinstance(change, dict):
-            before = result.get(key)
-            result[key] = apply(before if isinstance(before, dict) else {}, change)
+            previous = result.get(key)
+            result[key] = apply_patch(previous if isinstance(previous, dict) else {}, change)
         else:
             result[key] = change
     return result

@@ -1,7 +1,6 @@
-"""Prefixes of paths. ``/a`` covers ``/a`` and ``/a/b``, but not ``/ab``. Pure.
+"""Path prefix matching. ``/a`` covers ``/a`` and ``/a/b``, but not ``/ab``.
 
-Names are compared exactly, because ZooKeeper does so too: ``/A`` and ``/a`` are different znodes. Check a path first
-(`zkbridge.protocol.topics.check_path`).
+Comparisons are case-sensitive, as in ZooKeeper. Validate paths first with `zkbridge.protocol.topics.check_path`.
 """
 
 from __future__ import annotations
@@ -12,15 +11,15 @@ from zkbridge.protocol.base import Path
 
 
 def covers(prefix: Path, path: Path) -> bool:
-    """Whether ``path`` is ``prefix`` or lies below it."""
+    """Return whether ``path`` is ``prefix`` or one of its descendants."""
     return prefix in ("/", path) or path.startswith(f"{prefix}/")
 
 
-def at(prefixes: Iterable[Path], path: Path) -> bool:
-    """Whether ``path`` is, or lies below, one of ``prefixes``."""
+def is_covered(prefixes: Iterable[Path], path: Path) -> bool:
+    """Return whether any of ``prefixes`` covers ``path``."""
     return any(covers(prefix, path) for prefix in prefixes)
 
 
-def below(prefixes: Iterable[Path], path: Path) -> list[Path]:
-    """Those of ``prefixes`` that are ``path`` or lie below it."""
+def get_prefixes_under(prefixes: Iterable[Path], path: Path) -> list[Path]:
+    """Return the prefixes that are ``path`` or its descendants."""
     return [prefix for prefix in prefixes if covers(path, prefix)]

@@ -1,4 +1,4 @@
-"""The calls ``recording.read`` and ``recording.overview``: what pages showed at earlier moments."""
+"""The ``recording.read`` and ``recording.overview`` commands, which supply past topic values for time travel."""
 
 from __future__ import annotations
 
@@ -6,25 +6,22 @@ from typing import Literal
 
 from zkbridge.protocol.base import Message, Ms, Path, Request, Sources
 
-MOST_PARTS = 1_000
-"""Parts of the span of one overview."""
-
-MOST_MARKS = 200
-"""Marks of one overview."""
-
-MOST_GAPS = 500
-"""Gaps of one overview."""
+MAX_OVERVIEW_BUCKETS = 1_000
+MAX_OVERVIEW_MARKERS = 200
+MAX_OVERVIEW_GAPS = 500
 
 
-class ReadStretch(Request, frozen=True):
-    """The stretch that has the moment ``at``; or else the first one after it, or the last one."""
+class ReadSegment(Request, frozen=True):
+    """Read the segment that contains ``at``, or else the next one, or else the last one."""
 
     at: Ms
 
 
-class Stretch(Message, frozen=True):
-    """One stretch of the recording. ``body`` is its JSON, packed with gzip (see the API reference). It tells what was
-    so from ``begin`` until just before ``end``. It does not change any more if it is ``complete``."""
+class EncodedSegment(Message, frozen=True):
+    """A segment of the recording, from ``begin`` to ``end`` (exclusive). It is immutable once ``complete``.
+
+    ``body`` is gzipped JSON, which the API reference describes.
+    """
 
     begin: Ms
     end: Ms
@@ -33,34 +30,37 @@ class Stretch(Message, frozen=True):
 
 
 class ReadOverview(Request, frozen=True):
-    """A span of time, which is divided into ``parts`` of equal length."""
+    """Summarize a time range, divided into ``parts`` buckets of equal length."""
 
     since: Ms | None = None
-    """None: the first moment of the recording."""
+    """Defaults to the start of the recording."""
     until: Ms | None = None
-    """None: now."""
+    """Defaults to the current time."""
     parts: int = 200
 
 
-MarkKind = Literal["session", "fault", "server", "leader", "gap", "alert", "quorum"]
-"""The gravest last."""
+MarkerKind = Literal["session", "fault", "server", "leader", "gap", "alert", "quorum"]
+"""In order of increasing severity."""
 
 
 class RecordedMark(Message, frozen=True):
     """A notable event in the recording."""
 
     at: Ms
-    kind: MarkKind
+    kind: MarkerKind
     message: str
     group: Path
-    """Path of the group that it is about, or ''."""
+    """The path of the affected group. Can be empty."""
     sources: Sources | None = None
 
 
 class Overview(Message, frozen=True):
-    """Activity in a time range. ``first`` is the start of the whole recording, and ``last`` is the current time.
-    ``parts`` is a histogram of znode changes. ``size`` is the approximate compressed size of the range in bytes.
-    ``enabled`` is whether recording is enabled."""
+    """Activity in a time range.
+
+    ``first`` is the start of the whole recording, and ``last`` is the current time. ``parts`` is a histogram of znode
+    changes. ``size`` is the approximate compressed size of the range in bytes. ``enabled`` is whether recording is
+    enabled.
+    """
 
     first: Ms
     last: Ms

@@ -15,8 +15,8 @@ from msgspec import inspect
 
 from zkbridge.protocol import alerts, classroom, ensemble, events, groups, lab, scenarios, sessions, status, workload
 from zkbridge.protocol.base import Message, Path, Sources
-from zkbridge.protocol.patch import Json, apply, difference
-from zkbridge.protocol.topics import BadTopic, parse
+from zkbridge.protocol.patch import Json, apply_patch, create_patch
+from zkbridge.protocol.topics import InvalidTopicError, parse_topic
 
 TOPICS: dict[str, type[Message]] = {
     "status": status.Status,
@@ -166,6 +166,7 @@ class TopicExporter:
     """Reduce recorded topic values to what ``scope`` allows.
 
     Args:
+        scope: What the audience is allowed to see.
         keep_sources: Keep the allowed sources of each record, so that the result can be exported again.
     """
 
@@ -175,7 +176,7 @@ class TopicExporter:
         # Each rule receives a record that it may modify, whose nested records are exported already. It returns whether
         # to keep the record.
         self._rules: dict[type, Callable[[Json], bool]] = {
-            events.Summary: self._export_story,
+            events.Summary: self._export_summary,
             events.SummaryEntry: self._has_allowed_sources,
             events.Timeline: self._export_timeline,
             events.TimelineEvent: self._has_allowed_sources,
@@ -184,14 +185,14 @@ class TopicExporter:
             groups.Group: self._export_group,
             groups.Member: self._has_allowed_path,
             groups.Leadership: self._export_leadership,
-            groups.Diagram: self._export_stage,
+            groups.Diagram: self._export_diagram,
             groups.Node: self._export_node,
             groups.Fired: self._has_allowed_path,
             sessions.Session: self._export_session,
             sessions.EndedSession: self._export_session,
             sessions.GroupRole: self._has_allowed_path,
             alerts.Alerts: self._export_alerts,
-            scenarios.ScenarioRun: self._export_play,
+            scenarios.ScenarioRun: self._export_scenario_run,
         }
         # Consecutive values of a topic share their unchanged records. Each entry keeps its input alive.
         self._cache: dict[int, tuple[Json, Json | None]] = {}
@@ -199,8 +200,8 @@ class TopicExporter:
     def export(self, topic_key: str, value: Json) -> Json | None:
         """Return the part of a topic's value that the file may contain, or None if the topic is excluded."""
         try:
-            topic = parse(topic_key)
-        except BadTopic:
+            topic = parse_topic(topic_key)
+        except InvalidTopicError:
             return None
         if topic.name not in TOPICS or not topic.parameters.keys() <= {"group", "offset", "limit"}:
             return None
@@ -252,8 +253,8 @@ class TopicExporter:
     def _has_allowed_source_paths(self, record: Json) -> bool:
         return record["sources"] is not None and self._scope.allows(Sources(record["sources"].paths))
 
-    def _export_story(self, story: Json) -> bool:
-        story["order"] = [key for key in story["order"] if key in story["entries"]]
+    def _export_summary(self, summary: Json) -> bool:
+        summary["order"] = [key for key in summary["order"] if key in summary["entries"]]
         return True
 
     def _export_timeline(self, timeline: Json) -> bool:
@@ -288,18 +289,19 @@ class TopicExporter:
             term["leader"] = f"session {term.get('session', '')}"
         return True
 
-    def _export_stage(self, stage: Json) -> bool:
-        if not self._is_allowed_path(stage.get("group", "")):
-            stage.clear()
-            stage["nodes"] = {}
-        nodes = stage["nodes"]
-        stage["nodes"] = {
+    def _export_diagram(self, diagram: Json) -> bool:
+        if not self._is_allowed_path(diagram.get("group", "")):
+            diagram.clear()
+            diagram["nodes"] = {}
+        nodes = diagram["nodes"]
+        diagram["nodes"] = {
             key: {**node, "watches": [watched for watched in node.get("watches", ()) if watched in nodes]}
             for key, node in nodes.items()
         }
-        _remove(stage, *(field for field in ("leader", "next") if stage.get(field) not in nodes))
+        _remove(diagram, *(field for field in ("leader", "next") if diagram.get(field) not in nodes))
         _remove(
-            stage, *(field for field in ("blocked_by", "followed") if not self._is_allowed_path(stage.get(field, "")))
+            diagram,
+            *(field for field in ("blocked_by", "followed") if not self._is_allowed_path(diagram.get(field, ""))),
         )
         return True
 
@@ -331,9 +333,9 @@ class TopicExporter:
         topic["rules"] = {name: rule for name, rule in rules.items() if rule["kind"] in SERVER_RULE_KINDS}
         return True
 
-    def _export_play(self, play: Json) -> bool:
-        if not self._is_allowed_path(play.get("group", "")):
-            _remove(play, "group")
+    def _export_scenario_run(self, run: Json) -> bool:
+        if not self._is_allowed_path(run.get("group", "")):
+            _remove(run, "group")
         return True
 
 
@@ -346,7 +348,7 @@ def export_frames(frames: list[Json], begin: float, end: float, exporter: TopicE
             continue
         if topic not in exported_values:
             yield {"at": at, "topic": topic, "data": value}
-        elif patch := difference(exported_values[topic], value):
+        elif patch := create_patch(exported_values[topic], value):
             yield {"at": at, "topic": topic, "patch": patch}
         exported_values[topic] = value
 
@@ -357,7 +359,7 @@ def _replay(frames: list[Json], begin: float, end: float) -> Iterator[tuple[floa
 
     def update(frame: Json) -> Json:
         topic = frame["topic"]
-        values[topic] = frame["data"] if "data" in frame else apply(values[topic], frame["patch"])
+        values[topic] = frame["data"] if "data" in frame else apply_patch(values[topic], frame["patch"])
         return values[topic]
 
     for frame in frames:

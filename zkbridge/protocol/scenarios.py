@@ -1,4 +1,4 @@
-"""Topic ``scenario``: what a lab can show to a class, and how the current run goes. Also its calls."""
+"""The ``scenario`` topic and its commands: the lab's scripted demonstrations, and the progress of the current run."""
 
 from __future__ import annotations
 
@@ -7,54 +7,55 @@ from typing import Literal
 from zkbridge.protocol.base import Hex, Message, Ms, Path, Request
 
 StepState = Literal["running", "done", "failed"]
-PlayState = Literal["running", "holding", "resetting", "passed", "failed", "cancelled"]
-Ending = Literal["passed", "failed", "cancelled"]
+RunState = Literal["running", "holding", "resetting", "passed", "failed", "cancelled"]
+RunOutcome = Literal["passed", "failed", "cancelled"]
 
 
-class Run(Request, frozen=True):
-    """``scenario.run``. Value: `Begun`. Refused while one runs or holds, or while anything of the lab is broken."""
+class RunScenario(Request, frozen=True):
+    """``scenario.run``. Fails while another run is active or the lab has a fault."""
 
     name: str
     hold: bool = False
-    """Whether its end is left standing, for ten minutes at the most, before everything is put back."""
+    """Keep the final state for up to ten minutes before resetting the lab."""
     slow: bool = False
-    """Whether it pauses between its steps, so that people can follow."""
+    """Pause between steps so that an audience can follow."""
 
 
-class Cancel(Request, frozen=True):
-    """``scenario.cancel``: end the run that is under way and put everything back. Value: `Begun`."""
-
-    name: str = ""
-    """Which one is thought to run; refused where it is another."""
-
-
-class PutBack(Request, frozen=True):
-    """``scenario.reset``: the end was looked at for long enough. Value: `Begun`. Refused where none holds."""
+class CancelScenario(Request, frozen=True):
+    """``scenario.cancel``: stop the current run and reset the lab."""
 
     name: str = ""
-    """Which one is thought to hold; refused where it is another."""
+    """If set, the command fails unless this is the running scenario."""
 
 
-class Begun(Message, frozen=True):
-    """``run`` names one run; topic ``scenario`` tells the rest."""
+class ResetScenario(Request, frozen=True):
+    """``scenario.reset``: reset the lab after a run with ``hold``. Fails if no run is holding."""
+
+    name: str = ""
+    """If set, the command fails unless this is the holding scenario."""
+
+
+class RunReference(Message, frozen=True):
+    """The ID of the affected run. The ``scenario`` topic reports its progress."""
 
     run: str
 
 
 class Scenario(Message, frozen=True):
-    """One of those that there are."""
+    """An available scenario."""
 
     name: str
     title: str
     description: str
-    """What a class sees."""
+    """What the scenario demonstrates."""
     requirements: str
     """What the lab must have."""
     blocked_reason: str = ""
     """Why it cannot run now."""
     commands: list[str] = []
-    """What to type in a terminal, if this lab has the wrong number of servers: for a lab with a page, and for one
-    without."""
+    """Shell commands that start a suitable lab, with and without the dashboard, if this one has the wrong number of
+    servers.
+    """
 
 
 class ResultSpan(Message, frozen=True):
@@ -69,21 +70,20 @@ class ResultSpan(Message, frozen=True):
 
 
 class Step(Message, frozen=True):
-    """Something that the run did or waited for."""
+    """An action or a wait in a run."""
 
     description: str
     at: Ms
     state: StepState = "running"
     duration_ms: float | None = None
-    """How long it took."""
     result: str = ""
-    """The result, with measured times. It is also the headline of the story."""
+    """The result, with measured times. It also becomes the summary's headline."""
     spans: list[ResultSpan] = []
     """The same result as structured spans."""
 
 
 class Check(Message, frozen=True):
-    """Something that must be so if the scenario is understood, as it was found on the topics that pages show."""
+    """An assertion of the scenario, evaluated against the topics that the UI shows."""
 
     description: str
     expected: str
@@ -91,53 +91,53 @@ class Check(Message, frozen=True):
     passed: bool
     at: Ms
     step: int
-    """The number of the step in which it was checked, from 0."""
+    """The zero-based index of the step that made the check."""
 
 
 class Table(Message, frozen=True):
-    """Several findings side by side. Each row has as many cells as ``columns``."""
+    """A table of results. Each row has one cell per column."""
 
     title: str
     columns: list[str]
     rows: list[list[str]]
     step: int
-    """The number of its step, from 0."""
+    """The zero-based index of its step."""
     shown: bool = False
-    """Whether the scenario is about it. Then it takes the place of the figure."""
+    """Whether it is the scenario's main result, which is shown in place of the diagram."""
 
 
 class Write(Message, frozen=True):
-    """The last write of a node to the storage outside ZooKeeper."""
+    """A node's last write to the fenced storage."""
 
     node: str
     """The id of the node."""
     token: Hex
     """Its fencing token."""
     verdict: Literal["", "accepted", "refused"] = ""
-    """What the storage did with it; '' if it has not said so during this run."""
+    """The storage's response. Empty if there was none during this run."""
 
 
 class ScenarioQuestion(Message, frozen=True):
-    """A question to the class, before a step shows the answer."""
+    """A question that the class answers before a step reveals the result."""
 
     text: str
     options: list[str]
     at: Ms
     step: int
-    """The number of the step that follows, from 0."""
+    """The zero-based index of the following step."""
     correct: int | None = None
-    """The number of the right option, from 0. None until the scenario has checked it."""
+    """The zero-based index of the correct option. None until the scenario has verified it."""
     explanation: str = ""
-    """Why it is right. '' until then."""
+    """Empty until the answer is revealed."""
 
 
 class ScenarioRun(Message, frozen=True):
-    """A run: the one under way, or the last one."""
+    """The current run, or else the last one."""
 
     run: str
     name: str
     title: str
-    state: PlayState
+    state: RunState
     user: str
     started_at: Ms
     steps: list[Step] = []
@@ -146,24 +146,24 @@ class ScenarioRun(Message, frozen=True):
     questions: list[ScenarioQuestion] = []
     ended_at: Ms | None = None
     message: str = ""
-    """How it ended, and why. While it holds: the result of its checks."""
+    """The outcome and its reason. While the run is holding, the result of its checks."""
     until: Ms | None = None
-    """When everything is put back, if it holds."""
+    """When a holding run resets the lab."""
     group: Path = ""
-    """The group that it is about now; '' for the usual one. The figure shows this group until the run ends."""
+    """The group that the diagram shows during the run. Empty for the default group."""
     writes: list[Write] = []
-    """If the scenario is about the storage outside ZooKeeper: who writes to it. The figure then shows it."""
+    """Writes to the fenced storage. If there are any, the diagram shows the storage."""
     highlight_at: Ms | None = None
-    """When its main moment began, if that was too short to be seen."""
+    """The start of the run's key event, if that was too brief to see live."""
 
 
 class FinishedRun(Message, frozen=True):
-    """A run that is over."""
+    """A finished run."""
 
     run: str
     name: str
     title: str
-    state: Ending
+    state: RunOutcome
     user: str
     started_at: Ms
     ended_at: Ms
@@ -171,7 +171,7 @@ class FinishedRun(Message, frozen=True):
 
 
 class Scenarios(Message, frozen=True):
-    """``order`` has the names of ``available`` in the order of the course; ``past`` the last 20 runs, newest first."""
+    """``order`` lists the keys of ``available`` in course order. ``past`` has the last 20 runs, newest first."""
 
     available: dict[str, Scenario]
     order: list[str]

@@ -1,6 +1,6 @@
-"""JSON Schema of every frame and topic value: ``python -m zkbridge.protocol.schema`` prints it.
+"""The JSON Schema of all frames and topic values. ``python -m zkbridge.protocol.schema`` prints it.
 
-The front end's types are made from it, and `docs/reference/protocol.md` is held against it by a test.
+The front end's types are generated from it, and a test compares it with docs/reference/protocol.md.
 """
 
 from __future__ import annotations
@@ -61,8 +61,8 @@ MESSAGES: tuple[type, ...] = (
 )
 
 
-def schema() -> dict[str, Any]:
-    """One schema whose definitions are the messages, by name; a closed object has no further fields."""
+def build_schema() -> dict[str, Any]:
+    """Return a schema with one definition per message. Additional properties are not allowed."""
     _, definitions = msgspec.json.schema_components(MESSAGES, ref_template="#/definitions/{name}")
     for definition in definitions.values():
         definition["additionalProperties"] = False
@@ -74,18 +74,18 @@ def schema() -> dict[str, Any]:
 
 
 def _drop_null(field: dict[str, Any]) -> None:
-    """Absent fields are left out, never null: say the same of the type."""
+    """Remove ``null`` from a field's type, because absent values are omitted instead."""
     if "anyOf" in field:
-        kinds = [kind for kind in field["anyOf"] if kind != {"type": "null"}]
-        if len(kinds) == 1:
+        alternatives = [kind for kind in field["anyOf"] if kind != {"type": "null"}]
+        if len(alternatives) == 1:
             del field["anyOf"]
-            field.update(kinds[0])
+            field.update(alternatives[0])
         else:
-            field["anyOf"] = kinds
+            field["anyOf"] = alternatives
     if field.get("default", ...) is None:
         del field["default"]
 
 
 if __name__ == "__main__":
-    json.dump(schema(), sys.stdout, indent=1)
+    json.dump(build_schema(), sys.stdout, indent=1)
     sys.stdout.write("\n")

@@ -1,34 +1,33 @@
-"""What a search has found in the tree: the topic ``search``, which stays live, and the call ``search.read``."""
+"""The ``search`` topic, which updates live, and the one-time ``search.read`` command."""
 
 from __future__ import annotations
 
 from typing import Literal
 
 from zkbridge.protocol.base import Message, Path, Request
-from zkbridge.protocol.znodes import ShownKind
+from zkbridge.protocol.znodes import ReportedZnodeKind
 
 
 class Hit(Message, frozen=True):
-    """A znode that was found, with its first match: characters ``start`` up to, not with, ``end`` of ``text``."""
+    """A znode and its first match, from character ``start`` to ``end`` (exclusive)."""
 
     path: Path
-    kind: ShownKind
+    kind: ReportedZnodeKind
     start: int
     end: int
     text: str = ""
-    """With ``in=data``: the part of the data with the match. Bytes that are not text are U+FFFD."""
+    """With ``in=data``: an excerpt that contains the match. Undecodable bytes are U+FFFD."""
 
 
 class Search(Message, frozen=True):
-    """What was found so far. It stays live: znodes that come, change and go are added and removed.
+    """The results so far. They are updated as znodes are created, changed and deleted.
 
-    Parameters: ``q``; ``in`` (``path``, ``data``), ``mode`` (``substring``, ``glob``, ``regex``), ``limit`` (200, at
-    most 1,000).
+    Parameters: ``q``, ``in`` (``path`` or ``data``), ``mode`` (``substring``, ``glob`` or ``regex``) and ``limit`` (200
+    by default, at most 1,000).
     """
 
     hits: dict[str, Hit]
-    """The matches, by number, in the order in which they were found. If a znode no longer matches, its number
-    disappears."""
+    """The hits, keyed by an increasing number. A hit is removed when its znode no longer matches."""
     searched: int = 0
     """How many znodes have been searched."""
     total: int = 0
@@ -40,46 +39,45 @@ class Search(Message, frozen=True):
     preview: int = 0
     """With ``in=data``: only this many bytes at the beginning of each znode's data are searched."""
     omitted_count: int = 0
-    """When it is done: znodes whose data Zooscope may not read or, with ``in=path``, whose children it may not list; at
-    most 1,000."""
+    """The number of znodes, up to 1,000, whose data Zooscope cannot read or, with ``in=path``, whose children it cannot
+    list. Set once the search is done.
+    """
 
 
-MOST = 1_000
-"""The highest ``limit``."""
+MAX_SEARCH_LIMIT = 1_000
 
 
 class ReadSearch(Request, frozen=True):
-    """``search.read``. ``limit`` is for names, and again for data."""
+    """``search.read``. ``limit`` applies separately to path matches and data matches."""
 
     q: str
     mode: Literal["substring", "glob", "regex"] = "substring"
     limit: int = 200
     full_data: bool = False
-    """Read and search all data, not only their first bytes."""
+    """Search each znode's complete data instead of its cached preview."""
 
 
 class SearchResult(Message, frozen=True):
-    """The first match in a znode's path (``name``) or ``data``. ``start`` and ``end`` (exclusive) index ``path`` or
-    ``text``."""
+    """The first match in a znode's path or data. ``start`` and ``end`` (exclusive) index ``path`` or ``text``."""
 
     path: Path
-    kind: ShownKind
+    kind: ReportedZnodeKind
     matched_in: Literal["name", "data"]
     start: int
     end: int
     text: str = ""
-    """The part of the data with the match."""
+    """An excerpt of the data that contains the match."""
 
 
 class SearchResults(Message, frozen=True):
     """A znode that matches in both its path and its data is listed twice."""
 
     hits: list[SearchResult]
-    """By name first."""
+    """Path matches come first."""
     truncated: bool
     """Whether there are more than ``limit``."""
     preview: int
     partial_count: int
-    """Znodes of whose data only the first ``preview`` bytes were searched."""
+    """The number of znodes for which only the first ``preview`` bytes were searched."""
     omitted_count: int
-    """Znodes whose data Zooscope may not read; at most 1,000."""
+    """The number of unreadable znodes, up to 1,000."""

@@ -1,19 +1,16 @@
-"""Topics ``sessions`` and ``session``: who has a session with the ensemble, and what ends with it.
-
-Also the calls ``session.preview``, ``session.expire`` and ``session.verdict``. Ids are hex, as everywhere.
-"""
+"""The ``sessions`` and ``session`` topics, and the commands that expire sessions and list watches."""
 
 from __future__ import annotations
 
 from typing import Literal
 
 from zkbridge.protocol.base import Hex, Message, Ms, Path, Problem, Request, Sources
-from zkbridge.protocol.groups import Kind
+from zkbridge.protocol.groups import GroupKind
 
-Cause = Literal["", "closed", "expired", "ended", "disconnected"]
+SessionEndCause = Literal["", "closed", "expired", "ended", "disconnected"]
 
 
-Tells = Literal["all", "connected", ""]
+SessionCoverage = Literal["all", "connected", ""]
 """Which sessions without ephemeral znodes the servers report: all, only connected ones, or none."""
 
 
@@ -21,12 +18,12 @@ class GroupRole(Message, frozen=True):
     """A session's role in a group. A leader's other znodes in the group are listed as a second role."""
 
     group: Path
-    kind: Kind
+    kind: GroupKind
     path: Path
-    """The first of its znodes there."""
+    """Its first znode in the group."""
     leads: bool = False
     znodes: int = 1
-    """How many it has there."""
+    """The number of its znodes in the group."""
 
 
 class Session(Message, frozen=True):
@@ -34,7 +31,7 @@ class Session(Message, frozen=True):
 
     id: Hex
     name: str = ""
-    """Who it is: a node of the lab, the name in its member znode, or Zooscope."""
+    """The name of a lab node, the name in its member znode, or "Zooscope"."""
     node: str = ""
     """The id of the lab's node on the ``diagram``."""
     client: str = ""
@@ -42,35 +39,33 @@ class Session(Message, frozen=True):
     server: str = ""
     """The id of the server to which it is, or was last, connected."""
     connected: bool | None = None
-    """Whether it has a connection; absent if not all servers list theirs."""
+    """Whether it has a connection. Absent unless all servers list their connections."""
     timeout: int = 0
     """The negotiated timeout in ms."""
     requested_timeout: int = 0
-    """The timeout that its client asked for, in ms; only nodes of a lab report this."""
+    """The requested timeout in ms. Only lab nodes report this."""
     last_seen_at: Ms | None = None
-    """When its server last answered it."""
+    """When its server last responded to it."""
     expires_at: Ms | None = None
-    """When it ends, unless it is heard before."""
+    """When it expires unless its client sends a request first."""
     expiry: Literal["", "server", "estimated"] = ""
     """Where ``expires_at`` comes from: the ensemble's leader, or an estimate from ``last_seen_at`` and the timeout."""
     requests: float | None = None
-    """How many requests it sends in a second, with heartbeats: in the last 5 to 10 s. Absent if its server does not
-    count them."""
+    """Requests per second over the last 5 to 10 s, including pings. Absent if its server does not count them."""
     watches: int | None = None
-    """How many watches it had when servers were asked last (``watched``). Absent if its server did not answer, or if
-    the session is newer."""
+    """Its number of watches at `Sessions.watches_counted_at`. Absent if its server did not respond, or if the session
+    is newer.
+    """
     owned: int = 0
-    """The number of its ephemeral znodes."""
     owns: list[Path] = []
-    """The first three of them."""
+    """Its first three ephemeral znodes."""
     role_count: int = 0
-    """How many places in groups it has."""
     roles: list[GroupRole] = []
-    """The first three of them; those that lead come first."""
+    """Its first three roles, with leader roles first."""
     own: bool = False
-    """Zooscope's own session, which nobody can end."""
+    """Whether this is Zooscope's own session, which cannot be expired."""
     since: Ms | None = None
-    """When Zooscope first saw it, if that was not at the start."""
+    """When Zooscope first saw it. Absent if it already existed when the bridge started."""
     sources: Sources | None = None
 
 
@@ -79,14 +74,15 @@ class EndedSession(Message, frozen=True):
 
     id: Hex
     at: Ms
-    """When Zooscope saw that it was gone."""
+    """When Zooscope noticed the end."""
     name: str = ""
     client: str = ""
-    cause: Cause = ""
-    """``closed``: by its client; ``expired``; ``ended``: by a person, with Zooscope; ``disconnected``: its connection
-    is gone, and it is not known whether the session still exists. Empty if nothing is known."""
+    cause: SessionEndCause = ""
+    """``closed``: by its client. ``expired``: by a timeout. ``ended``: by a Zooscope user. ``disconnected``: its
+    connection closed, and the session may still exist. Empty if the cause is unknown.
+    """
     user: str = ""
-    """Who ended it."""
+    """The user who ended it."""
     sources: Sources | None = None
 
 
@@ -101,7 +97,7 @@ class SessionChurn(Message, frozen=True):
 
 
 class Sessions(Message, frozen=True):
-    """A window on all sessions. ``order`` has the ids of ``sessions`` in the order that was asked for."""
+    """One page of the session list. ``order`` has the keys of ``sessions`` in the requested sort order."""
 
     sessions: dict[Hex, Session]
     order: list[Hex]
@@ -124,7 +120,7 @@ class Sessions(Message, frozen=True):
     missing: str = ""
     """What the servers do not report, and the setting that would help."""
     watches_counted_at: Ms | None = None
-    """When servers were asked last who watches what; absent if nobody has asked."""
+    """When the servers last listed their watches. Absent if no user has requested that."""
     churn: SessionChurn | None = None
     """Absent without the learner and without the leader's ``mntr`` or AdminServer."""
 
@@ -133,15 +129,15 @@ class GroupImpact(Message, frozen=True):
     """The impact of expiring a session on one group."""
 
     group: Path
-    kind: Kind
+    kind: GroupKind
     members: list[Path]
-    """The first 20 members that would go."""
+    """The first 20 members that would be deleted."""
     left: int
-    """How many members would stay."""
+    """The number of members that would remain."""
     led: bool = False
-    """Whether one of the members that would go leads or holds the lock."""
+    """Whether the session leads the group or holds the lock."""
     successor: Path = ""
-    """The path of the member that would lead then; empty if nobody would, or if that is not known."""
+    """The path of the next leader. Empty if there is none, or if it is unknown."""
     successor_name: str = ""
     message: str = ""
 
@@ -153,35 +149,34 @@ class ExpiryPreview(Message, frozen=True):
     exists: bool
     session: Session | None = None
     owns: list[Path] = []
-    """The first 200 of its ephemeral znodes; ``session.owned`` counts all."""
+    """Its first 200 ephemeral znodes."""
     losses: list[GroupImpact] = []
     """The first 50 groups that would change."""
     groups: int = 0
     """How many groups would change."""
     warnings: list[str] = []
-    """What to know before you end it."""
     refusal: Problem | None = None
-    """Why nobody can end it."""
+    """Why the session cannot be expired."""
     mark: str = ""
-    """What Zooscope saw: the newest of its ephemeral znodes (of up to 5,000), and the groups that it leads."""
+    """Identifies the previewed state: the newest of up to 5,000 ephemerals, and the groups that the session leads."""
     close_bytes: int = 0
     """The size of the transaction that closes the session."""
     close_bytes_is_lower_bound: bool = False
     """Whether part of the tree is not visible, so that the session may own more ephemeral znodes."""
 
 
-class Preview(Request, frozen=True):
-    """``session.preview``. Value: `ExpiryPreview`."""
+class PreviewExpiry(Request, frozen=True):
+    """Parameters of ``session.preview``, which returns an `ExpiryPreview`."""
 
     id: Hex
 
 
-class Expire(Request, frozen=True):
+class ExpireSession(Request, frozen=True):
     """Parameters of ``session.expire``, which returns an `ExpiredSession`.
 
-    ``owned`` and ``mark`` describe the preview that the user confirmed. The call fails with ``invalid-state`` if the
-    session now owns more znodes, with ``wrong-version`` if it owns newer znodes or leads other groups, and with
-    ``protected`` if it owns a znode at or under ``spared``.
+    ``ephemeral_count`` and ``fingerprint`` describe the preview that the user confirmed. The command fails with
+    ``invalid-state`` if the session now owns more znodes, with ``wrong-version`` if it owns newer znodes or leads other
+    groups, and with ``protected`` if it owns a znode at or under ``protected_paths``.
     """
 
     id: Hex
@@ -189,7 +184,7 @@ class Expire(Request, frozen=True):
     mark: str = ""
     spared: list[Path] = []
     by: str = ""
-    """Who asked: the bridge puts it in."""
+    """The requesting user. The bridge sets this."""
 
 
 class ExpiredSession(Message, frozen=True):
@@ -197,30 +192,32 @@ class ExpiredSession(Message, frozen=True):
 
     id: Hex
     server: str
-    """host:port of the server that it was closed on."""
+    """The host:port of the server that closed it."""
     duration_ms: float
-    """ms from the first contact with the server to its acknowledgement."""
+    """The time from connecting to the server until its acknowledgement."""
     owned: int
-    """Ephemerals that it had, and that went with it."""
+    """The number of ephemeral znodes that were deleted."""
     name: str = ""
-    """What the session that ended was called."""
+    """The session's display name."""
 
 
-class Lost(Request, frozen=True):
-    """``session.verdict``: of a ``session.expire`` whose result was lost. Value: `zkbridge.protocol.editing.Verdict`.
+class ResolveExpiryOutcome(Request, frozen=True):
+    """``session.verdict``: determine the outcome of a ``session.expire`` whose reply was lost.
 
-    ``at``: when it was asked for, on the clock of who asks; ``owned``: ephemerals that it was seen to own then."""
+    ``at`` is the time of that request on the caller's clock, and ``ephemeral_count`` the number of znodes that the
+    session owned then. Returns a `zkbridge.protocol.editing.WriteOutcome`.
+    """
 
     id: Hex
     at: Ms
     owned: int = 0
 
 
-# The call ``watches.read``: who watches what, united over all servers, asked once.
+# The ``watches.read`` command, which lists the watches on all servers once.
 
 
 class ReadWatches(Request, frozen=True):
-    """``path``: only watches on this znode; ``session``: only those of this one."""
+    """Optional filters by znode and by session."""
 
     path: Path = ""
     session: Hex = ""
@@ -230,13 +227,13 @@ class WatchSource(Message, frozen=True):
     """The result of listing one server's watches."""
 
     server: str
-    """Its id."""
+    """The server ID."""
     source: str = ""
-    """'AdminServer' or the four-letter word; '' where it told nothing."""
+    """"AdminServer" or the four-letter command. Empty if the server listed nothing."""
     watches: int = 0
-    """Watches that it told of, each of one session on one znode."""
+    """The number of listed pairs of session and znode."""
     problem: str = ""
-    """Why it told nothing, and the setting that would allow it."""
+    """Why the server listed nothing, and the setting that would allow it."""
 
 
 class Watchers(Message, frozen=True):
@@ -255,14 +252,13 @@ class SessionWatches(Message, frozen=True):
     node: str = ""
     server: str = ""
     own: bool = False
-    """The bridge's own."""
+    """Whether this is Zooscope's own session."""
 
 
 class Watches(Message, frozen=True):
     at: Ms
-    """When the servers were asked; a question that comes soon after another is answered from the same."""
+    """When the servers were queried. Requests in quick succession share one result."""
     duration_ms: float
-    """ms."""
     servers: list[WatchSource]
     paths: dict[Path, Watchers]
     """The first znodes, by path; ``znodes`` counts all."""
@@ -272,4 +268,4 @@ class Watches(Message, frozen=True):
     watchers: int
     watches: int
     notes: list[str] = []
-    """What such lists do not show."""
+    """The limitations of these lists."""

@@ -1,26 +1,25 @@
-"""Topic ``status``: how far what is shown can be believed."""
+"""The ``status`` topic: the state of the bridge's connection, and how current its data is."""
 
 from __future__ import annotations
 
 from typing import Literal
 
-from zkbridge.protocol import COMMAND
+from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import Hex, Message, Ms, Problem
 
-State = Literal["connecting", "live", "catching-up", "stale", "read-only", "no-quorum"]
-"""'live': what is shown is no more than a second old. 'catching-up': it is, though the connection stands."""
+MirrorStatus = Literal["connecting", "live", "catching-up", "stale", "read-only", "no-quorum"]
+"""``live``: the tree is at most one second old. ``catching-up``: the session is connected, but the tree is older."""
 
-CURRENT: frozenset[str] = frozenset({"live", "read-only"})
-"""States in which the tree is as the server has it."""
+# The tree matches the server's.
+CURRENT_STATES: frozenset[str] = frozenset({"live", "read-only"})
 
-SERVED = CURRENT | {"catching-up"}
-"""States in which a server answers, and a whole tree of it is shown."""
+# A server is responding, and its tree has been loaded completely.
+SERVED_STATES = CURRENT_STATES | {"catching-up"}
 
-REWOUND: frozenset[str] = frozenset({"restored", "moved-backwards"})
-"""Codes of problems that ``ensemble.accept`` ends: the ensemble has lost changes that were shown."""
+# The ensemble has lost changes that Zooscope had seen. The ``ensemble.accept`` command clears these problems.
+DATA_LOSS_CODES: frozenset[str] = frozenset({"restored", "moved-backwards"})
 
-ACCEPT = f"If this was intended, accept the current state in the dashboard or with '{COMMAND} accept'."
-"""The hint of these."""
+ACCEPT_HINT = f"If this was intended, accept the current state in the dashboard or with '{CLI_COMMAND} accept'."
 
 SEPARATE_INSTALLATIONS_HINT = (
     "Clients that use the same addresses see different data on different connections. Give the servers the same "
@@ -29,26 +28,25 @@ SEPARATE_INSTALLATIONS_HINT = (
 
 
 class Overhead(Message, frozen=True):
-    """What the bridge's session asks of the ensemble, and what its self-check found."""
+    """The load that the bridge's session puts on the ensemble, and the results of the mirror's self-check."""
 
     watches: int = 0
-    """Watches that it has set: one for the whole tree, and a second one if there is a chroot."""
+    """The number of watches: one for the whole tree, and a second one if there is a chroot."""
     requests: float = 0.0
-    """Requests a second, with pings."""
+    """Requests per second, including pings."""
     received_bytes: int = 0
-    """Bytes received a second."""
+    """Bytes received per second."""
     checked: int = 0
-    """Znodes that Zooscope has read again and compared with its tree since it started."""
+    """The number of znodes that the self-check has compared with the server since the bridge started."""
     mismatches: int = 0
-    """Znodes that were wrong in the tree and were corrected at once. More than 0 means a bug."""
+    """The number of mismatches that it found and repaired. Any mismatch indicates a bug."""
     last_mismatch_at: Ms | None = None
-    """When the last of them was found."""
 
 
 class Status(Message, frozen=True):
-    """``since`` is when ``state`` began; for ``stale`` and ``catching-up`` also how old the tree is."""
+    """The connection state. ``since`` is when it began; if ``stale`` or ``catching-up``, also the tree's age."""
 
-    state: State
+    state: MirrorStatus
     since: Ms
     cluster: str
     epoch: int
@@ -66,11 +64,11 @@ class Status(Message, frozen=True):
     rate: float = 0.0
     """Changes in the last second."""
     rates: list[int] = []
-    """Changes in each of the last 60 seconds, oldest first; empty if there were none."""
+    """Changes in each of the last 60 seconds, oldest first. Empty if there were none."""
     read: int = 0
-    """Znodes read so far, while Zooscope reads the tree."""
+    """The number of znodes read so far, while the tree is loading."""
     transactions: bool = False
-    """Whether the leader tells Zooscope every transaction. Otherwise watches tell which znodes have changed."""
+    """Whether changes come from the transaction stream instead of watches."""
     overhead: Overhead | None = None
-    """What Zooscope costs the ensemble, over the last second."""
+    """Measured over the last second."""
     problem: Problem | None = None

@@ -1,4 +1,4 @@
-"""Names of topics: ``name`` or ``name?key=value&key=value``, values percent-encoded."""
+"""Topic keys, which are ``name`` or ``name?key=value&key=value`` with percent-encoded values, and path validation."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import msgspec
 
 from zkbridge.protocol.base import Problem
 
-PARAMETERS: dict[str, frozenset[str]] = {
+TOPIC_PARAMETERS: dict[str, frozenset[str]] = {
     "status": frozenset(),
     "ensemble": frozenset(),
     "servers": frozenset(),
@@ -31,27 +31,24 @@ PARAMETERS: dict[str, frozenset[str]] = {
     "scenario": frozenset(),
     "tracing": frozenset(),
 }
-"""Every topic with the parameters that it takes."""
 
-MAX_PATH = 16_000
-"""Bytes of the longest path that is made, percent-encoded as an address has it: a longer one fits in none, so that
-nobody could read or delete it."""
+# The percent-encoded length of a new znode's path. A longer path would not fit into a URL, so it could not be deleted.
+MAX_PATH_BYTES = 16_000
 
-MAX_DEPTH = 500
-"""Levels in the path of a new znode. Servers write snapshots recursively, and cannot start once that overflows their
-stack (CVE-2026-115448). Measured on 3.8.0: 3,950 levels overflow the default stack, and 500 fit into 256 kB."""
+# Servers write snapshots recursively, and cannot start once that overflows their stack (CVE-2026-115448).
+# Measured on 3.8.0: 3,950 levels overflow the default stack, and 500 fit into 256 kB.
+MAX_PATH_DEPTH = 500
 
-MAX_NAME = MAX_PATH + 4_000
-"""Characters of the longest topic name: of such a path, with all else that a topic takes. A longer one is refused."""
+MAX_TOPIC_KEY_LENGTH = MAX_PATH_BYTES + 4_000  # The longest path, plus the other parameters.
 
-_BAD_CHARACTER = re.compile("[\u0000-\u001f\u007f-\u009f\ud800-\uf8ff\ufff0-\U0010ffff]")
-"""ZooKeeper looks at 16 bits at a time and takes no surrogate, so nothing beyond U+FFEF can be in a name."""
+# ZooKeeper checks UTF-16 code units and rejects surrogates, so a name cannot contain anything above U+FFEF.
+_INVALID_CHARACTER = re.compile("[\u0000-\u001f\u007f-\u009f\ud800-\uf8ff\ufff0-\U0010ffff]")
 
-_BAD_SEGMENT = re.compile(r"/(\.{0,2})(?=/|\Z)")
+_INVALID_SEGMENT = re.compile(r"/(\.{0,2})(?=/|\Z)")
 
 
-class BadTopic(ValueError):
-    """Raised for a topic that cannot be served; ``problem`` says why."""
+class InvalidTopicError(ValueError):
+    """A topic key or a path is invalid. ``problem`` has the reason."""
 
     def __init__(self, problem: Problem) -> None:
         super().__init__(problem.message)
@@ -59,106 +56,117 @@ class BadTopic(ValueError):
 
 
 class Topic(msgspec.Struct, frozen=True):
-    """A parsed topic. ``key`` is the name exactly as the client wrote it."""
+    """A parsed topic key. ``key`` is the original text."""
 
     key: str
     name: str
     parameters: dict[str, str]
 
 
-def parse(key: str) -> Topic:
-    """Read a topic's name; raise `BadTopic` for one that is unknown or malformed."""
-    if len(key) > MAX_NAME:
-        raise _bad("bad-topic", f"The topic name has {len(key):,} characters. The limit is {MAX_NAME:,}.")
-    name, mark, query = key.partition("?")
-    if name not in PARAMETERS:
-        raise _bad("unknown-topic", f"Unknown topic {name[:80]!r}.", "Topics: " + ", ".join(PARAMETERS) + ".")
+def parse_topic(key: str) -> Topic:
+    """Parse a topic key. Raise `InvalidTopicError` if it is unknown or malformed."""
+    if len(key) > MAX_TOPIC_KEY_LENGTH:
+        raise _make_error(
+            "bad-topic", f"The topic name has {len(key):,} characters. The limit is {MAX_TOPIC_KEY_LENGTH:,}."
+        )
+    name, separator, query = key.partition("?")
+    if name not in TOPIC_PARAMETERS:
+        raise _make_error(
+            "unknown-topic", f"Unknown topic {name[:80]!r}.", "Topics: " + ", ".join(TOPIC_PARAMETERS) + "."
+        )
     try:
-        pairs = parse_qsl(query, keep_blank_values=True, strict_parsing=bool(mark), errors="strict")
+        pairs = parse_qsl(query, keep_blank_values=True, strict_parsing=bool(separator), errors="strict")
     except ValueError as error:
-        raise _bad("bad-topic", f"The parameters of topic {name!r} are not valid: {error}.") from None
+        raise _make_error("bad-topic", f"The parameters of topic {name!r} are not valid: {error}.") from None
     parameters = dict(pairs)
     if len(parameters) != len(pairs):
-        raise _bad("bad-topic", f"Topic {name!r} has a duplicate parameter.")
-    for unknown in parameters.keys() - PARAMETERS[name]:
-        allowed = ", ".join(sorted(PARAMETERS[name])) or "none"
-        raise _bad("bad-topic", f"Topic {name!r} has no parameter {unknown[:80]!r}.", f"Allowed: {allowed}.")
+        raise _make_error("bad-topic", f"Topic {name!r} has a duplicate parameter.")
+    for unknown in parameters.keys() - TOPIC_PARAMETERS[name]:
+        allowed = ", ".join(sorted(TOPIC_PARAMETERS[name])) or "none"
+        raise _make_error("bad-topic", f"Topic {name!r} has no parameter {unknown[:80]!r}.", f"Allowed: {allowed}.")
     for field in ("path", "group", "prefix"):
         if field in parameters:
             check_path(parameters[field])
-    if "path" in PARAMETERS[name] and "path" not in parameters:
-        raise _bad("bad-topic", f"Topic {name!r} needs the parameter 'path'.", f"For example {name}?path=%2F")
-    if "id" in PARAMETERS[name] and "id" not in parameters:
-        raise _bad("bad-topic", f"Topic {name!r} needs the parameter 'id'.", f"For example {name}?id=0x100a2b3c4d50001")
-    if "q" in PARAMETERS[name] and not parameters.get("q"):
-        raise _bad("bad-topic", f"Topic {name!r} needs the parameter 'q', the text to search for.")
+    if "path" in TOPIC_PARAMETERS[name] and "path" not in parameters:
+        raise _make_error("bad-topic", f"Topic {name!r} needs the parameter 'path'.", f"For example {name}?path=%2F")
+    if "id" in TOPIC_PARAMETERS[name] and "id" not in parameters:
+        raise _make_error(
+            "bad-topic", f"Topic {name!r} needs the parameter 'id'.", f"For example {name}?id=0x100a2b3c4d50001"
+        )
+    if "q" in TOPIC_PARAMETERS[name] and not parameters.get("q"):
+        raise _make_error("bad-topic", f"Topic {name!r} needs the parameter 'q', the text to search for.")
     return Topic(key, name, parameters)
 
 
 def check_path(path: str) -> None:
-    """Raise `BadTopic` unless ``path`` is spelled as ZooKeeper itself accepts it (PathUtils.validatePath)."""
+    """Raise `InvalidTopicError` unless ZooKeeper accepts ``path`` (see its ``PathUtils.validatePath``)."""
     if not path.startswith("/"):
-        raise _bad("bad-path", f"The path {path[:80]!r} does not start with '/'.")
-    segment = _BAD_SEGMENT.search(path) if path != "/" else None
+        raise _make_error("bad-path", f"The path {path[:80]!r} does not start with '/'.")
+    segment = _INVALID_SEGMENT.search(path) if path != "/" else None
     if segment and not segment[1]:
-        raise _bad("bad-path", f"The path {path[:80]!r} has an empty segment ('//' or a '/' at its end).")
+        raise _make_error("bad-path", f"The path {path[:80]!r} has an empty segment ('//' or a '/' at its end).")
     if segment:
-        raise _bad("bad-path", f"The path {path[:80]!r} has the relative segment {segment[1]!r}.")
-    bad = _BAD_CHARACTER.search(path)
-    if bad:
-        raise _bad("bad-path", f"The path has the character U+{ord(bad.group()):04X} at position {bad.start()}.")
+        raise _make_error("bad-path", f"The path {path[:80]!r} has the relative segment {segment[1]!r}.")
+    invalid_character = _INVALID_CHARACTER.search(path)
+    if invalid_character:
+        raise _make_error(
+            "bad-path",
+            f"The path has the character U+{ord(invalid_character.group()):04X} at position {invalid_character.start()}.",
+        )
 
 
-def check_new(path: str) -> None:
-    """Raise `BadTopic` unless a znode may be made at ``path``, as far as its spelling goes."""
-    if len(path) <= MAX_PATH:
+def check_new_path(path: str) -> None:
+    """Raise `InvalidTopicError` unless ``path`` is valid, and within the length and depth limits for new znodes."""
+    if len(path) <= MAX_PATH_BYTES:
         check_path(path)
-        if (depth := path.count("/")) > MAX_DEPTH:
-            text = (
-                f"The path {path[:40]!r}… has {depth:,} levels, and the limit is {MAX_DEPTH}. "
+        if (depth := path.count("/")) > MAX_PATH_DEPTH:
+            message = (
+                f"The path {path[:40]!r}… has {depth:,} levels, and the limit is {MAX_PATH_DEPTH}. "
                 "A very deep tree can prevent servers from writing snapshots and from restarting."
             )
-            raise _bad("bad-path", text, "Choose a path with fewer levels.")
-        # No character takes more than 9 bytes, and most paths are short.
-        if 9 * len(path) <= MAX_PATH or len(quote(path, safe="")) <= MAX_PATH:
+            raise _make_error("bad-path", message, "Choose a path with fewer levels.")
+        # Skip the encoding for short paths: a character takes at most 9 bytes.
+        if 9 * len(path) <= MAX_PATH_BYTES or len(quote(path, safe="")) <= MAX_PATH_BYTES:
             return
-    words = f"The path {path[:40]!r}… has {len(path):,} characters. "
-    raise _bad("bad-path", f"{words}The limit is {MAX_PATH:,} after percent-encoding.", "Choose a shorter path.")
+    summary = f"The path {path[:40]!r}… has {len(path):,} characters. "
+    raise _make_error(
+        "bad-path", f"{summary}The limit is {MAX_PATH_BYTES:,} after percent-encoding.", "Choose a shorter path."
+    )
 
 
-def spell(name: str, **parameters: str | int) -> str:
-    """Write a topic's name, the counterpart of `parse`."""
+def format_topic(name: str, **parameters: str | int) -> str:
+    """Build a topic key. This is the inverse of `parse_topic`."""
     if not parameters:
         return name
     return name + "?" + "&".join(f"{key}={quote(str(value), safe='')}" for key, value in parameters.items())
 
 
-def _bad(code: str, text: str, hint: str = "") -> BadTopic:
-    return BadTopic(Problem(code, text, hint))
+def _make_error(code: str, message: str, hint: str = "") -> InvalidTopicError:
+    return InvalidTopicError(Problem(code, message, hint))
 
 
-def number(topic: Topic, name: str, default: int, low: int, high: int) -> int:
-    """A whole number from ``low`` to ``high``; raise `BadTopic` for anything else."""
+def get_int_parameter(topic: Topic, name: str, default: int, minimum: int, maximum: int) -> int:
+    """Return an integer parameter. Raise `InvalidTopicError` if it is malformed or out of range."""
     text = topic.parameters.get(name)
     if text is None:
         return default
-    digits = text.isascii() and text.isdigit() and len(text) <= 12
-    if not digits or not low <= int(text) <= high:
-        raise BadTopic(
+    is_integer = text.isascii() and text.isdigit() and len(text) <= 12
+    if not is_integer or not minimum <= int(text) <= maximum:
+        raise InvalidTopicError(
             Problem(
                 "bad-topic",
                 f"The parameter {name!r} of topic {topic.name!r} is {text[:80]!r}, but it must be a whole "
-                f"number from {low} to {high}.",
+                f"number from {minimum} to {maximum}.",
             )
         )
     return int(text)
 
 
-def choice(topic: Topic, name: str, allowed: tuple[str, ...]) -> str:
-    """One of ``allowed``, the first by default; raise `BadTopic` for anything else."""
+def get_choice_parameter(topic: Topic, name: str, allowed: tuple[str, ...]) -> str:
+    """Return a parameter's value, by default ``allowed[0]``. Raise `InvalidTopicError` if it is not allowed."""
     text = topic.parameters.get(name, allowed[0])
     if text not in allowed:
-        raise BadTopic(
+        raise InvalidTopicError(
             Problem(
                 "bad-topic",
                 f"The parameter {name!r} of topic {topic.name!r} cannot be {text[:80]!r}.",

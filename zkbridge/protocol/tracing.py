@@ -1,4 +1,4 @@
-"""Topic ``tracing``: clients that connect through Zooscope, and how each takes part in elections."""
+"""The ``tracing`` topic: the clients that connect through the tracing proxy, and checks of their election logic."""
 
 from __future__ import annotations
 
@@ -6,8 +6,8 @@ from typing import Literal
 
 from zkbridge.protocol.base import Hex, Message, Ms, Path
 
-Verdict = Literal["right", "wrong", "unknown"]
-"""``unknown``: the facts carry no verdict."""
+ElectionVerdict = Literal["right", "wrong", "unknown"]
+"""``unknown``: the observed requests are not sufficient for a verdict."""
 
 
 class ClientStep(Message, frozen=True):
@@ -15,52 +15,51 @@ class ClientStep(Message, frozen=True):
 
     at: Ms
     operation: str
-    """'create', 'exists', 'getData' …, 'event: NodeDeleted' …, 'connected' or 'connection lost'."""
+    """An operation such as "create", an event such as "event: NodeDeleted", "connected" or "connection lost"."""
     path: Path = ""
     watch: bool = False
-    """Whether it asked to be told of the next change."""
+    """Whether the request set a watch."""
     error: str = ""
-    """Why it was refused."""
+    """Why the request failed."""
 
 
 class TracedClient(Message, frozen=True):
     session: Hex
-    """'' where the client cannot be read."""
+    """Empty if the client's traffic cannot be parsed."""
     znodes: list[Path]
-    """Its ephemeral znodes, and persistent ones with which it takes part in an election."""
+    """Its ephemeral znodes, and any persistent ones that it uses as election candidates."""
     watches: list[Path]
-    """Znodes of which a change would wake it, 100 at the most."""
-    verdict: Verdict
+    """Up to 100 znodes that it watches."""
+    verdict: ElectionVerdict
     message: str
-    """The verdict in words."""
+    """An explanation of the verdict."""
     children: list[Path] = []
-    """Those of ``watches`` of which each new or deleted child wakes it."""
+    """The subset of ``watches`` that are child watches."""
     name: str = ""
-    """What pages call it; '' where nothing names it."""
+    """Its display name. Can be empty."""
     address: str = ""
-    """host:port that it connects from."""
+    """The client's host:port."""
     since: Ms = 0
     """When it first connected."""
     timeout: int = 0
-    """Of its session, ms."""
+    """The session timeout in ms."""
     disconnected_at: Ms | None = None
-    """When its connection ended."""
     ended: bool = False
     """Whether its session has ended."""
     group: Path = ""
     """The election that the verdict is about."""
     position: int | None = None
-    """There; 1 leads."""
+    """Its position in that election, where 1 is the leader."""
     judged_at: Ms = 0
-    """When it did the last thing in that election that the verdict counts."""
+    """The time of the last request that the verdict takes into account."""
     steps: list[ClientStep] = []
-    """What it did last, the oldest first."""
+    """Its latest requests and events, oldest first."""
 
 
 class Tracing(Message, frozen=True):
     address: str
-    """Where clients connect, as a connect string; '' where Zooscope offers no address."""
+    """The connect string of the tracing proxy. Empty if tracing is disabled."""
     clients: list[TracedClient]
-    """The latest first, and 200 at the most."""
+    """Up to 200 clients, newest first."""
     omitted_count: int = 0
-    """Clients that are left out."""
+    """The number of clients beyond that limit."""

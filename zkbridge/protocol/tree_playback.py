@@ -1,4 +1,4 @@
-"""The call ``recording.tree``: what pages showed of znodes, for a file that is given away."""
+"""The ``recording.tree`` command, which supplies the znodes for a shareable recording file."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from zkbridge.protocol.history import PastChange
 
 
 class ReadTree(Request, frozen=True):
-    """What pages showed of znodes in a span of time, as far as everybody may know it."""
+    """Read the world-readable part of the tree, and its changes, in a time range."""
 
     since: Ms
     until: Ms
@@ -40,10 +40,14 @@ class ExportScope(Message, frozen=True):
 
 
 class RecordedTree(Message, frozen=True):
-    """``body``: JSON, packed with gzip: ``frames`` of the topics ``children``, ``znode`` and ``changes``, as in a
-    `zkbridge.protocol.recording.Stretch`. ``children`` has all children of a znode, and no ``order``.
+    """The tree data of a recording file.
 
-    ``log``: how each znode became what it was at the beginning, and what happened then."""
+    Attributes:
+        body: Gzipped JSON with the ``frames`` of the ``children``, ``znode`` and ``changes`` topics, as in a
+            `zkbridge.protocol.recording.EncodedSegment`. ``children`` has all children of a znode, and no ``order``.
+        log: The last change of each znode before the time range, followed by the changes within it.
+        scope: What the file is allowed to reveal.
+    """
 
     body: bytes
     log: list[PastChange]

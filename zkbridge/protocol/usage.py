@@ -1,5 +1,4 @@
-"""The calls ``usage.read``, for the places that fill an ensemble, and ``session.lives`` and ``session.life``, for what
-sessions did."""
+"""The commands that report storage usage by subtree, and write activity by session."""
 
 from __future__ import annotations
 
@@ -7,12 +6,11 @@ from typing import Literal
 
 from zkbridge.protocol.base import Hex, Message, Ms, Path, Problem, Request
 
-LONGEST = 10_000
-"""Hours that can be asked for."""
+MAX_USAGE_HOURS = 10_000
 
 
 class ReadUsage(Request, frozen=True):
-    """``hours``: changes of this time are added up, from now backwards; 0: all that are recorded."""
+    """``usage.read``. Changes are totaled over the last ``hours``, or over the whole history if that is 0."""
 
     hours: int = 0
 
@@ -21,11 +19,11 @@ class Writer(Message, frozen=True):
     """The writes of one session."""
 
     session: Hex
-    """'' if it is not known whose writes these are."""
+    """Empty for writes whose session is unknown."""
     writes: int
     name: str = ""
     client: str = ""
-    """Its address, if the session is still there."""
+    """The client's address, if the session still exists."""
 
 
 class SubtreeUsage(Message, frozen=True):
@@ -34,40 +32,43 @@ class SubtreeUsage(Message, frozen=True):
     path: Path
     exists: bool = True
     bytes: int = 0
-    """What it takes in a snapshot of a server that is not compressed: data, paths and stats."""
+    """Its size in an uncompressed snapshot: data, paths and stats."""
     znodes: int = 0
     children: int = 0
-    """Directly below it."""
+    """The number of direct children."""
     children_created: int | None = None
-    """How many children were ever created directly below it."""
+    """The number of direct children that were ever created."""
     writes: int | None = None
     created: int | None = None
     deleted: int | None = None
-    """Znodes, in the time that was asked for."""
+    """Writes, creations and deletions are counted over the requested time range."""
     growth_bytes: int | None = None
-    """By how many ``bytes`` it has grown in this time; less than 0 if it takes less now."""
+    """The change of ``bytes`` in that range. Negative if the subtree shrank."""
     writers: list[Writer] = []
-    """Who wrote most in this time, up to five."""
+    """The top five writers in that range."""
 
 
 class Usage(Message, frozen=True):
-    """The top subtrees by size, children, writes and growth. A subtree is listed if it accounts for at least 1% of
-    the total, not counting the listed subtrees inside it."""
+    """The top subtrees by size, children, writes and growth.
+
+    A subtree is listed if it accounts for at least 1% of the total, not counting the listed subtrees inside it.
+    """
 
     at: Ms
     root: SubtreeUsage
-    """The root."""
     subtrees: list[SubtreeUsage]
     since: Ms | None = None
-    """From when on the changes are added up. Absent if there is no history."""
+    """The start of the time range. Absent if there is no history."""
     problem: Problem | None = None
-    """Why there is none."""
+    """Why there is no history."""
 
 
-class ReadLives(Request, frozen=True):
-    """``session.lives``: sessions that wrote at or below ``path`` in a span of time, those that wrote most first. With
-    the root, also the others that are known to have been there. ``text``: only those that have it in their name or
-    address, in any case of letters, or that have this id."""
+class ListSessionActivity(Request, frozen=True):
+    """``session.lives``: list the sessions that wrote to a subtree in a time range, most active first.
+
+    For the root, known sessions without writes are included. ``text`` matches a session ID exactly, or part of a name
+    or address, ignoring case.
+    """
 
     since: Ms = 0.0
     until: Ms = 1e15
@@ -77,42 +78,44 @@ class ReadLives(Request, frozen=True):
 
 
 class SessionActivity(Message, frozen=True):
-    """The recorded activity of a session. Unknown values are omitted. Without the transaction stream, only the
-    creation of ephemeral znodes can be attributed."""
+    """The recorded activity of a session. Unknown values are omitted.
+
+    Without the transaction stream, only the creation of ephemeral znodes can be attributed to a session.
+    """
 
     id: Hex
     name: str = ""
     client: str = ""
     """The address of its client."""
     writes: int = 0
-    """Without the deletion of its ephemeral znodes at its end."""
+    """Excludes the deletion of its ephemeral znodes when it ended."""
     created: int = 0
     deleted: int = 0
     first_write_at: Ms | None = None
     last_write_at: Ms | None = None
-    """Its first and its last write of those that were asked for."""
+    """Its first and last write among those that match the query."""
     started_at: Ms | None = None
     timeout: int = 0
-    """ms."""
+    """The session timeout in ms."""
     ended_at: Ms | None = None
     cause: Literal["", "closed", "expired", "ended"] = ""
-    """``closed``: by its client; ``expired``; ``ended``: by a person, with Zooscope."""
+    """``closed``: by its client. ``expired``: by a timeout. ``ended``: by a Zooscope user."""
     user: str = ""
-    """Who ended it."""
+    """The user who ended it."""
     exists: bool | None = None
 
 
 class SessionActivityList(Message, frozen=True):
     since: Ms
-    """From when on changes are recorded, of the time that was asked for."""
+    """The start of the part of the time range that the history covers."""
     writes: int
-    """Of everybody."""
+    """The total over all sessions."""
     unknown: int
-    """Writes of which it is not known who made them."""
+    """The number of writes whose session is unknown."""
     sessions: list[SessionActivity]
 
 
-class ReadLife(Request, frozen=True):
+class ReadSessionActivity(Request, frozen=True):
     """``session.life``."""
 
     id: Hex
@@ -122,8 +125,8 @@ class SessionActivityDetail(Message, frozen=True):
     since: Ms
     session: SessionActivity
     subtrees: list[SubtreeUsage]
-    """Where it wrote most."""
+    """The subtrees with most of its writes."""
     deleted_ephemerals: list[Path]
     """The first ephemeral znodes that were deleted at its end."""
     truncated: bool = False
-    """Whether there were more."""
+    """Whether ``deleted_ephemerals`` is incomplete."""

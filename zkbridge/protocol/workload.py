@@ -1,4 +1,4 @@
-"""Topic ``workload``: tasks that a leader gives to its workers. Also its calls."""
+"""The ``workload`` topic and its commands: the lab's master-worker demonstration."""
 
 from __future__ import annotations
 
@@ -8,32 +8,34 @@ from zkbridge.protocol.base import Message, Ms, Request
 
 
 class Worker(Message, frozen=True):
-    """Whoever has, or had, tasks before it, by its entry in the registry."""
+    """A current or former worker, identified by its registry entry."""
 
     node: str = ""
-    """The id of the node on the stage, if that is known."""
+    """The ID of its node in the diagram, if that is known."""
     queue: int = 0
-    """Tasks that wait for it."""
+    """The number of tasks in its queue."""
     done: int = 0
-    """Results from it that Zooscope has seen."""
+    """The number of its results that Zooscope has seen."""
     rate: float = 0.0
-    """Results a second, over the last 5 s."""
+    """Results per second over the last 5 s."""
     gone: bool = False
-    """Its entry is gone. The leader must give its tasks to others."""
+    """Whether its registry entry was deleted, so that the leader must reassign its tasks."""
 
 
 class Violation(Message, frozen=True):
-    """A task that was not in exactly one place for longer than reading takes."""
+    """A task that was not in exactly one location, for longer than a read delay can explain."""
 
     task: int
     kind: Literal["lost", "double", "twice"]
-    """``lost``: it is nowhere; ``double``: it is in two places; ``twice``: it has more than one result."""
+    """``lost``: it is in no location. ``double``: it is in two. ``twice``: it has more than one result."""
     at: Ms
 
 
 class Workload(Message, frozen=True):
-    """``state``: '' without a workload, then ``creating``, ``finishing`` (all tasks exist) and ``done``.
-    Updated at most twice per second."""
+    """The workload's progress, updated at most twice per second.
+
+    ``state`` is empty without a workload, and then ``creating``, ``finishing`` (all tasks exist) and ``done``.
+    """
 
     state: Literal["", "creating", "finishing", "done"]
     stopped: bool = False
@@ -41,34 +43,32 @@ class Workload(Message, frozen=True):
     tasks: int = 0
     """How many tasks were requested."""
     target_rate: int = 0
-    """Tasks to create in a second; 0: as fast as possible."""
+    """Tasks to create per second, or 0 for no limit."""
     work: int = 0
-    """ms that a task takes."""
+    """The duration of a task in ms."""
     created: int = 0
     waiting: int = 0
     assigned: int = 0
     done: int = 0
     reassigned: int = 0
-    """Tasks that were given to another worker because the first one had died."""
+    """The number of tasks that were reassigned because their worker failed."""
     oldest: Ms | None = None
-    """Since when the oldest waiting task has waited."""
+    """When the oldest waiting task was created."""
     rate: float = 0.0
-    """Results a second, over the last 5 s."""
+    """Results per second over the last 5 s."""
     rates: list[int] = []
     """Results in each of the last 60 s, oldest first; empty if there were none."""
     workers: dict[str, Worker] = {}
     """The workers, by the name of their entry in the registry."""
     checked: int = 0
-    """Tasks whose place is known."""
+    """The number of tasks whose location is known."""
     violations: list[Violation] = []
     """The first 20 violations."""
     violation_count: int = 0
-    """How many violations there are."""
 
 
-class Start(Request, frozen=True):
-    """What a workload is to be: ``tasks`` as fast as they are taken, or ``rate`` a second for ``seconds``; each takes
-    ``work`` ms."""
+class StartWorkload(Request, frozen=True):
+    """Create ``tasks`` tasks as fast as possible, or ``rate`` per second for ``seconds``. Each takes ``work`` ms."""
 
     tasks: int = 0
     rate: int = 0
@@ -76,19 +76,19 @@ class Start(Request, frozen=True):
     work: int = 20
 
 
-class Stop(Request, frozen=True):
-    """Nothing more is to be said."""
+class StopWorkload(Request, frozen=True):
+    """Parameters of ``workload.stop`` and ``workload.clear``."""
 
 
-class Started(Message, frozen=True):
-    """How many tasks will be made, and the number of the first."""
+class WorkloadStarted(Message, frozen=True):
+    """The number of tasks that will be created, and the ID of the first."""
 
     tasks: int
     first: int
 
 
-class Stopped(Message, frozen=True):
-    """How many tasks had been made; after ``workload.clear``, how many znodes were deleted."""
+class WorkloadStopped(Message, frozen=True):
+    """The number of tasks that were created and, for ``workload.clear``, the number of deleted znodes."""
 
     tasks: int = 0
     deleted: int = 0

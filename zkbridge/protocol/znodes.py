@@ -1,4 +1,4 @@
-"""Topics ``children``, ``znode`` and ``changes``."""
+"""The ``children``, ``znode`` and ``changes`` topics."""
 
 from __future__ import annotations
 
@@ -7,25 +7,25 @@ from typing import Literal
 
 from zkbridge.protocol.base import Hex, Message, Ms, Path, Problem
 
-Kind = Literal["persistent", "ephemeral", "container", "ttl"]
+ZnodeKind = Literal["persistent", "ephemeral", "container", "ttl"]
 
-ShownKind = Literal[Kind, "unknown"]
-"""'unknown': not ephemeral. ZooKeeper does not tell its clients more."""
+ReportedZnodeKind = Literal[ZnodeKind, "unknown"]
+"""``unknown``: not ephemeral. ZooKeeper does not report to clients whether a znode is a container or has a TTL."""
 
 MissingValue = Literal[
     "", "pending", "overwritten", "over-budget", "expired", "dropped", "was-redacted", "was-unreadable", "not-in-file"
 ]
 """Why the history has no value for a write; '' if it has one. docs/reference/api.md describes each reason."""
 
-Unseen = Literal[MissingValue, "acl-denied", "redacted", "not-live"]
+MissingDataReason = Literal[MissingValue, "acl-denied", "redacted", "not-live"]
 """Why a past value is not shown: it is missing, or the user is not allowed to see it now."""
 
 
 class Row(Message, frozen=True):
-    """A child in a list. Lists carry no data."""
+    """A row in a list of children. Rows do not include data."""
 
     name: str
-    kind: ShownKind
+    kind: ReportedZnodeKind
     children: int = 0
     size: int = 0
     """The size of its data in bytes."""
@@ -42,16 +42,16 @@ class Row(Message, frozen=True):
     """When Zooscope last saw it change."""
     change: Literal["", "created", "data", "children"] = ""
     locked: bool = False
-    """Whether Zooscope may not read it."""
+    """Whether its ACL denies Zooscope read access."""
     redacted: bool = False
-    """Whether its data are hidden on this cluster."""
+    """Whether the configuration redacts its data."""
 
 
 class DeletedChild(Message, frozen=True):
-    """A child that was deleted within the last 10 s, still shown struck through."""
+    """A child that was deleted in the last 10 s. The tree shows it struck through."""
 
     name: str
-    kind: ShownKind
+    kind: ReportedZnodeKind
     at: Ms
     owner_name: str = ""
 
@@ -72,7 +72,7 @@ class Children(Message, frozen=True):
     rows: dict[str, Row]
     deleted: dict[str, DeletedChild] = {}
     unlisted: int = 0
-    """The number of children that Zooscope may not list. Such a child appears when somebody has opened its path."""
+    """The number of children that Zooscope cannot list. Such a child appears once a user opens its path."""
 
 
 class Stat(Message, frozen=True):
@@ -92,7 +92,7 @@ class Stat(Message, frozen=True):
 
 
 class StatField(Message, frozen=True):
-    """A field of the stat, in words: what it is here, not what it is in general."""
+    """A Stat field, with an explanation of its value for this znode."""
 
     field: str
     value: str
@@ -100,20 +100,21 @@ class StatField(Message, frozen=True):
 
 
 class Znode(Message, frozen=True):
-    """One znode in full. ``exists`` false: it is gone, or never was; then only ``path`` is meant."""
+    """The details of one znode. If ``exists`` is false, only ``path`` is meaningful."""
 
     path: Path
     exists: bool
-    kind: ShownKind = "persistent"
+    kind: ReportedZnodeKind = "persistent"
     sequential: bool = False
     locked: bool = False
     redacted: bool = False
-    """Whether its data are hidden on this cluster."""
+    """Whether the configuration redacts its data."""
     data: str = ""
-    """The first ``preview`` bytes of its data in base64; at most 65,536. The cached bytes (``--preview-bytes``,
-    1,024) come at once, and the others when they have been read."""
+    """The first ``preview`` bytes of its data, at most 65,536, in base64. The cached part (``--preview-bytes``) is sent
+    immediately, and the rest once it has been read.
+    """
     preview: int = 0
-    missing_reason: Unseen = ""
+    missing_reason: MissingDataReason = ""
     """Only at a past point in time: why the value is missing."""
     stat: Stat | None = None
     stat_fields: list[StatField] = []
@@ -121,11 +122,11 @@ class Znode(Message, frozen=True):
     group: Path = ""
     is_leader: bool = False
     summary: str = ""
-    """What it is for, if the tree shows that."""
+    """The znode's purpose, if it can be inferred from the tree."""
 
 
 class Change(Message, frozen=True):
-    """One entry of the change log, numbered without holes from the start of the bridge."""
+    """One entry of the change log. IDs are consecutive from the start of the bridge."""
 
     id: int
     at: Ms
@@ -134,30 +135,27 @@ class Change(Message, frozen=True):
     path: Path
     zxid: Hex = ""
     certain: bool = True
-    """False if ``zxid`` is only the highest possible one."""
+    """False if ``zxid`` is only an upper bound."""
     version: int | None = None
     writes: int = 1
     """The number of writes in this row. Only the last value is shown."""
     owner: Hex = ""
     owner_name: str = ""
-    """What the owner is called, where that is known."""
+    """The owner's display name, if it has one."""
     session: Hex = ""
-    """Who made the change. Only the leader tells this (``learner`` in the configuration)."""
+    """The session that made the change. Only the transaction stream reports this."""
     session_name: str = ""
-    """What this session is called, where that is known."""
+    """That session's display name, if it has one."""
     delta: float | None = None
-    """ms since the change before it."""
+    """The time since the previous change, in ms."""
     inferred: bool = False
-    """Zooscope found the difference later and did not see the change itself: after a gap, or because the server sends
-    no event."""
+    """Whether the change was detected by comparison, after a gap or because the server sends no event for it."""
     gap_ms: float | None = None
-    """For a gap: how long it lasted, in ms. For a deletion that was found after it: it happened in this time before
-    ``at``."""
+    """The duration of a gap. For a deletion detected after a gap, how long before ``at`` it can have happened."""
     until: Hex = ""
-    """For a gap: everything up to ``zxid`` is listed before it, and everything after ``until`` is listed after it."""
+    """For a gap: changes up to ``zxid`` are listed before it, and changes after ``until`` are listed after it."""
     overloaded: bool = False
-    """For a gap: there was a connection, but so much changed at once that Zooscope read the tree again. Some changes
-    are missing."""
+    """For a gap: whether it was caused by a write burst that made Zooscope reload the tree, not by a disconnection."""
 
 
 class Changes(Message, frozen=True):
@@ -168,22 +166,22 @@ class Changes(Message, frozen=True):
     writes: int = 0
     """The number of writes since Zooscope started: the sum of all ``writes``."""
     earlier: list[Change] = []
-    """While there are fewer than 50 changes: when other znodes were last written, newest first. These come from the
-    znodes themselves, have the ``id`` 0, and use the ensemble's clock. Empty if the tree has more than 10,000
-    znodes."""
-    problem: Problem | None = None
-    """Why it is not known who makes the changes, although Zooscope was told to ask the leader."""
-
-
-_SEQUENCE = re.compile(r"(?<![^\W_])-(?:[12]\d{9}|\d{9})$|(?<!(?<!\d)1[5-9]\d)\d{10}$")
-"""A time in ms, as HBase and others write it at the end of names, has 13 digits and is no such number."""
-
-
-def sequence_of(name: str) -> int | None:
-    """The number at the end of a sequential znode's name; None for other names.
-
-    It is a signed 32-bit number, written with `%010d`: a negative one has a sign and nine or ten digits. A '-' after a
-    letter or a digit is part of the name: 'lock-0000000003' is 3, and 'c_-2147483648' is negative.
+    """The latest modifications of other znodes, newest first, while the log has fewer than 50 changes. They are derived
+    from each Stat, have the ID 0, and use the ensemble's clock. Empty if the tree has more than 10,000 znodes.
     """
-    found = _SEQUENCE.search(name, len(name) - 12)  # a name can have a million letters
-    return int(found.group()) if found else None
+    problem: Problem | None = None
+    """Why the transaction stream is unavailable although it is enabled."""
+
+
+# The lookbehind excludes 13-digit timestamps in ms, which HBase and others append to names.
+_SEQUENCE_SUFFIX = re.compile(r"(?<![^\W_])-(?:[12]\d{9}|\d{9})$|(?<!(?<!\d)1[5-9]\d)\d{10}$")
+
+
+def get_sequence_number(name: str) -> int | None:
+    """Return the sequence number at the end of a znode name, or None if there is none.
+
+    It is a signed 32-bit number formatted with ``%010d``, so a negative one has a sign and nine or ten digits. A hyphen
+    after a letter or digit is part of the name: "lock-0000000003" is 3, but "c_-2147483648" is negative.
+    """
+    match = _SEQUENCE_SUFFIX.search(name, len(name) - 12)  # A name can be a megabyte long.
+    return int(match.group()) if match else None

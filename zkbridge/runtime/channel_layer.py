@@ -16,7 +16,7 @@ from redis.backoff import NoBackoff
 from redis.exceptions import RedisError
 
 from zkbridge.protocol.base import Message, Ms
-from zkbridge.protocol.frames import Delta, ErrorFrame, Published, Snapshot, channel
+from zkbridge.protocol.frames import Delta, ErrorFrame, Published, Snapshot, get_redis_channel
 from zkbridge.runtime.subscriptions import Values
 from zkbridge.runtime.writer import Writer
 
@@ -100,4 +100,4 @@ class Channel:
         if isinstance(frame, Snapshot | Delta):
             topic = frame.topic
             self._last[topic] = (frame.epoch, frame.seq)
-        await self._redis.publish(channel(self._run_id, topic), text)
+        await self._redis.publish(get_redis_channel(self._run_id, topic), text)

@@ -31,7 +31,7 @@ from zkbridge.model.hidden import Hidden
 from zkbridge.model.observations import Member
 from zkbridge.model.process_log import Record
 from zkbridge.model.visibility import Visibility
-from zkbridge.protocol.base import Hex, Message, Ms, Problem, Refused, Sources
+from zkbridge.protocol.base import CommandError, Hex, Message, Ms, Problem, Sources
 from zkbridge.protocol.calls import ACCEPT, ALLOWED, BY, METHODS, PATIENCE
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.frames import Call, Result
@@ -55,7 +55,7 @@ DEADLINE = 9.0
 logger = logging.getLogger(__name__)
 
 Calls = Mapping[str, Callable[[dict[str, Any]], Awaitable[Message]]]
-"""Commands by method. Each gets the parameters of a call, and returns its value or raises `Refused`."""
+"""Commands by method. Each gets the parameters of a call, and returns its value or raises `CommandError`."""
 
 ScenarioCalls = Mapping[str, Callable[[Call], Awaitable[Message]]]
 """The same for commands that must know who asks."""
@@ -164,7 +164,7 @@ def _accepting(accept: Callable[[], bool]) -> Handler:
         only(asked)
         if not accept():
             words = "There is nothing to accept: Zooscope has not detected any lost changes."
-            raise Refused("invalid-state", words)
+            raise CommandError("invalid-state", words)
         return Message()
 
     return answer
@@ -184,7 +184,7 @@ class Dispatcher:
         try:
             async with asyncio.timeout(deadline):
                 return Result(call.id, await self._do(call))
-        except (Refused, LabError) as refused:
+        except (CommandError, LabError) as refused:
             problem = refused.problem
         except TimeoutError:
             words = f"No response within {deadline:g} s: the action may or may not have happened."
@@ -201,7 +201,7 @@ class Dispatcher:
 
     async def _do(self, call: Call) -> dict[str, Any]:
         if call.method in ALLOWED and not self._allowed:
-            raise Refused(
+            raise CommandError(
                 "not-permitted",
                 "This cluster is read-only because Zooscope was started without --allow-changes.",
                 "An administrator can restart it with --allow-changes.",
@@ -215,5 +215,7 @@ class Dispatcher:
             return begun
         if call.method not in METHODS:
             known = ", ".join((*METHODS, *self._calls, *self._scenarios))
-            raise Refused("no-such-method", f"Unknown action {call.method[:80]!r}.", f"Available actions: {known}.")
+            raise CommandError(
+                "no-such-method", f"Unknown action {call.method[:80]!r}.", f"Available actions: {known}."
+            )
         return await self._lab.carry_out(call)

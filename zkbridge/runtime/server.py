@@ -28,12 +28,12 @@ from websockets.asyncio.server import Server, ServerConnection, serve, unix_serv
 from websockets.exceptions import ConnectionClosed
 
 from zkbridge.protocol.base import Message, Ms, Problem
-from zkbridge.protocol.clusters import Bridges, host_and_port
+from zkbridge.protocol.clusters import Bridges, split_host_port
 from zkbridge.protocol.frames import (
-    MAX_HUB_FRAME,
-    MAX_SILENCE,
-    MOST_PLACES,
-    NO_PLACES,
+    HEARTBEAT_TIMEOUT_SECONDS,
+    MAX_HUB_FRAME_BYTES,
+    NO_QUOTA_USAGE,
+    USER_QUOTA,
     Call,
     ErrorFrame,
     Heartbeat,
@@ -41,12 +41,12 @@ from zkbridge.protocol.frames import (
     HubFrame,
     HubSubscribe,
     Limits,
-    Places,
-    Present,
+    Presence,
+    QuotaUsage,
     Result,
     Unsubscribe,
 )
-from zkbridge.protocol.topics import BadTopic
+from zkbridge.protocol.topics import InvalidTopicError
 from zkbridge.runtime.subscriptions import Values
 from zkbridge.runtime.writer import Writer
 
@@ -109,7 +109,7 @@ class StreamServer:
         """Publishes topics to all hubs at once; None if `Bridges` names no Redis."""
         self._publishing: asyncio.Task[None] | None = None
         self._lines: set[_Line] = set()
-        self._people: dict[str, Places] = {}
+        self._people: dict[str, QuotaUsage] = {}
         """What people have open at all hubs together."""
         self._crowded: set[str] = set()
         """Those who have as many places as one person may."""
@@ -123,7 +123,7 @@ class StreamServer:
     async def open(self) -> None:
         """Listen. Raise `CannotListen`."""
         usual: dict[str, Any] = {
-            "max_size": MAX_HUB_FRAME,
+            "max_size": MAX_HUB_FRAME_BYTES,
             "compression": None,
             "server_header": None,
             "close_timeout": 0.5,
@@ -132,7 +132,7 @@ class StreamServer:
         self._inode = self.path.stat().st_ino
         self._servers = [await unix_serve(self._serve, sock=listening, **usual)]
         if self._bridges is not None and self._bridges.listen:
-            place, context = host_and_port(self._bridges.listen), certified(self._bridges)
+            place, context = split_host_port(self._bridges.listen), certified(self._bridges)
             assert place is not None
             try:
                 port = self._port = _Port(place)
@@ -150,7 +150,7 @@ class StreamServer:
     def wake(self) -> None:
         """Something may have changed: check at once. Call this several times a second in any case."""
         now = self.clock()
-        if now - self._woken > MAX_SILENCE * 1000:
+        if now - self._woken > HEARTBEAT_TIMEOUT_SECONDS * 1000:
             self._since = now  # web processes have chosen another bridge, and should stay there
         self._woken = now
         for line in self._lines:
@@ -178,29 +178,29 @@ class StreamServer:
         viewers = sum(other.viewers for other in self._lines if other is not line)
         return Heartbeat(self.clock(), since=self._since, viewers=viewers)
 
-    def count(self, line: _Line, people: dict[str, Places]) -> None:
+    def count(self, line: _Line, people: dict[str, QuotaUsage]) -> None:
         """These people now have so many places at the hub ``line``."""
         for name, places in people.items():
-            before = line.people.pop(name, NO_PLACES)
+            before = line.people.pop(name, NO_QUOTA_USAGE)
             if any(places):
                 line.people[name] = places
-            total = _sum(self._people.pop(name, NO_PLACES), places, before)
+            total = _sum(self._people.pop(name, NO_QUOTA_USAGE), places, before)
             if any(total):
                 self._people[name] = total
-            if any(map(ge, total, MOST_PLACES)):
+            if any(map(ge, total, USER_QUOTA)):
                 self._crowded.add(name)
             else:
                 self._crowded.discard(name)
 
-    def limits(self, line: _Line) -> dict[str, Places]:
+    def limits(self, line: _Line) -> dict[str, QuotaUsage]:
         """How many places this hub can give to people who have all places that one person may have. It is what they
         leave at other hubs, but at least an equal share: logins that count as one person can be different people, and
         one of them may have taken everything elsewhere."""
         found = {}
         for name in self._crowded:
             hubs = sum(name in other.people or other is line for other in self._lines)
-            left = _sum(MOST_PLACES, line.people.get(name, NO_PLACES), self._people[name])
-            pages, topics, searches = (max(most // hubs, free) for most, free in zip(MOST_PLACES, left, strict=True))
+            left = _sum(USER_QUOTA, line.people.get(name, NO_QUOTA_USAGE), self._people[name])
+            pages, topics, searches = (max(most // hubs, free) for most, free in zip(USER_QUOTA, left, strict=True))
             found[name] = (pages, topics, searches)
         return found
 
@@ -229,9 +229,9 @@ class _Line:
 
     def __init__(self, server: StreamServer, connection: ServerConnection) -> None:
         self.viewers = 0
-        self.people: dict[str, Places] = {}
+        self.people: dict[str, QuotaUsage] = {}
         """What people have open at this hub."""
-        self._limits: dict[str, Places] = {}
+        self._limits: dict[str, QuotaUsage] = {}
         self._server = server
         self._connection = connection
         self.writer = Writer(server.values, server.clock, server.epoch, self._beat, self._send)
@@ -245,7 +245,7 @@ class _Line:
             await self._read()
         finally:
             writer.cancel()
-            self._server.count(self, dict.fromkeys(self.people, NO_PLACES))
+            self._server.count(self, dict.fromkeys(self.people, NO_QUOTA_USAGE))
             self.writer.subscriptions.close()
             if self._server.channel is not None:
                 self._server.channel.leave(self.writer)
@@ -293,15 +293,15 @@ class _Line:
         if isinstance(frame, HubSubscribe):
             try:
                 self._subscribe(frame)
-            except BadTopic as bad:
+            except InvalidTopicError as bad:
                 self._say(ErrorFrame(bad.problem, frame.topic))
         elif isinstance(frame, Unsubscribe):
             self.writer.subscriptions.unsubscribe(frame.topic)
             if self._server.channel is not None:
                 self._server.channel.unsubscribe(frame.topic, self.writer)
-        elif isinstance(frame, Present):
+        elif isinstance(frame, Presence):
             self.viewers = frame.viewers
-            self._server.count(self, frame.people)
+            self._server.count(self, frame.users)
         elif self._calls >= MAX_CALLS:
             words = f"{self._calls} actions are already running, which is the limit."
             self._say(Result(frame.id, problem=Problem("too-many", words, "Try again when one has finished.")))
@@ -314,10 +314,10 @@ class _Line:
         its value is dropped when nobody has it."""
         channel = self._server.channel
         if channel is not None and frame.published:
-            channel.subscribe(frame.topic, frame.turn, self.writer)
+            channel.subscribe(frame.topic, frame.priority, self.writer)
             self.writer.subscriptions.unsubscribe(frame.topic)
             return
-        self.writer.subscriptions.subscribe(frame.topic, frame.turn)
+        self.writer.subscriptions.subscribe(frame.topic, frame.priority)
         self.writer.wake()
         if channel is not None:
             channel.unsubscribe(frame.topic, self.writer)
@@ -329,7 +329,7 @@ class _Line:
             self._calls -= 1
 
 
-def _sum(before: Places, more: Places, less: Places) -> Places:
+def _sum(before: QuotaUsage, more: QuotaUsage, less: QuotaUsage) -> QuotaUsage:
     pages, topics, searches = (one + two - three for one, two, three in zip(before, more, less, strict=True))
     return pages, topics, searches
 

@@ -16,8 +16,8 @@ import msgspec
 
 from zkbridge.protocol.base import Ms, Problem
 from zkbridge.protocol.frames import Delta, ErrorFrame, Snapshot
-from zkbridge.protocol.patch import Json, difference
-from zkbridge.protocol.topics import BadTopic, Topic, parse
+from zkbridge.protocol.patch import Json, create_patch
+from zkbridge.protocol.topics import InvalidTopicError, Topic, parse_topic
 from zkbridge.runtime.topics import TopicSource
 
 INTERVAL = 50.0
@@ -82,7 +82,7 @@ class Values:
             try:
                 json: Any = msgspec.to_builtins(self._source.value(topic, now))
                 found = Computed(stamp, json)
-            except BadTopic as bad:
+            except InvalidTopicError as bad:
                 found = Computed(stamp, {}, bad.problem)
             except Exception:
                 logger.exception("Cannot compute topic %s", topic.key[:200])
@@ -142,7 +142,7 @@ class HubSubscriptions:
 
     def subscribe(self, key: str, turn: int = 0) -> None:
         """Start a topic, or start it again with a new snapshot. With another ``turn``, change only that. Raise
-        `BadTopic` if there is no such topic. The hub itself limits how many topics it has."""
+        `InvalidTopicError` if there is no such topic. The hub itself limits how many topics it has."""
         known = self._subscriptions.get(key)
         if known is not None and known.turn != turn:
             known.turn = turn
@@ -150,13 +150,13 @@ class HubSubscriptions:
         if known is not None:
             known.sent, known.stamp, known.due = None, -1, 0
             return
-        topic = parse(key)
+        topic = parse_topic(key)
         self._values.hold(topic)
         self._subscriptions[topic.key] = _Subscription(topic, turn)
 
     def join(self, key: str, turn: int = 0) -> None:
         """Start a topic that several hubs share. For a later one, its value is sent again with the same seq, by which
-        the others know that they have it. The lowest ``turn`` counts. Raise `BadTopic`."""
+        the others know that they have it. The lowest ``turn`` counts. Raise `InvalidTopicError`."""
         known = self._subscriptions.get(key)
         if known is None:
             self.subscribe(key, turn)
@@ -229,7 +229,7 @@ class HubSubscriptions:
             subscription.sent = computed.json
             subscription.seq = self._values.seq()
             return Snapshot(topic.key, epoch, subscription.seq, computed.json)
-        patch = difference(subscription.sent, computed.json)
+        patch = create_patch(subscription.sent, computed.json)
         subscription.sent = computed.json
         if not patch:
             return None

@@ -12,7 +12,7 @@ from collections.abc import Awaitable, Callable
 import msgspec
 
 from zkbridge.protocol.base import Message, Ms, Problem
-from zkbridge.protocol.frames import MAX_BRIDGE_FRAME, Delta, ErrorFrame, Result, Snapshot
+from zkbridge.protocol.frames import MAX_BRIDGE_FRAME_BYTES, Delta, ErrorFrame, Result, Snapshot
 from zkbridge.runtime.subscriptions import HubSubscriptions, Values
 
 BEAT = 1.0
@@ -77,8 +77,8 @@ class Writer:
 
     async def _send(self, frame: Message) -> None:
         text = _encoder.encode(frame)
-        if len(text) > MAX_BRIDGE_FRAME:  # the hub would close the connection
-            size = f"has {len(text):,} bytes, but the limit is {MAX_BRIDGE_FRAME:,}."
+        if len(text) > MAX_BRIDGE_FRAME_BYTES:  # the hub would close the connection
+            size = f"has {len(text):,} bytes, but the limit is {MAX_BRIDGE_FRAME_BYTES:,}."
             if isinstance(frame, Result):
                 frame = Result(frame.id, problem=Problem("too-large", f"The response {size}", "Request less data."))
             elif isinstance(frame, Snapshot | Delta):

@@ -14,9 +14,16 @@ from zkbridge.model.observations import Member, hexadecimal, signed, spell_addre
 from zkbridge.model.process_log import Record
 from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES, close_session_bytes
 from zkbridge.protocol import prefixes
-from zkbridge.protocol.base import Message, Refused
-from zkbridge.protocol.editing import Verdict
-from zkbridge.protocol.sessions import Expire, ExpiredSession, ExpiryPreview, Lost, Preview, Session
+from zkbridge.protocol.base import CommandError, Message
+from zkbridge.protocol.editing import WriteOutcome
+from zkbridge.protocol.sessions import (
+    ExpiredSession,
+    ExpireSession,
+    ExpiryPreview,
+    PreviewExpiry,
+    ResolveExpiryOutcome,
+    Session,
+)
 from zkbridge.sessions.registry import OWN_SESSION, SessionTopics, since, too_large_to_close
 from zkbridge.znodes.commands import Params, read_params
 from zkbridge.znodes.subtree_reader import CatchUp
@@ -71,13 +78,13 @@ class SessionExpiryCommands:
         }
 
     async def preview(self, params: Params) -> ExpiryPreview:
-        return self._registry.parting(hexadecimal(parse_session_id(read_params(params, Preview).id)))
+        return self._registry.parting(hexadecimal(parse_session_id(read_params(params, PreviewExpiry).id)))
 
     async def expire(self, params: Params) -> ExpiredSession:
-        request = read_params(params, Expire)
+        request = read_params(params, ExpireSession)
         session = parse_session_id(request.id)
         if self._hidden.hidden:
-            raise Refused(
+            raise CommandError(
                 "not-permitted",
                 "The session was not expired because it may own znodes that are hidden on this cluster.",
                 "Expire it from a cluster entry that hides no znodes. See docs/operations/clusters.md.",
@@ -97,9 +104,9 @@ class SessionExpiryCommands:
             self._expiring.discard(session)
         return ExpiredSession(hexadecimal(session), closed.server, closed.took, ephemeral_count, details.name)
 
-    async def verdict(self, params: Params) -> Verdict:
+    async def verdict(self, params: Params) -> WriteOutcome:
         """Determine the outcome of an expiry that was not acknowledged."""
-        request = read_params(params, Lost)
+        request = read_params(params, ResolveExpiryOutcome)
         session = parse_session_id(request.id)
         self._client.need_live()
         await self._sync_mirror("so the result is not known yet")
@@ -107,20 +114,20 @@ class SessionExpiryCommands:
         coverage = self._registry.tells
         is_settled = self._client.clock() - request.at >= CLOSE_SETTLE_MS
         if not exists and (request.owned or coverage == "all"):
-            return Verdict(
+            return WriteOutcome(
                 "applied", "The session no longer exists. Either this request expired it, or it ended independently."
             )
         if not is_settled:
-            raise Refused(
+            raise CommandError(
                 "invalid-state",
                 "The session may still exist, and the request may still take effect.",
                 "Try again in a few seconds.",
             )
         if exists:
-            return Verdict("not-applied", "The session still exists.")
+            return WriteOutcome("not-applied", "The session still exists.")
         if coverage == "connected":
-            return Verdict("applied", "The session is no longer connected to any server.")
-        return Verdict(
+            return WriteOutcome("applied", "The session is no longer connected to any server.")
+        return WriteOutcome(
             "undetermined",
             "Zooscope cannot determine whether the session exists: the servers do not list sessions, and it owned no "
             "ephemeral znodes.",
@@ -145,33 +152,33 @@ class SessionExpiryCommands:
                 await self._catch_up()
         except (ZooKeeperError, TimeoutError):
             message = f"The ensemble is not responding, {consequence}."
-            raise Refused("invalid-state", message, "Try again in a few seconds.") from None
+            raise CommandError("invalid-state", message, "Try again in a few seconds.") from None
 
-    def _validate_expiry(self, request: Expire, session: int, preview: ExpiryPreview) -> None:
+    def _validate_expiry(self, request: ExpireSession, session: int, preview: ExpiryPreview) -> None:
         refusal = OWN_SESSION if session == self._client.session.id else preview.refusal
         if refusal is not None:
-            raise Refused(refusal.code, refusal.message, refusal.hint)
+            raise CommandError(refusal.code, refusal.message, refusal.hint)
         if session in self._expiring:
-            raise Refused(
+            raise CommandError(
                 "invalid-state", "Another request is already expiring this session.", "Check whether it still exists."
             )
         ephemeral_paths = self._tree.owners.get(session, ())
-        protected_path = next((path for path in ephemeral_paths if prefixes.at(request.spared, path)), "")
+        protected_path = next((path for path in ephemeral_paths if prefixes.is_covered(request.spared, path)), "")
         if protected_path:
-            raise Refused(
+            raise CommandError(
                 "protected",
                 f"This session owns {protected_path}, which is protected and would be deleted with the session.",
                 "Use ZooKeeper's own tools.",
             )
         change_description = since(request.mark, preview.mark) if request.mark and preview.exists else ""
         if change_description:
-            raise Refused(
+            raise CommandError(
                 "wrong-version",
                 f"{change_description}. The session was not expired.",
                 "Review the session and try again.",
             )
         if request.owned is not None and len(ephemeral_paths) > request.owned:
-            raise Refused(
+            raise CommandError(
                 "invalid-state",
                 f"The session now owns {len(ephemeral_paths):,} ephemeral znodes, up from {request.owned:,} in the "
                 "preview. It was not expired.",
@@ -180,12 +187,12 @@ class SessionExpiryCommands:
 
     async def _check_close_size(self, size_bytes: int, *, is_lower_bound: bool = False) -> None:
         problem = too_large_to_close(size_bytes, is_lower_bound=is_lower_bound)
-        refusal = Refused(problem.code, problem.message, problem.hint)
+        refusal = CommandError(problem.code, problem.message, problem.hint)
         if size_bytes > MAX_CLOSE_SESSION_BYTES:
             raise refusal
         try:
             await self._client.check_size(size_bytes)  # jute.maxbuffer may be below its default.
-        except Refused as error:
+        except CommandError as error:
             raise (refusal if error.problem.code == "too-large" else error) from None
 
     async def _close_session(self, session: int, server_id: str, timeout_ms: int, user: str) -> Closed:
@@ -199,7 +206,7 @@ class SessionExpiryCommands:
                 self._record_action(record)
             except OSError as error:
                 message = f"The session was not expired because the action cannot be recorded: {error.strerror}."
-                raise Refused("failed", message) from error
+                raise CommandError("failed", message) from error
 
         problems: list[str] = []
         had_ephemerals = session in self._tree.owners
@@ -222,25 +229,25 @@ class SessionExpiryCommands:
             except Unsure as error:
                 if await self._wait_until_gone(session, had_ephemerals):
                     return Closed(spell_address(host, port), round(self._client.clock() - started_ms, 1))
-                raise Refused(
+                raise CommandError(
                     "unknown",
                     f"{spell_address(host, port)}: {error}. The session may or may not have been expired.",
                     "Check whether it still exists.",
                 ) from None
         if is_unknown_somewhere and unchecked_home_servers and self._exists(session):
-            raise Refused(
+            raise CommandError(
                 "not-live",
                 "The session is still listed, but the servers that responded do not know it, so it was not expired. "
                 f"It may be a local session on an unreachable server. {'; '.join(problems)}.",
                 "Check that Zooscope can reach the client port of the session's server.",
             )
         if is_unknown_somewhere:
-            raise Refused(
+            raise CommandError(
                 "no-such-session",
                 "This session has already ended.",
                 "Its client may have opened a new session. Check the session list.",
             )
-        raise Refused(
+        raise CommandError(
             "not-live",
             f"No server accepted the request, so the session was not expired. {'; '.join(problems)}.",
             "Try again in a few seconds.",
@@ -270,10 +277,10 @@ class SessionExpiryCommands:
 
 
 def parse_session_id(hex_id: str) -> int:
-    """Parse a hexadecimal session ID into ZooKeeper's signed form. Raise `Refused` if it is invalid."""
+    """Parse a hexadecimal session ID into ZooKeeper's signed form. Raise `CommandError` if it is invalid."""
     session = signed(hex_id)
     if not session:
-        raise Refused(
+        raise CommandError(
             "bad-request", f"{hex_id[:40]!r} is not a valid session ID.", "A session ID looks like 0x100a2b3c4d50001."
         )
     return session

@@ -22,16 +22,16 @@ from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES, close_sessi
 from zkbridge.protocol import topics
 from zkbridge.protocol.base import Ms, Problem
 from zkbridge.protocol.sessions import (
-    Cause,
     EndedSession,
     ExpiryPreview,
     GroupImpact,
     GroupRole,
     Session,
+    SessionCoverage,
+    SessionEndCause,
     Sessions,
-    Tells,
 )
-from zkbridge.protocol.topics import BadTopic, Topic
+from zkbridge.protocol.topics import InvalidTopicError, Topic
 from zkbridge.runtime.invalidation import Stamps
 from zkbridge.sessions import expiry_impact
 from zkbridge.sessions.churn import ChurnTracker
@@ -125,7 +125,7 @@ class Gone(msgspec.Struct, frozen=True):
 
     known: Known
     at: Ms
-    cause: Cause
+    cause: SessionEndCause
     by: str = ""
 
 
@@ -314,7 +314,7 @@ class SessionRegistry:
             return False
         return not self.held or known.expires is not None and now <= known.expires + FRESH
 
-    def _cause(self, known: Known, told: bool, now: Ms) -> Cause:
+    def _cause(self, known: Known, told: bool, now: Ms) -> SessionEndCause:
         """As far as the servers' lists tell. ``told``: the ensemble's leader says that it is gone."""
         if known.connected:
             if known.heard is not None and known.timeout and now - known.heard >= known.timeout - SAME:
@@ -459,11 +459,11 @@ class SessionTopics:
             self._stamps.touch("sessions")
 
     def value(self, topic: Topic) -> Sessions | ExpiryPreview:
-        """Raises `BadTopic`."""
+        """Raises `InvalidTopicError`."""
         return self.parting(check_id(topic)) if topic.name == "session" else self._list(topic)
 
     @property
-    def tells(self) -> Tells:
+    def tells(self) -> SessionCoverage:
         """How much the servers report about sessions without ephemeral znodes."""
         session_registry = self._session_registry
         return (
@@ -475,12 +475,12 @@ class SessionTopics:
         )
 
     def _list(self, topic: Topic) -> Sessions:
-        """Raises `BadTopic`."""
-        offset = topics.number(topic, "offset", 0, 0, 10_000_000)
-        limit = topics.number(topic, "limit", 100, 1, 500)
-        order = topics.choice(topic, "order", ORDERS)
-        down = topics.choice(topic, "reverse", ("no", "yes")) == "yes"
-        show = topics.choice(topic, "show", SHOW)
+        """Raises `InvalidTopicError`."""
+        offset = topics.get_int_parameter(topic, "offset", 0, 0, 10_000_000)
+        limit = topics.get_int_parameter(topic, "limit", 100, 1, 500)
+        order = topics.get_choice_parameter(topic, "order", ORDERS)
+        down = topics.get_choice_parameter(topic, "reverse", ("no", "yes")) == "yes"
+        show = topics.get_choice_parameter(topic, "show", SHOW)
         rows, session_registry = self._all(), self._session_registry
         found = [row for row in rows if _passes(row, show)]
         wanted = topic.parameters.get("filter", "").lower()
@@ -612,10 +612,10 @@ class SessionTopics:
 
 
 def check_id(topic: Topic) -> str:
-    """The parameter ``id`` of topic ``session``. Raise `BadTopic` if it is not valid."""
+    """The parameter ``id`` of topic ``session``. Raise `InvalidTopicError` if it is not valid."""
     ident = topic.parameters.get("id", "")
     if not signed(ident):
-        raise BadTopic(
+        raise InvalidTopicError(
             Problem(
                 "bad-topic",
                 f"The parameter 'id' of topic 'session' must be a session ID, not {ident[:80]!r}.",

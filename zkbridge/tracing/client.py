@@ -9,9 +9,10 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from zkbridge.model.seen_clients import SeenClient, SeenLine
-from zkbridge.model.znode import parent_of, sequence_of
+from zkbridge.model.znode import parent_of
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.tracing import ClientStep
+from zkbridge.protocol.znodes import get_sequence_number
 from zkbridge.tracing import parser
 from zkbridge.tracing.parser import Asked, Encrypted, Unreadable
 
@@ -237,7 +238,7 @@ def _look(parent: Path, line: SeenLine, asked: Asked, error: int, body: bytes, n
         line.chosen = False
         if not asked.watch:
             line.calm, line.single = True, now
-        own = sequence_of(next(iter(line.made), "")) if len(line.made) == 1 else None
+        own = get_sequence_number(next(iter(line.made), "")) if len(line.made) == 1 else None
         line.ahead = parser.count_before(own, body) if own is not None else -1
     elif asked.kind not in (parser.EXISTS, parser.GET, parser.ADD_WATCH, *parser.LISTED):
         return
@@ -259,7 +260,7 @@ def _learn(line: SeenLine, path: Path) -> None:
     if path in line.made or path == line.gone:
         return
     line.gone = path
-    own, number = sequence_of(next(iter(line.made), "")), sequence_of(path)
+    own, number = get_sequence_number(next(iter(line.made), "")), get_sequence_number(path)
     if own is not None and number is not None and number < own:
         line.ahead = max(-1, line.ahead - 1)
 

@@ -9,7 +9,7 @@ import struct
 from collections.abc import Callable, Iterator
 from typing import NamedTuple, TypeVar
 
-from zkbridge.protocol.znodes import Kind
+from zkbridge.protocol.znodes import ZnodeKind
 from zkbridge.zookeeper.requests import Malformed, read_text
 
 KEPT = 1 << 17
@@ -111,7 +111,7 @@ PING, CLOSE = 11, -11
 _OTHERS = frozenset((5, 6, 7, 9, 13, 16, 17, 100, 102, 103, 104, 107))
 """Requests that change nothing that is known here: data, ACLs, sync, checks, logins, counts."""
 
-_KINDS: dict[int, Kind] = {1: "ephemeral", 3: "ephemeral", 4: "container", 5: "ttl", 6: "ttl"}
+_KINDS: dict[int, ZnodeKind] = {1: "ephemeral", 3: "ephemeral", 4: "container", 5: "ttl", 6: "ttl"}
 """What the flags of a new znode make of it, if it is not persistent."""
 _SEQUENTIAL = frozenset((2, 3, 6))
 
@@ -123,7 +123,7 @@ class Asked(NamedTuple):
     kind: int
     path: str = ""
     watch: bool = False
-    made: Kind = "persistent"
+    made: ZnodeKind = "persistent"
     """What it creates."""
     sequential: bool = False
     number: int = 0

@@ -14,9 +14,10 @@ from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.observations import hexadecimal
 from zkbridge.model.seen_clients import SeenClient
 from zkbridge.model.visibility import ANY_ZXID, Visibility
-from zkbridge.model.znode import join, name_of, parent_of, sequence_of
+from zkbridge.model.znode import join, name_of, parent_of
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.tracing import TracedClient, Tracing
+from zkbridge.protocol.znodes import get_sequence_number
 from zkbridge.tracing import verdict
 from zkbridge.tracing.client import NO_SUCH_ZNODE
 from zkbridge.tracing.verdict import Judged
@@ -183,7 +184,7 @@ class LensView:
     def _judge(self, client: SeenClient, before: _Last | None, lines: dict[Path, verdict.Line | None]) -> _Last:
         if client.unread:
             return _Last(Judged("unknown", f"It {client.unread}."))
-        own = [path for path in self._own(client) if sequence_of(name_of(path)) is not None]
+        own = [path for path in self._own(client) if get_sequence_number(name_of(path)) is not None]
         found: list[_Last] = []
         for path in sorted(own, key=_number, reverse=True):
             parent = parent_of(path)
@@ -229,7 +230,7 @@ class LensView:
             return None
         group = self._finder.get(parent)
         shares = {member.path for member in group.members if member.shares} if group is not None else set[Path]()
-        paths = sorted((join(parent, name) for name in names if sequence_of(name) is not None), key=_number)
+        paths = sorted((join(parent, name) for name in names if get_sequence_number(name) is not None), key=_number)
         places = [verdict.Place(path, self._owner(path), path in shares) for path in paths]
         if parent not in self._elections and any(verdict.waits(*standing) for standing in self._standing(places)):
             self._elections.add(parent)
@@ -314,4 +315,4 @@ def _host(client: SeenClient) -> str:
 
 
 def _number(path: Path) -> tuple[int, str]:
-    return sequence_of(name_of(path)) or 0, path
+    return get_sequence_number(name_of(path)) or 0, path

@@ -13,9 +13,10 @@ from collections.abc import Callable, Collection, Sequence
 from typing import NamedTuple
 
 from zkbridge.model.seen_clients import SeenClient, SeenLine
-from zkbridge.model.znode import name_of, parent_of, sequence_of
+from zkbridge.model.znode import name_of, parent_of
 from zkbridge.protocol.base import Ms, Path
-from zkbridge.protocol.tracing import Verdict
+from zkbridge.protocol.tracing import ElectionVerdict
+from zkbridge.protocol.znodes import get_sequence_number
 
 REST: Ms = 2_500
 """A client that asks for nothing in its election this long, though it is heard, has set the watches that it wants."""
@@ -65,7 +66,7 @@ class Line:
 
 
 class Judged(NamedTuple):
-    verdict: Verdict
+    verdict: ElectionVerdict
     says: str
     stays: bool = False
     """Whether it holds until the client does something there. What others do mends no mistake."""
@@ -108,8 +109,8 @@ def waits(client: SeenClient, path: Path) -> bool:
     seen = client.lines.get(parent_of(path))
     if seen is None or seen.open or client.heard - seen.moved < REST:
         return False  # it may set more watches
-    parent, own = parent_of(path), sequence_of(name_of(path))
-    watched = [sequence_of(name_of(one)) for one in client.data if parent_of(one) == parent and one != path]
+    parent, own = parent_of(path), get_sequence_number(name_of(path))
+    watched = [get_sequence_number(name_of(one)) for one in client.data if parent_of(one) == parent and one != path]
     return own is not None and len(watched) == 1 and watched[0] is not None and watched[0] < own
 
 
@@ -168,7 +169,7 @@ def _judge(
         return Judged("wrong", words, instead="Make it ephemeral.")
     parent = parent_of(path)
     watched = [one for one in client.data | client.children if parent_of(one) == parent]
-    if any(one not in line.at and sequence_of(name_of(one)) is not None for one in watched):
+    if any(one not in line.at and get_sequence_number(name_of(one)) is not None for one in watched):
         return None  # an event is on its way to it
     if left:
         if seen.open or client.heard - seen.moved < TIDYING:
@@ -299,7 +300,7 @@ def _kind(path: Path) -> str:
 def _ahead_as_text(path: Path, line: Line) -> list[Path | None]:
     """Who would be just ahead if names were compared as text: whole, or their numbers without zeros. None: nobody."""
     found: list[Path | None] = []
-    for text in (name_of, lambda one: str(sequence_of(name_of(one)))):
+    for text in (name_of, lambda one: str(get_sequence_number(name_of(one)))):
         before = [place.path for place in line.places if text(place.path) < text(path)]
         found.append(max(before, key=text, default=None))
     return found

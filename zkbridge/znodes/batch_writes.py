@@ -9,8 +9,19 @@ from contextlib import suppress
 import msgspec
 
 from zkbridge.model.observations import hexadecimal
-from zkbridge.protocol.base import Refused
-from zkbridge.protocol.editing import OPEN, Ace, Applied, Apply, Create, Delete, Failed, Op, SetAcl, SetData
+from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.editing import (
+    OPEN_ACL,
+    AclEntry,
+    ApplyBatch,
+    BatchResult,
+    CreateZnode,
+    DeleteZnode,
+    Operation,
+    OperationFailure,
+    SetAcl,
+    SetData,
+)
 from zkbridge.znodes.commands import Handler, Params, read_params, validate_acl, validate_path
 from zkbridge.zookeeper.command_client import AFTER, Answer, CommandClient
 from zkbridge.zookeeper.error_messages import Change, FoundAfterwards, explain
@@ -30,46 +41,46 @@ class BatchWriteCommands:
         self._client = client
         self.calls: dict[str, Handler] = {"subtree.apply": self.apply, "subtree.check": self.check}
 
-    async def check(self, params: Params) -> Applied:
-        """Raise `Refused` if the batch is invalid or too large for the servers. Nothing is written."""
-        batch = read_params(params, Apply)
+    async def check(self, params: Params) -> BatchResult:
+        """Raise `CommandError` if the batch is invalid or too large for the servers. Nothing is written."""
+        batch = read_params(params, ApplyBatch)
         await self._client.need_room(Multi(build_requests(batch, self._client.session.hosts.absolute)))
-        return Applied(0)
+        return BatchResult(0)
 
-    async def apply(self, params: Params) -> Applied:
+    async def apply(self, params: Params) -> BatchResult:
         """Apply the batch. Writes are never retried."""
-        batch = read_params(params, Apply)
+        batch = read_params(params, ApplyBatch)
         if any(op.keep for op in batch.ops):
             own_entries = await self._own_acl_entries()
-            batch = Apply([with_own_access(op, own_entries) if op.keep else op for op in batch.ops], batch.atomic)
+            batch = ApplyBatch([with_own_access(op, own_entries) if op.keep else op for op in batch.ops], batch.atomic)
         requests = build_requests(batch, self._client.session.hosts.absolute)
         return await (self._apply_atomically if batch.atomic else self._apply_individually)(batch.ops, requests)
 
-    async def _apply_atomically(self, ops: Sequence[Op], requests: Sequence[Sent]) -> Applied:
+    async def _apply_atomically(self, ops: Sequence[Operation], requests: Sequence[Sent]) -> BatchResult:
         try:
             reply = await self._client.change(Multi(requests))
         except ZooKeeperError as error:
-            return Applied(0, failed=await self._describe_failures(ops, {0: error.code}))
-        except Refused as error:
+            return BatchResult(0, failed=await self._describe_failures(ops, {0: error.code}))
+        except CommandError as error:
             if error.problem.code == "unknown":
-                return Applied(0, lost=len(ops))
+                return BatchResult(0, lost=len(ops))
             if error.problem.code == "too-large":
-                return Applied(0, failed=[Failed(0, error.problem)])
+                return BatchResult(0, failed=[OperationFailure(0, error.problem)])
             raise
         failed_index = blamed(reply.value)
         if failed_index is None:
-            return Applied(len(ops), zxid=hexadecimal(reply.zxid))
-        return Applied(0, failed=await self._describe_failures(ops, {failed_index: reply.value[failed_index]}))
+            return BatchResult(len(ops), zxid=hexadecimal(reply.zxid))
+        return BatchResult(0, failed=await self._describe_failures(ops, {failed_index: reply.value[failed_index]}))
 
-    async def _apply_individually(self, ops: Sequence[Op], requests: Sequence[Sent]) -> Applied:
+    async def _apply_individually(self, ops: Sequence[Operation], requests: Sequence[Sent]) -> BatchResult:
         """Pipeline the requests. ZooKeeper processes the requests of a session in order."""
         # A request that has to wait for its size check would be overtaken by later ones, so fill the caches first.
         for request in requests:
-            with suppress(Refused):
+            with suppress(CommandError):
                 await self._client.need_room(request)
         results = await asyncio.gather(*map(self._client.change, requests), return_exceptions=True)
         done = lost = zxid = 0
-        rejected: list[Failed] = []
+        rejected: list[OperationFailure] = []
         error_codes: ErrorCodesByIndex = {}
         for index, result in enumerate(results):
             if isinstance(result, Answer):
@@ -77,16 +88,16 @@ class BatchWriteCommands:
                 zxid = max(zxid, result.zxid)
             elif isinstance(result, ZooKeeperError):
                 error_codes[index] = result.code
-            elif not isinstance(result, Refused):
+            elif not isinstance(result, CommandError):
                 raise result
             elif result.problem.code == "unknown":
                 lost += 1
             else:
-                rejected.append(Failed(index, result.problem))
+                rejected.append(OperationFailure(index, result.problem))
         failed = [*rejected, *await self._describe_failures(ops, error_codes)]
-        return Applied(done, lost, failed, hexadecimal(zxid) if done else "")
+        return BatchResult(done, lost, failed, hexadecimal(zxid) if done else "")
 
-    async def _own_acl_entries(self) -> list[Ace]:
+    async def _own_acl_entries(self) -> list[AclEntry]:
         """Return the ACL entries that let the bridge's session continue the job.
 
         They match its authenticated identity or, if it has none, its IP address.
@@ -94,31 +105,35 @@ class BatchWriteCommands:
         (whoami,) = await self._client.read(WhoAmI())
         identities = whoami.value if isinstance(whoami, Answer) else []
         if any(scheme != "ip" for scheme, _ in identities):
-            return [Ace("auth", "", "ca")]
-        return [Ace(scheme, name, "ca") for scheme, name in identities]
+            return [AclEntry("auth", "", "ca")]
+        return [AclEntry(scheme, name, "ca") for scheme, name in identities]
 
-    async def _describe_failures(self, ops: Sequence[Op], error_codes: ErrorCodesByIndex) -> list[Failed]:
+    async def _describe_failures(
+        self, ops: Sequence[Operation], error_codes: ErrorCodesByIndex
+    ) -> list[OperationFailure]:
         context = FoundAfterwards()
         if NO_AUTH in error_codes.values():
             try:
                 (whoami,) = await self._client.read(WhoAmI(), deadline=AFTER)
                 context = FoundAfterwards(identities=whoami.value if isinstance(whoami, Answer) else None)
-            except Refused:
+            except CommandError:
                 pass  # The identities only improve the error message.
         return [
-            Failed(index, explain(code, _as_single_change(ops[index]), ops[index].path, context).problem)
+            OperationFailure(index, explain(code, _as_single_change(ops[index]), ops[index].path, context).problem)
             for index, code in error_codes.items()
         ]
 
 
-def with_own_access(op: Op, own_entries: Sequence[Ace]) -> Op:
-    return msgspec.structs.replace(op, acl=[*(op.acl or OPEN), *own_entries])
+def with_own_access(op: Operation, own_entries: Sequence[AclEntry]) -> Operation:
+    return msgspec.structs.replace(op, acl=[*(op.acl or OPEN_ACL), *own_entries])
 
 
-def build_requests(batch: Apply, absolute: Callable[[str], str]) -> list[Sent]:
-    """Build the ZooKeeper requests for a batch. Raise `Refused` if it is invalid or too large."""
+def build_requests(batch: ApplyBatch, absolute: Callable[[str], str]) -> list[Sent]:
+    """Build the ZooKeeper requests for a batch. Raise `CommandError` if it is invalid or too large."""
     if not 0 < len(batch.ops) <= MAX_BATCH_OPS:
-        raise Refused("bad-request", f"A batch must have 1 to {MAX_BATCH_OPS:,} operations, not {len(batch.ops):,}.")
+        raise CommandError(
+            "bad-request", f"A batch must have 1 to {MAX_BATCH_OPS:,} operations, not {len(batch.ops):,}."
+        )
     unsupported_op = "acl" if batch.atomic else "check"
     requests: list[Sent] = []
     size_bytes = 0
@@ -126,17 +141,17 @@ def build_requests(batch: Apply, absolute: Callable[[str], str]) -> list[Sent]:
         validate_path(op.path, new=op.do == "create")
         validate_acl(op.acl)
         if op.do == unsupported_op or op.do == "create" and op.kind == "ephemeral" or op.do == "acl" and not op.acl:
-            raise Refused("bad-request", f"Invalid operation for this batch: {op.do} {op.path[:80]}.")
+            raise CommandError("bad-request", f"Invalid operation for this batch: {op.do} {op.path[:80]}.")
         size_bytes += len(op.path) + len(op.data or b"") + 100
         requests.append(_build_request(op, absolute(op.path)))
     if size_bytes > MAX_BATCH_BYTES and len(batch.ops) > 1:
-        raise Refused("too-large", f"The batch has {size_bytes:,} bytes. The limit is {MAX_BATCH_BYTES:,}.")
+        raise CommandError("too-large", f"The batch has {size_bytes:,} bytes. The limit is {MAX_BATCH_BYTES:,}.")
     return requests
 
 
-def _build_request(op: Op, path: str) -> Sent:
+def _build_request(op: Operation, path: str) -> Sent:
     if op.do == "create":
-        return Make(path, op.data, op.acl or OPEN, op.kind, False, op.ttl)
+        return Make(path, op.data, op.acl or OPEN_ACL, op.kind, False, op.ttl)
     if op.do == "set":
         return WriteData(path, op.data, op.version)
     if op.do == "delete":
@@ -146,12 +161,12 @@ def _build_request(op: Op, path: str) -> Sent:
     return Check(path, op.version)
 
 
-def _as_single_change(op: Op) -> Change:
+def _as_single_change(op: Operation) -> Change:
     """Convert a batch operation to the equivalent single-znode command, for error messages."""
     if op.do == "create":
-        return Create(op.path, kind=op.kind)
+        return CreateZnode(op.path, kind=op.kind)
     if op.do == "delete":
-        return Delete(op.path, op.version)
+        return DeleteZnode(op.path, op.version)
     if op.do == "acl":
         return SetAcl(op.path, op.acl, op.version)
     return SetData(op.path, op.data or b"", op.version)

@@ -78,7 +78,7 @@ class Authors:
 
 def limit(topic: Topic) -> int:
     """How many changes it has at most. Raises `BadTopic`."""
-    return topics.number(topic, "limit", 200, 1, 1_000)
+    return topics.get_int_parameter(topic, "limit", 200, 1, 1_000)
 
 
 def value(topic: Topic, log: LogReader, tree: TreeReader, authors: Authors, holder: Callable[[int], str]) -> Changes:

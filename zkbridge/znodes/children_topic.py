@@ -12,11 +12,11 @@ import msgspec
 from zkbridge.applications.detector import Finder
 from zkbridge.mirror.tree import LogReader, TreeReader
 from zkbridge.model.observations import hexadecimal, signed
-from zkbridge.model.znode import Packed, czxid_of, join, kind_shown, length_of, name_of, parent_of, sequence_of
+from zkbridge.model.znode import Packed, czxid_of, join, kind_shown, length_of, name_of, parent_of
 from zkbridge.protocol import topics
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.topics import Topic
-from zkbridge.protocol.znodes import Change, Children, DeletedChild, Row
+from zkbridge.protocol.znodes import Change, Children, DeletedChild, Row, get_sequence_number
 
 FADE = 10_000
 _MOST = 2_000
@@ -69,7 +69,7 @@ Key = str | tuple[int, str]
 
 def numbered(name: str) -> Key:
     """Sorts by the numbers at the end of names, and puts names without one last."""
-    number = sequence_of(name)
+    number = get_sequence_number(name)
     return (_UNNUMBERED if number is None else number, name)
 
 
@@ -184,9 +184,9 @@ def window(topic: Topic) -> Window:
     """Raises `BadTopic`."""
     return Window(
         topic.parameters["path"],
-        topics.number(topic, "offset", 0, 0, 10_000_000),
-        topics.number(topic, "limit", 200, 1, 500),
-        topics.choice(topic, "order", ORDERS),
+        topics.get_int_parameter(topic, "offset", 0, 0, 10_000_000),
+        topics.get_int_parameter(topic, "limit", 200, 1, 500),
+        topics.get_choice_parameter(topic, "order", ORDERS),
         topic.parameters.get("filter", ""),
     )
 
@@ -252,7 +252,7 @@ class ChildrenTopic:
                 size=znode.data_length,
                 version=znode.version,
                 czxid=hexadecimal(znode.czxid),
-                sequential=sequence_of(name) is not None,
+                sequential=get_sequence_number(name) is not None,
                 owner=hexadecimal(znode.owner) if ephemeral else "",
                 owner_name=self._holder(znode.owner) if ephemeral else "",
                 is_leader=child == leader,

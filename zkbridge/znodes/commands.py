@@ -13,11 +13,24 @@ import msgspec
 from zkbridge.model.hidden import NOTHING, Hidden
 from zkbridge.model.observations import hexadecimal
 from zkbridge.model.transaction_size import close_session_bytes
-from zkbridge.model.znode import Znode, name_of, parent_of, sequence_of, told, unpack
-from zkbridge.protocol.base import Message, Path, Refused, Request
-from zkbridge.protocol.editing import HIDDEN, OPEN, Ace, Create, Delete, Done, Look, Mark, Read, SetAcl, SetData, Whole
-from zkbridge.protocol.topics import BadTopic, check_new, check_path
-from zkbridge.protocol.znodes import Stat
+from zkbridge.model.znode import Znode, name_of, parent_of, told, unpack
+from zkbridge.protocol.base import CommandError, Message, Path, Request
+from zkbridge.protocol.editing import (
+    HIDDEN_DIGEST_SUFFIX,
+    OPEN_ACL,
+    AclEntry,
+    CaptureBaseline,
+    CreateZnode,
+    DeleteZnode,
+    ReadZnode,
+    SetAcl,
+    SetData,
+    WriteBaseline,
+    WriteResult,
+    ZnodeContents,
+)
+from zkbridge.protocol.topics import InvalidTopicError, check_new_path, check_path
+from zkbridge.protocol.znodes import Stat, get_sequence_number
 from zkbridge.zookeeper import errors
 from zkbridge.zookeeper.command_client import AFTER, PREPARE, SMALL_REQUEST, Answer, CommandClient
 from zkbridge.zookeeper.error_messages import Change, FoundAfterwards, Identities, denied, explain, may_be_super, short
@@ -51,7 +64,7 @@ MAX_CREATED_PARENTS = 64
 
 
 class ZnodeCommands:
-    """Handle the ``znode.*`` commands. Each handler returns a result or raises `Refused`.
+    """Handle the ``znode.*`` commands. Each handler returns a result or raises `CommandError`.
 
     Without ``allow_changes``, reads never send the request that tests whether the servers enforce ACLs.
     """
@@ -77,8 +90,8 @@ class ZnodeCommands:
 
     # Writes
 
-    async def create(self, params: Params) -> Done:
-        request = read_params(params, Create)
+    async def create(self, params: Params) -> WriteResult:
+        request = read_params(params, CreateZnode)
         _validate_create(request)
         if request.kind != "ephemeral":
             return await self._create(request)
@@ -86,39 +99,39 @@ class ZnodeCommands:
             await self._check_ephemeral_capacity(request)
             return await self._create(request)
 
-    async def _check_ephemeral_capacity(self, request: Create) -> None:
+    async def _check_ephemeral_capacity(self, request: CreateZnode) -> None:
         """Keep the bridge's own session safe to close. It closes without a check when the bridge exits or crashes."""
         self._client.need_live()
         (reply,) = await self._client.read(GetEphemerals())
         if not isinstance(reply, Answer):
-            raise Refused(
+            raise CommandError(
                 "failed", f"The server did not list Zooscope's ephemeral znodes: {errors.name_of(reply.code)}."
             )
         new_path = self._absolute(request.path) + ("0" * 10 if request.sequential else "")
         if close_session_bytes([*reply.value, new_path]) > SMALL_REQUEST:
-            raise Refused(
+            raise CommandError(
                 "too-large",
                 f"The paths of the ephemeral znodes in Zooscope's session would exceed {SMALL_REQUEST:,} bytes. They "
                 "are all deleted in one transaction, which must stay small enough for every server.",
                 "Delete some of them first, or create a persistent znode.",
             )
 
-    async def _create(self, request: Create) -> Done:
+    async def _create(self, request: CreateZnode) -> WriteResult:
         missing = await self._find_missing_parents(request) if request.parents else []
         create_request = self._create_request(request.path, request)
         if missing:
             return await self._create_with_parents(request, missing, create_request)
         reply = await self._write(create_request, request)
         path, packed = reply.value
-        return Done(self._relative(path) or path, told(unpack(packed)), hexadecimal(reply.zxid))
+        return WriteResult(self._relative(path) or path, told(unpack(packed)), hexadecimal(reply.zxid))
 
-    def _create_request(self, path: Path, request: Create) -> Make:
-        acl = request.acl or OPEN
+    def _create_request(self, path: Path, request: CreateZnode) -> Make:
+        acl = request.acl or OPEN_ACL
         if path != request.path:  # A missing parent.
             return Make(self._absolute(path), b"", acl)
         return Make(self._absolute(path), request.data, acl, request.kind, request.sequential, request.ttl)
 
-    async def _find_missing_parents(self, request: Create) -> list[Path]:
+    async def _find_missing_parents(self, request: CreateZnode) -> list[Path]:
         """Return the ancestors that must be created, topmost first."""
         self._client.need_live()
         ancestors = list(islice(_ancestors(request.path), MAX_CREATED_PARENTS + 1))
@@ -126,7 +139,7 @@ class ZnodeCommands:
         exists = [isinstance(stat, Answer) or stat.code == NO_AUTH for stat in stats]
         if not any(exists):
             message = f"More than {MAX_CREATED_PARENTS} parents of {short(request.path)} do not exist."
-            raise Refused(
+            raise CommandError(
                 "bad-request",
                 message,
                 f"Create some of them first. Zooscope creates at most {MAX_CREATED_PARENTS} at once.",
@@ -134,10 +147,12 @@ class ZnodeCommands:
         missing = ancestors[: exists.index(True)][::-1]
         if missing and request.highest and not f"{missing[0]}/".startswith(f"{request.highest}/"):
             message = f"{short(missing[0])} does not exist, and you do not have permission to create it."
-            raise Refused("not-permitted", message, "Ask an administrator to create it.")
+            raise CommandError("not-permitted", message, "Ask an administrator to create it.")
         return missing
 
-    async def _create_with_parents(self, request: Create, missing: list[Path], create_request: Make) -> Done:
+    async def _create_with_parents(
+        self, request: CreateZnode, missing: list[Path], create_request: Make
+    ) -> WriteResult:
         """Create a znode and its missing parents in one transaction."""
         paths = [*missing, request.path]
         reply = await self._write(
@@ -150,37 +165,37 @@ class ZnodeCommands:
             )
         # The parent is new, so the sequence number is 0.
         path = request.path + f"{0:010d}" if request.sequential else request.path
-        return Done(path, await self._try_read_stat(path), hexadecimal(reply.zxid), missing)
+        return WriteResult(path, await self._try_read_stat(path), hexadecimal(reply.zxid), missing)
 
     async def _try_read_stat(self, path: Path) -> Stat | None:
         try:
             (stat,) = await self._client.read(ReadStat(self._absolute(path)), deadline=AFTER)
-        except Refused:
+        except CommandError:
             return None
         return told(unpack(stat.value)) if isinstance(stat, Answer) else None
 
-    async def set(self, params: Params) -> Done:
+    async def set(self, params: Params) -> WriteResult:
         request = read_params(params, SetData)
         validate_path(request.path)
         reply = await self._write(WriteData(self._absolute(request.path), request.data, request.version), request)
-        return Done(request.path, told(unpack(reply.value)), hexadecimal(reply.zxid))
+        return WriteResult(request.path, told(unpack(reply.value)), hexadecimal(reply.zxid))
 
-    async def delete(self, params: Params) -> Done:
-        request = read_params(params, Delete)
+    async def delete(self, params: Params) -> WriteResult:
+        request = read_params(params, DeleteZnode)
         validate_path(request.path)
         if request.path == "/":
-            raise Refused("bad-path", "The root znode cannot be deleted.", "Choose one of its descendants.")
+            raise CommandError("bad-path", "The root znode cannot be deleted.", "Choose one of its descendants.")
         reply = await self._write(Remove(self._absolute(request.path), request.version), request)
-        return Done(request.path, zxid=hexadecimal(reply.zxid))
+        return WriteResult(request.path, zxid=hexadecimal(reply.zxid))
 
-    async def set_acl(self, params: Params) -> Done:
+    async def set_acl(self, params: Params) -> WriteResult:
         request = read_params(params, SetAcl)
         validate_path(request.path)
         validate_acl(request.acl)
         if not request.acl:
-            raise Refused("bad-acl", "An empty ACL would lock out all clients.", "Add at least one entry.")
+            raise CommandError("bad-acl", "An empty ACL would lock out all clients.", "Add at least one entry.")
         reply = await self._write(WriteAcl(self._absolute(request.path), request.acl, request.aversion), request)
-        return Done(request.path, told(unpack(reply.value)), hexadecimal(reply.zxid))
+        return WriteResult(request.path, told(unpack(reply.value)), hexadecimal(reply.zxid))
 
     async def _write(self, request: Sent, change: Change) -> Answer:
         try:
@@ -194,7 +209,7 @@ class ZnodeCommands:
         stats = [ReadStat(self._absolute(path)) for path in paths]
         try:
             stat, parent_stat, whoami = await self._client.read(*stats, WhoAmI(), deadline=AFTER)
-        except Refused:
+        except CommandError:
             return FoundAfterwards()
         return FoundAfterwards(
             unpack(stat.value) if isinstance(stat, Answer) else None,
@@ -204,8 +219,8 @@ class ZnodeCommands:
 
     # Reads
 
-    async def read(self, params: Params) -> Whole:
-        path = read_params(params, Read).path
+    async def read(self, params: Params) -> ZnodeContents:
+        path = read_params(params, ReadZnode).path
         validate_path(path)
         absolute_path = self._absolute(path)
         data, acl, stat, whoami = await self._synced_read(
@@ -214,7 +229,7 @@ class ZnodeCommands:
         zxid = hexadecimal(self._client.session.zxid)
         znode = _znode_from_replies(data, stat)
         if znode is None:
-            return Whole(path, False, zxid=zxid)
+            return ZnodeContents(path, False, zxid=zxid)
         redacted = self._hidden.redacts(path)
         entries = acl.value[0] if isinstance(acl, Answer) else None
         identities = whoami.value if isinstance(whoami, Answer) else None
@@ -226,11 +241,11 @@ class ZnodeCommands:
             WriteAcl(absolute_path, entries or (), _wrong_version(znode.aversion))
         ):
             acl_denied = False
-        return Whole(
+        return ZnodeContents(
             path,
             True,
             znode.kind,
-            sequence_of(name_of(path)) is not None,
+            get_sequence_number(name_of(path)) is not None,
             znode.locked and not redacted,
             znode.data,
             None if znode == Znode(locked=True) else told(znode),
@@ -259,13 +274,13 @@ class ZnodeCommands:
             except ZooKeeperError as error:
                 if error.code in (NO_AUTH, errors.BAD_VERSION):
                     self._skips_acls_by_epoch = {epoch: error.code == errors.BAD_VERSION}
-            except (Refused, TimeoutError):
+            except (CommandError, TimeoutError):
                 pass  # The read is still answered, from the ACL alone.
         return self._skips_acls_by_epoch.get(epoch, False)
 
-    async def mark(self, params: Params) -> Mark:
+    async def mark(self, params: Params) -> WriteBaseline:
         """Record the state before a write, so that `write_outcome` can determine the outcome if the reply is lost."""
-        request = read_params(params, Look)
+        request = read_params(params, CaptureBaseline)
         validate_path(request.path, sequential=request.sequential)
         self._client.need_live()
         paths = ([] if request.sequential else [request.path]) + list(
@@ -279,7 +294,7 @@ class ZnodeCommands:
         ancestors = [(path, znode) for path, znode in zip(paths, znodes, strict=True) if znode and path != request.path]
         path, parent = ancestors[0] if ancestors else ("", None)
         session = self._client.session
-        return Mark(
+        return WriteBaseline(
             hexadecimal(session.zxid),
             hexadecimal(session.id),
             session.timeout,
@@ -301,23 +316,23 @@ def _wrong_version(version: int) -> int:
     return -2 if version >= 0 else 1 << 30
 
 
-def may_change_acl(acl: Sequence[Ace], identities: Identities) -> bool:
+def may_change_acl(acl: Sequence[AclEntry], identities: Identities) -> bool:
     """Return False if the session that read ``acl`` certainly cannot change it.
 
     Servers reveal digests only to sessions that have the admin permission.
     """
     digests = [ace.id for ace in acl if ace.scheme == "digest"]
     if digests:
-        return not any(digest.endswith(HIDDEN) for digest in digests)
+        return not any(digest.endswith(HIDDEN_DIGEST_SUFFIX) for digest in digests)
     return may_have_permission("a", acl, identities)
 
 
-def may_have_permission(permission: str, acl: Sequence[Ace], identities: Identities) -> bool:
+def may_have_permission(permission: str, acl: Sequence[AclEntry], identities: Identities) -> bool:
     """Return False if ``acl`` certainly denies ``permission`` to a session with these identities."""
     return may_be_super(identities) or any(permission in ace.perms and _may_match(ace, identities or ()) for ace in acl)
 
 
-def _may_match(ace: Ace, identities: Sequence[tuple[str, str]]) -> bool:
+def _may_match(ace: AclEntry, identities: Sequence[tuple[str, str]]) -> bool:
     """Return whether an ACL entry may match one of the identities. For a digest, whoAmI reports only the username."""
     if ace.scheme == "ip":
         return _network_may_match(ace.id, identities)
@@ -353,7 +368,7 @@ def _znode_from_replies(data: Answer | ZooKeeperError, stat: Answer | ZooKeeperE
         return Znode(locked=True)
     if data.code in (NO_AUTH, NO_NODE):
         return None
-    raise Refused("failed", f"The verification read failed: {errors.name_of(data.code)}.")
+    raise CommandError("failed", f"The verification read failed: {errors.name_of(data.code)}.")
 
 
 def _ancestors(path: Path) -> Iterator[Path]:
@@ -364,15 +379,15 @@ def _ancestors(path: Path) -> Iterator[Path]:
 
 
 def read_params(params: Params, params_type: type[T]) -> T:
-    """Convert a command's parameters to ``params_type``. Raise `Refused` if any is invalid or unknown."""
+    """Convert a command's parameters to ``params_type``. Raise `CommandError` if any is invalid or unknown."""
     try:
         return msgspec.convert(params, params_type)
     except (msgspec.ValidationError, ValueError) as error:
-        raise Refused("bad-request", f"The parameters are not valid: {error}.") from None
+        raise CommandError("bad-request", f"The parameters are not valid: {error}.") from None
 
 
 def validate_path(path: Path, *, sequential: bool = False, new: bool = False) -> None:
-    """Raise `Refused` if ``path`` is invalid.
+    """Raise `CommandError` if ``path`` is invalid.
 
     Args:
         path: The path to validate.
@@ -380,33 +395,33 @@ def validate_path(path: Path, *, sequential: bool = False, new: bool = False) ->
         new: Apply the stricter rules for a znode that is about to be created.
     """
     try:
-        (check_new if new else check_path)(path + "0" * 10 if sequential else path)
-    except BadTopic as error:
-        raise Refused("bad-path", error.problem.message, error.problem.hint or "Paths look like /a/b.") from None
+        (check_new_path if new else check_path)(path + "0" * 10 if sequential else path)
+    except InvalidTopicError as error:
+        raise CommandError("bad-path", error.problem.message, error.problem.hint or "Paths look like /a/b.") from None
 
 
-def validate_acl(acl: list[Ace]) -> None:
+def validate_acl(acl: list[AclEntry]) -> None:
     for ace in acl:
         if not ace.scheme or set(ace.perms) - PERMS.keys():
-            raise Refused(
+            raise CommandError(
                 "bad-acl",
                 f"Invalid ACL entry: scheme {ace.scheme[:40]!r}, permissions {ace.perms[:20]!r}.",
                 "Permissions are letters from 'cdrwa'.",
             )
 
 
-def _validate_create(request: Create) -> None:
+def _validate_create(request: CreateZnode) -> None:
     validate_path(request.path, sequential=request.sequential, new=True)
     validate_acl(request.acl)
     if (request.kind, request.sequential) not in KINDS:
-        raise Refused(
+        raise CommandError(
             "unsupported",
             "ZooKeeper cannot create sequential containers.",
             "Choose either a container or a sequential znode.",
         )
     if request.kind == "ttl" and not 0 < request.ttl <= MAX_TTL_MS:
-        raise Refused("bad-request", f"A TTL must be from 1 to {MAX_TTL_MS} ms.", "Specify 'ttl' in milliseconds.")
+        raise CommandError("bad-request", f"A TTL must be from 1 to {MAX_TTL_MS} ms.", "Specify 'ttl' in milliseconds.")
     if request.kind != "ttl" and request.ttl:
-        raise Refused(
+        raise CommandError(
             "bad-request", "Only a znode of kind 'ttl' can have a 'ttl'.", "Choose kind 'ttl', or omit 'ttl'."
         )

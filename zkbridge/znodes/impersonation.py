@@ -17,9 +17,16 @@ import msgspec
 from zkbridge.model.hidden import NOTHING, Hidden
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.znode import join
-from zkbridge.protocol.base import Refused
+from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.calls import IDENTITY
-from zkbridge.protocol.editing import HIDDEN, Ace, Child, Seen, UseIdentity, digest_of
+from zkbridge.protocol.editing import (
+    HIDDEN_DIGEST_SUFFIX,
+    AclEntry,
+    IdentityChild,
+    IdentityReadResult,
+    UseIdentity,
+    make_digest_id,
+)
 from zkbridge.znodes.commands import Handler, Params, ZnodeCommands, read_params, validate_path
 from zkbridge.zookeeper.auth import Digest
 from zkbridge.zookeeper.command_client import Answer, CommandClient
@@ -43,7 +50,7 @@ class ImpersonationCommand:
         self._session_slots = asyncio.Semaphore(MAX_CONCURRENT_SESSIONS)
         self.calls: dict[str, Handler] = {IDENTITY: self.use}
 
-    async def use(self, params: Params) -> Seen:
+    async def use(self, params: Params) -> IdentityReadResult:
         request = read_params(params, UseIdentity)
         validate_path(request.path)
         self._client.need_live(reading=True)
@@ -57,7 +64,7 @@ class ImpersonationCommand:
             listed_names = (names or [])[:MAX_LISTED_CHILDREN]
             acls = await client.read(*(ReadAcl(join(path, name)) for name in listed_names))
         identities = whoami.value if isinstance(whoami, Answer) else None
-        digest = digest_of(request.user, request.password)
+        digest = make_digest_id(request.user, request.password)
 
         def is_unreadable(acl: Answer | ZooKeeperError) -> bool:
             return isinstance(acl, ZooKeeperError) or "r" not in "".join(
@@ -66,14 +73,18 @@ class ImpersonationCommand:
 
         # Servers mask digests unless the session has the admin permission, so use the less masked copy of the ACL.
         readable_acls = [acl for acl in (bridge_view.acl, identity_view.acl) if acl is not None]
-        acl = min(readable_acls, key=lambda entries: sum(ace.id.endswith(HIDDEN) for ace in entries), default=None)
+        acl = min(
+            readable_acls,
+            key=lambda entries: sum(ace.id.endswith(HIDDEN_DIGEST_SUFFIX) for ace in entries),
+            default=None,
+        )
         granted, possibly_granted = granted_permissions(acl or [], digest, identities)
         can_read = identity_view.exists and not (identity_view.locked or identity_view.redacted)
         verdict = check_password(acl or [], digest, identities, can_read)
         if verdict == "right":
             granted = _sort_permissions(granted + possibly_granted)
             possibly_granted = ""
-        return Seen(
+        return IdentityReadResult(
             msgspec.structs.replace(identity_view, acl_problem=None, data_problem=None, identities=None),
             _sort_permissions(granted + "r") if can_read else granted,
             possibly_granted.replace("r", "") if can_read else possibly_granted,
@@ -82,13 +93,13 @@ class ImpersonationCommand:
             can_read and "r" not in granted + possibly_granted,
             None
             if names is None
-            else [Child(*fields) for fields in zip(listed_names, map(is_unreadable, acls), strict=True)],
+            else [IdentityChild(*fields) for fields in zip(listed_names, map(is_unreadable, acls), strict=True)],
             len(names or []) - len(listed_names),
         )
 
     @asynccontextmanager
     async def _open_session(self, credentials: str) -> AsyncIterator[CommandClient]:
-        """Yield a client that has only these digest credentials. Raise `Refused` if no server accepts them."""
+        """Yield a client that has only these digest credentials. Raise `CommandError` if no server accepts them."""
         bridge_client = self._client
         session = Session(
             bridge_client.session.hosts,
@@ -104,12 +115,12 @@ class ImpersonationCommand:
                 await listener.ready.wait()
             if not session.connected:
                 reason = session.problem.message if session.problem is not None else ""
-                raise Refused(
+                raise CommandError(
                     "acl-denied", f"No server accepted these credentials. {reason}", "Check the username and password."
                 )
             yield bridge_client.on(session)
         except TimeoutError:
-            raise Refused(
+            raise CommandError(
                 "not-live", "Timed out opening a session for this identity.", "Try again in a few seconds."
             ) from None
         finally:
@@ -135,29 +146,29 @@ class _ConnectListener:
     def closed(self, reason: str) -> None: ...
 
 
-def granted_permissions(acl: Sequence[Ace], digest: str, identities: Identities) -> tuple[str, str]:
+def granted_permissions(acl: Sequence[AclEntry], digest: str, identities: Identities) -> tuple[str, str]:
     """Return the permissions that ``acl`` grants to ``digest``, and those it may grant through a masked digest."""
     if identities is not None and may_be_super(identities):
         return ALL_PERMISSIONS, ""
     user = digest.partition(":")[0]
     granted = "".join(ace.perms for ace in acl if (ace.scheme, ace.id) in (("world", "anyone"), ("digest", digest)))
-    masked = "".join(ace.perms for ace in acl if (ace.scheme, ace.id) == ("digest", user + HIDDEN))
+    masked = "".join(ace.perms for ace in acl if (ace.scheme, ace.id) == ("digest", user + HIDDEN_DIGEST_SUFFIX))
     return _sort_permissions(granted), "".join(letter for letter in _sort_permissions(masked) if letter not in granted)
 
 
 def check_password(
-    acl: Sequence[Ace], digest: str, identities: Identities, can_read: bool
+    acl: Sequence[AclEntry], digest: str, identities: Identities, can_read: bool
 ) -> Literal["right", "wrong", ""]:
     """Infer from the ACL whether the password behind ``digest`` is correct. Return '' if the ACL does not show it."""
     user = digest.partition(":")[0]
     user_digests = {ace.id for ace in acl if ace.scheme == "digest" and ace.id.partition(":")[0] == user}
     if digest in user_digests or ("super", "") in (identities or ()):
         return "right"
-    if user + HIDDEN not in user_digests:
+    if user + HIDDEN_DIGEST_SUFFIX not in user_digests:
         return "wrong" if user_digests else ""
     # With other schemes in the ACL, the read may have succeeded through Zooscope's own IP address or certificate.
     read_entries = [ace for ace in acl if "r" in ace.perms]
-    user_can_read = any((ace.scheme, ace.id) == ("digest", user + HIDDEN) for ace in read_entries)
+    user_can_read = any((ace.scheme, ace.id) == ("digest", user + HIDDEN_DIGEST_SUFFIX) for ace in read_entries)
     return "right" if can_read and user_can_read and all(ace.scheme == "digest" for ace in read_entries) else ""
 
 

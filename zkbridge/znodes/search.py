@@ -20,7 +20,7 @@ from zkbridge.model.znode import STAT, join, kind_shown
 from zkbridge.protocol import topics
 from zkbridge.protocol.base import Message, Ms, Problem
 from zkbridge.protocol.search import Hit, Search
-from zkbridge.protocol.topics import BadTopic, Topic
+from zkbridge.protocol.topics import InvalidTopicError, Topic
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.topics import TopicSource
 
@@ -43,7 +43,7 @@ _ENDS = {"\\A": "^", "\\z": "$"}
 
 
 class Query:
-    """A compiled query, for `find`: a substring, a glob or a regular expression. Raises `BadTopic` with the code
+    """A compiled query, for `find`: a substring, a glob or a regular expression. Raises `InvalidTopicError` with the code
     ``bad-query``.
 
     It is matched against many lines at once, as one text. So no match may go beyond its line, and ``^`` and ``$`` stand
@@ -78,8 +78,8 @@ class Query:
         return begin + self._after_slash, end
 
 
-def bad(text: str, hint: str = "") -> BadTopic:
-    return BadTopic(Problem("bad-query", text, hint))
+def bad(text: str, hint: str = "") -> InvalidTopicError:
+    return InvalidTopicError(Problem("bad-query", text, hint))
 
 
 def _compile(pattern: str, what: str = "regular expression") -> re2._Regexp:
@@ -104,7 +104,7 @@ def _compile(pattern: str, what: str = "regular expression") -> re2._Regexp:
 
 
 def _by_line(pattern: str) -> str:
-    """The same pattern where each line is a text of its own. Raises `BadTopic` for what could not keep to one."""
+    """The same pattern where each line is a text of its own. Raises `InvalidTopicError` for what could not keep to one."""
     parts = _TOKEN.findall(pattern)
     for part in parts:
         if part == "\\C":
@@ -343,9 +343,9 @@ class _Results:
     """One search: its scan, what it found, and how far it has followed ``log``. ``stamps`` are all searches' own."""
 
     def __init__(self, topic: Topic, tree: TreeReader, preview: int, stamps: Iterator[int], log: _Log) -> None:
-        where = topics.choice(topic, "in", ("path", "data"))
-        how = topics.choice(topic, "mode", ("substring", "glob", "regex"))
-        self._limit = topics.number(topic, "limit", 200, 1, 1_000)
+        where = topics.get_choice_parameter(topic, "in", ("path", "data"))
+        how = topics.get_choice_parameter(topic, "mode", ("substring", "glob", "regex"))
+        self._limit = topics.get_int_parameter(topic, "limit", 200, 1, 1_000)
         self._preview = preview if where == "data" else 0
         self._tree, self._stamps, self._log = tree, stamps, log
         self.query = Query(topic.parameters["q"], where, how)  # type: ignore[arg-type]

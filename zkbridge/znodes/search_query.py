@@ -8,10 +8,10 @@ from itertools import islice
 
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.znode import STAT, join, kind_shown, length_of, unpack
-from zkbridge.protocol.base import Refused
-from zkbridge.protocol.search import MOST, ReadSearch, SearchResult, SearchResults
-from zkbridge.protocol.topics import BadTopic
-from zkbridge.protocol.znodes import ShownKind
+from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.search import MAX_SEARCH_LIMIT, ReadSearch, SearchResult, SearchResults
+from zkbridge.protocol.topics import InvalidTopicError
+from zkbridge.protocol.znodes import ReportedZnodeKind
 from zkbridge.znodes.commands import Handler, Params, read_params
 from zkbridge.znodes.search import COUNTED, Found, Query, Scan, in_data
 from zkbridge.zookeeper.command_client import CommandClient
@@ -40,12 +40,12 @@ class SearchCommand:
 
     async def read(self, params: Params) -> SearchResults:
         asked = read_params(params, ReadSearch)
-        if not 0 < asked.limit <= MOST:
-            raise Refused("bad-request", f"The limit must be from 1 to {MOST:,}.")
+        if not 0 < asked.limit <= MAX_SEARCH_LIMIT:
+            raise CommandError("bad-request", f"The limit must be from 1 to {MAX_SEARCH_LIMIT:,}.")
         try:
             names, data = Query(asked.q, "path", asked.mode), Query(asked.q, "data", asked.mode)
-        except BadTopic as bad:
-            raise Refused("bad-request", bad.problem.message, bad.problem.hint) from None
+        except InvalidTopicError as bad:
+            raise CommandError("bad-request", bad.problem.message, bad.problem.hint) from None
         await self._catch_up()
         until = asyncio.get_running_loop().time() + ENOUGH
         enough = asked.limit + 1
@@ -115,7 +115,7 @@ class SearchCommand:
         absolute = self._asker.session.hosts.absolute
         (reply,) = await self._asker.read(MultiRead([absolute(path) for path in paths], preview=preview))
         if isinstance(reply, Exception):
-            raise Refused("failed", "Could not read the data from the ensemble.", "Try again in a few seconds.")
+            raise CommandError("failed", "Could not read the data from the ensemble.", "Try again in a few seconds.")
         data = [unpack(one).data if isinstance(one, bytes) else b"" for one in reply.value]
         async with self._turn:
             found = await asyncio.to_thread(list, in_data(query, data))
@@ -124,6 +124,6 @@ class SearchCommand:
             for index, start, end, text in found
         ]
 
-    def _kind(self, path: str) -> ShownKind:
+    def _kind(self, path: str) -> ReportedZnodeKind:
         znode = self._tree.get(path)
         return kind_shown(znode, self._tree.kinds) if znode is not None else "unknown"

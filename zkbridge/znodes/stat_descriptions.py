@@ -8,8 +8,8 @@ from msgspec.structs import replace
 
 from zkbridge.model.observations import hexadecimal
 from zkbridge.model.text import count
-from zkbridge.model.znode import Znode, sequence_of
-from zkbridge.protocol.znodes import ShownKind, StatField
+from zkbridge.model.znode import Znode
+from zkbridge.protocol.znodes import ReportedZnodeKind, StatField, get_sequence_number
 from zkbridge.zookeeper.requests import CONFIG
 
 _TTL_BITS = (1 << 40) - 1
@@ -17,7 +17,7 @@ _TTL_BITS = (1 << 40) - 1
 OVERFLOWED = "This 32-bit counter has overflowed."
 
 
-def explain(path: str, znode: Znode, holder: str, kind: ShownKind) -> list[StatField]:
+def explain(path: str, znode: Znode, holder: str, kind: ReportedZnodeKind) -> list[StatField]:
     """``holder`` is the name of the node that owns it, or ''."""
     explanations = [
         StatField("czxid", hexadecimal(znode.czxid), _transaction(znode.czxid, "created this znode")),
@@ -126,7 +126,7 @@ def _acl_version(znode: Znode) -> str:
     return f"The ACL has been set {_times(znode.aversion)} since creation."
 
 
-def _owner(znode: Znode, holder: str, kind: ShownKind) -> str:
+def _owner(znode: Znode, holder: str, kind: ReportedZnodeKind) -> str:
     if znode.kind == "ephemeral":
         whose = holder or "unknown client"
         return (
@@ -159,7 +159,7 @@ def kind_words(name: str, znode: Znode) -> str:
     """'An ephemeral sequential znode'. A znode without an owner may also be a container or have a TTL, which ZooKeeper
     does not show."""
     known = {"persistent": "", "ephemeral": "ephemeral", "container": "container", "ttl": "TTL"}[znode.kind]
-    number = "sequential" if sequence_of(name) is not None else ""
+    number = "sequential" if get_sequence_number(name) is not None else ""
     words = " ".join(word for word in (known, number, "znode") if word)
     return f"{'An' if words[0] == 'e' else 'A'} {words}"
 

@@ -18,8 +18,17 @@ from zkbridge.mirror.walk import MOST_CHARACTERS
 from zkbridge.model.hidden import NOTHING, Hidden
 from zkbridge.model.observations import hexadecimal
 from zkbridge.model.znode import Znode, join, kind_of, next_number, unpack
-from zkbridge.protocol.base import Refused
-from zkbridge.protocol.editing import Ace, Count, Entry, Named, Names, Page, Paged, SubtreeCount
+from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.editing import (
+    AclEntry,
+    ChildNames,
+    CountSubtree,
+    ListChildNames,
+    ReadSubtreePage,
+    SubtreeCount,
+    SubtreeEntry,
+    SubtreePage,
+)
 from zkbridge.znodes.commands import Handler, Params, read_params, validate_path
 from zkbridge.znodes.subtree_order import SubtreeOrder
 from zkbridge.zookeeper import errors
@@ -51,12 +60,12 @@ class PageItem(msgspec.Struct):
 
     path: str
     znode: Znode
-    acl: list[Ace] | None = None
+    acl: list[AclEntry] | None = None
     deleted: bool = False
 
 
 class SubtreeReadCommands:
-    """Handle the commands that read a subtree. Each handler returns a result or raises `Refused`."""
+    """Handle the commands that read a subtree. Each handler returns a result or raises `CommandError`."""
 
     def __init__(self, client: CommandClient, tree: Tree, catch_up: CatchUp, hidden: Hidden = NOTHING) -> None:
         self._hidden = hidden
@@ -73,7 +82,7 @@ class SubtreeReadCommands:
 
     async def count(self, params: Params) -> SubtreeCount:
         """Count a subtree in the mirror, after rechecking that its first znodes are still readable."""
-        root = read_params(params, Count).path
+        root = read_params(params, CountSubtree).path
         validate_path(root)
         await self.catch_up(root)
         await self.catch_up(*islice(filter(None, self._order.parents_first(root)), COUNT_RECHECK_ZNODES))
@@ -111,32 +120,32 @@ class SubtreeReadCommands:
             zxid,
         )
 
-    async def names(self, params: Params) -> Named:
+    async def names(self, params: Params) -> ChildNames:
         """Return the next page of child names from the mirror."""
-        request = read_params(params, Names)
+        request = read_params(params, ListChildNames)
         validate_path(request.path)
         if not 0 < request.limit <= MAX_PAGE_NAMES:
-            raise Refused("bad-request", f"The limit must be from 1 to {MAX_PAGE_NAMES:,}.")
+            raise CommandError("bad-request", f"The limit must be from 1 to {MAX_PAGE_NAMES:,}.")
         self._client.need_live(reading=True)
         if not request.after:
             await self.catch_up(request.path)
         zxid = hexadecimal(self._tree.zxid)
         if request.path not in self._tree:
-            return Named(request.path, False, zxid=zxid)
+            return ChildNames(request.path, False, zxid=zxid)
         unlisted = self._count_unlisted_children(request.path)
         names: list[str] = []
         for name in self._order.child_names(request.path, request.after):
             if name is None:
                 await asyncio.sleep(0)
             elif len(names) == request.limit:
-                return Named(request.path, True, names, names[-1], zxid, unlisted)
+                return ChildNames(request.path, True, names, names[-1], zxid, unlisted)
             else:
                 names.append(name)
-        return Named(request.path, True, names, "", zxid, unlisted)
+        return ChildNames(request.path, True, names, "", zxid, unlisted)
 
-    async def page(self, params: Params) -> Paged:
+    async def page(self, params: Params) -> SubtreePage:
         """Read the next page of znodes, omitting those that are deleted during the read."""
-        request = read_params(params, Page)
+        request = read_params(params, ReadSubtreePage)
         _validate_page_request(request)
         self._client.need_live(reading=True)
         if not request.after:
@@ -151,29 +160,29 @@ class SubtreeReadCommands:
             items, has_more = await self._select_page(request)
             await self._refresh(items, request)
         entries = [self._build_entry(item, request) for item in items if not item.deleted]
-        return Paged(entries, items[-1].path if has_more else "", zxid)
+        return SubtreePage(entries, items[-1].path if has_more else "", zxid)
 
     async def catch_up(self, *paths: str) -> None:
-        """Wait until the mirror is current and has reread ``paths``. Raise `Refused` if that fails or times out."""
+        """Wait until the mirror is current and has reread ``paths``. Raise `CommandError` if that fails or times out."""
         self._client.need_live(reading=True)
         server = self._client.session.server
         try:
             async with asyncio.timeout(CATCH_UP_TIMEOUT_SECONDS):
                 await self._mirror_catch_up(*paths)
         except TimeoutError:
-            raise Refused(
+            raise CommandError(
                 "not-live",
                 f"Zooscope did not catch up with {server} within {CATCH_UP_TIMEOUT_SECONDS:g} s.",
                 "Try again in a few seconds.",
             ) from None
         except ZooKeeperError as error:
-            raise Refused(
+            raise CommandError(
                 "not-live",
                 f"The read from {server} failed: {errors.name_of(error.code)}.",
                 "Try again when Zooscope has reconnected.",
             ) from None
 
-    async def _select_page(self, request: Page) -> tuple[list[PageItem], bool]:
+    async def _select_page(self, request: ReadSubtreePage) -> tuple[list[PageItem], bool]:
         """Return the znodes of the requested page, and whether more follow."""
         walk = (self._order.children_first if request.up else self._order.parents_first)(request.path, request.after)
         items: list[PageItem] = []
@@ -191,7 +200,7 @@ class SubtreeReadCommands:
             items.append(PageItem(path, znode))
         return items, False
 
-    async def _refresh(self, items: list[PageItem], request: Page) -> None:
+    async def _refresh(self, items: list[PageItem], request: ReadSubtreePage) -> None:
         """Read the requested data and ACLs from the ensemble, retrying znodes whose ACL changes in between."""
         if request.data:
             await self._read_data(items, FULL_DATA_BYTES)
@@ -208,7 +217,7 @@ class SubtreeReadCommands:
             pending = changed
         if pending:
             message = f"The ACL of {pending[0].path} changes faster than Zooscope can read it."
-            raise Refused("invalid-state", message, "Try again when the ACL is stable.")
+            raise CommandError("invalid-state", message, "Try again when the ACL is stable.")
 
     async def _read_data(self, items: Sequence[PageItem], preview_bytes: int) -> None:
         """Read up to ``preview_bytes`` of each znode's data, which also reveals whether it is readable."""
@@ -280,7 +289,7 @@ class SubtreeReadCommands:
             return 0
         return max(0, znode.num_children - self._tree.count_children(path))
 
-    def _build_entry(self, item: PageItem, request: Page) -> Entry:
+    def _build_entry(self, item: PageItem, request: ReadSubtreePage) -> SubtreeEntry:
         mirrored = self._tree.get(item.path)
         znode = item.znode
         owner = mirrored.owner if mirrored is not None and mirrored.czxid == znode.czxid else znode.owner
@@ -288,7 +297,7 @@ class SubtreeReadCommands:
         assert item.acl is not None or znode.locked or not request.acl, (
             "an unread ACL would be mistaken for an open one"
         )
-        return Entry(
+        return SubtreeEntry(
             item.path,
             kind_of(owner),
             znode.version,
@@ -323,14 +332,16 @@ class SubtreeTotals(msgspec.Struct):
             self.sessions[znode.owner] = self.sessions.get(znode.owner, 0) + 1
 
 
-def _validate_page_request(request: Page) -> None:
+def _validate_page_request(request: ReadSubtreePage) -> None:
     validate_path(request.path)
     if request.after:
         validate_path(request.after)
         if request.after != request.path and not request.after.startswith(join(request.path, "")):
-            raise Refused("bad-request", "The 'after' cursor is outside this subtree.")
+            raise CommandError("bad-request", "The 'after' cursor is outside this subtree.")
     if not (0 < request.bytes <= MAX_PAGE_BYTES and 0 < request.znodes <= MAX_PAGE_ZNODES):
-        raise Refused("bad-request", f"A page must have 1 to {MAX_PAGE_ZNODES:,} znodes and {MAX_PAGE_BYTES:,} bytes.")
+        raise CommandError(
+            "bad-request", f"A page must have 1 to {MAX_PAGE_ZNODES:,} znodes and {MAX_PAGE_BYTES:,} bytes."
+        )
 
 
 def _split_by_path_length(items: Sequence[PageItem]) -> Iterator[Sequence[PageItem]]:
@@ -348,8 +359,8 @@ def _split_by_path_length(items: Sequence[PageItem]) -> Iterator[Sequence[PageIt
         yield batch
 
 
-def _read_failed(error: ZooKeeperError) -> Refused:
-    return Refused(
+def _read_failed(error: ZooKeeperError) -> CommandError:
+    return CommandError(
         "failed",
         f"The verification read failed: {errors.name_of(error.code)}.",
         "Check the server logs.",

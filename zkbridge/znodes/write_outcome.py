@@ -1,6 +1,6 @@
 """Determine whether a write was applied after its reply was lost, from the current state of the ensemble.
 
-Every effect of the write has a higher zxid than the `Mark` taken before it. A znode keeps its czxid until it is
+Every effect of the write has a higher zxid than the `WriteBaseline` taken before it. A znode keeps its czxid until it is
 deleted,
 and each write increments its version by one. If the state would be the same with and without the write, the outcome is
 undetermined.
@@ -15,8 +15,17 @@ import msgspec
 
 from zkbridge.model.observations import hexadecimal, signed
 from zkbridge.model.znode import Znode, ahead, next_number, parent_of, unpack
-from zkbridge.protocol.base import Path, Refused
-from zkbridge.protocol.editing import Ace, Create, Delete, Judge, Mark, SetAcl, SetData, Verdict
+from zkbridge.protocol.base import CommandError, Path
+from zkbridge.protocol.editing import (
+    AclEntry,
+    CreateZnode,
+    DeleteZnode,
+    ResolveOutcome,
+    SetAcl,
+    SetData,
+    WriteBaseline,
+    WriteOutcome,
+)
 from zkbridge.protocol.znodes import Stat
 from zkbridge.znodes.commands import Handler, Params, read_params, validate_path
 from zkbridge.zookeeper.command_client import Answer, CommandClient
@@ -41,24 +50,24 @@ class CurrentState(msgspec.Struct, frozen=True):
     """
 
     znode: Znode | None = None
-    acl: list[Ace] | None = None
+    acl: list[AclEntry] | None = None
     parent: Znode | None = None
     ancestor: Znode | None = None
     sequential_znodes: Mapping[Path, Znode | None] = {}
 
 
-def determine_outcome(change: Change, mark: Mark, current: CurrentState) -> Verdict:
+def determine_outcome(change: Change, mark: WriteBaseline, current: CurrentState) -> WriteOutcome:
     """Compare the state just before a write (``mark``) with the current state.
 
     While the write may still take effect, only the verdict 'applied' is final.
     """
-    if isinstance(change, Create):
+    if isinstance(change, CreateZnode):
         return (
             _sequential_create_outcome(change, mark, current)
             if change.sequential
             else _create_outcome(change, mark, current)
         )
-    if isinstance(change, Delete):
+    if isinstance(change, DeleteZnode):
         return _delete_outcome(change, mark, current)
     label = short(change.path)
     znode = current.znode
@@ -73,7 +82,7 @@ def determine_outcome(change: Change, mark: Mark, current: CurrentState) -> Verd
     )
 
 
-def candidate_paths(change: Create, mark: Mark, parent: Znode | None) -> list[Path] | None:
+def candidate_paths(change: CreateZnode, mark: WriteBaseline, parent: Znode | None) -> list[Path] | None:
     """Return the paths that a sequential create may have been assigned, or None if they are unknown or too many."""
     if parent is None:
         return None
@@ -84,7 +93,7 @@ def candidate_paths(change: Create, mark: Mark, parent: Znode | None) -> list[Pa
     return [f"{change.path}{number:010d}" for number in range(first, last)]
 
 
-def count_siblings_created(path: Path, mark: Mark, current: CurrentState) -> int | None:
+def count_siblings_created(path: Path, mark: WriteBaseline, current: CurrentState) -> int | None:
     """Return how many znodes were created under the parent of ``path`` since the mark, or None if that is unknown."""
     if current.parent is not None:
         return next_number(current.parent.cversion, current.parent.num_children) - _first_sequence_number(
@@ -102,7 +111,7 @@ def count_siblings_created(path: Path, mark: Mark, current: CurrentState) -> int
     return 0 if next_number(current.ancestor.cversion, current.ancestor.num_children) == before else None
 
 
-def _set_data_outcome(change: SetData, mark: Mark, znode: Znode) -> Verdict:
+def _set_data_outcome(change: SetData, mark: WriteBaseline, znode: Znode) -> WriteOutcome:
     assert mark.stat is not None
     label = short(change.path)
     version_before = mark.stat.version
@@ -126,7 +135,7 @@ def _set_data_outcome(change: SetData, mark: Mark, znode: Znode) -> Verdict:
     return _not_applied(f"{label} is at version {znode.version}, but contains different data.")
 
 
-def _set_acl_outcome(change: SetAcl, before: Stat, znode: Znode, acl: list[Ace] | None) -> Verdict:
+def _set_acl_outcome(change: SetAcl, before: Stat, znode: Znode, acl: list[AclEntry] | None) -> WriteOutcome:
     label = short(change.path)
     expected = before.aversion if change.aversion == -1 else change.aversion
     changes = ahead(znode.aversion, expected)
@@ -150,7 +159,7 @@ def _set_acl_outcome(change: SetAcl, before: Stat, znode: Znode, acl: list[Ace] 
     return _not_applied(f"The ACL of {label} is at version {znode.aversion}, but does not match the request.")
 
 
-def _delete_outcome(change: Delete, mark: Mark, current: CurrentState) -> Verdict:
+def _delete_outcome(change: DeleteZnode, mark: WriteBaseline, current: CurrentState) -> WriteOutcome:
     label = short(change.path)
     before = mark.stat
     znode = current.znode
@@ -176,7 +185,7 @@ def _delete_outcome(change: Delete, mark: Mark, current: CurrentState) -> Verdic
     return _applied(f"{label} was deleted{recreated_note}, either by this request or concurrently by another client.")
 
 
-def _create_outcome(change: Create, mark: Mark, current: CurrentState) -> Verdict:
+def _create_outcome(change: CreateZnode, mark: WriteBaseline, current: CurrentState) -> WriteOutcome:
     label = short(change.path)
     znode = current.znode
     if znode is None:
@@ -205,7 +214,7 @@ def _create_outcome(change: Create, mark: Mark, current: CurrentState) -> Verdic
     return _applied(f"{label} exists and contains the data that was sent.")
 
 
-def _sequential_create_outcome(change: Create, mark: Mark, current: CurrentState) -> Verdict:
+def _sequential_create_outcome(change: CreateZnode, mark: WriteBaseline, current: CurrentState) -> WriteOutcome:
     label = f"{short(change.path)}…"
     paths = candidate_paths(change, mark, current.parent)
     if paths is None:
@@ -254,40 +263,40 @@ def _is_same_znode(znode: Znode, stat: Stat) -> bool:
     return znode.czxid == int(stat.czxid, 16)
 
 
-def _first_sequence_number(path: Path, mark: Mark, parent: Znode) -> int:
+def _first_sequence_number(path: Path, mark: WriteBaseline, parent: Znode) -> int:
     """Return the lowest sequence number that ``parent`` can have assigned since the mark."""
     if mark.parent is None or mark.above != parent_of(path) or not _is_same_znode(parent, mark.parent):
         return 0
     return next_number(mark.parent.cversion, mark.parent.children)
 
 
-def _normalize_acl(acl: list[Ace]) -> set[tuple[str, str, frozenset[str]]]:
+def _normalize_acl(acl: list[AclEntry]) -> set[tuple[str, str, frozenset[str]]]:
     return {(ace.scheme, ace.id, frozenset(ace.perms)) for ace in acl}
 
 
-def _expected_owner(change: Create, mark: Mark) -> int:
+def _expected_owner(change: CreateZnode, mark: WriteBaseline) -> int:
     """Return the ephemeralOwner that servers would report. It is 0 for container and TTL znodes."""
     if change.kind != "ephemeral":
         return 0
     return signed(mark.session)
 
 
-def _applied(reason: str) -> Verdict:
-    return Verdict("applied", reason)
+def _applied(reason: str) -> WriteOutcome:
+    return WriteOutcome("applied", reason)
 
 
-def _not_applied(reason: str) -> Verdict:
-    return Verdict("not-applied", reason)
+def _not_applied(reason: str) -> WriteOutcome:
+    return WriteOutcome("not-applied", reason)
 
 
-def _undetermined(reason: str) -> Verdict:
-    return Verdict("undetermined", reason)
+def _undetermined(reason: str) -> WriteOutcome:
+    return WriteOutcome("undetermined", reason)
 
 
 PARAMS_TYPE_BY_METHOD: dict[str, type[Change]] = {
-    "znode.create": Create,
+    "znode.create": CreateZnode,
     "znode.set": SetData,
-    "znode.delete": Delete,
+    "znode.delete": DeleteZnode,
     "znode.acl": SetAcl,
 }
 
@@ -306,18 +315,18 @@ class WriteOutcomeCommand:
         self._absolute = client.session.hosts.absolute
         self.calls: dict[str, Handler] = {"znode.verdict": self.verdict}
 
-    async def verdict(self, params: Params) -> Verdict:
-        request = read_params(params, Judge)
+    async def verdict(self, params: Params) -> WriteOutcome:
+        request = read_params(params, ResolveOutcome)
         change: Change = read_params(request.params, PARAMS_TYPE_BY_METHOD[request.method])
-        validate_path(change.path, sequential=isinstance(change, Create) and change.sequential)
+        validate_path(change.path, sequential=isinstance(change, CreateZnode) and change.sequential)
         self._client.need_live()
         outcome = determine_outcome(change, request.mark, await self._read_current_state(change, request.mark))
         if outcome.verdict != "applied":
             self._require_settled(request.mark)
         return outcome
 
-    def _require_settled(self, mark: Mark) -> None:
-        """Raise `Refused` while the write may still take effect.
+    def _require_settled(self, mark: WriteBaseline) -> None:
+        """Raise `CommandError` while the write may still take effect.
 
         Requests of one session are ordered, so a write from the current session has settled. A write from an earlier
         session may
@@ -328,17 +337,17 @@ class WriteOutcomeCommand:
             return
         remaining_ms = mark.at + MAX_SEND_DELAY_MS + 2 * mark.timeout - self._client.clock()
         if remaining_ms > 0:
-            raise Refused(
+            raise CommandError(
                 "invalid-state",
                 "The session that sent this change may still be alive, so the change may still be applied.",
                 f"Try again in {remaining_ms / 1000:.0f} s.",
             )
 
-    async def _read_current_state(self, change: Change, mark: Mark) -> CurrentState:
+    async def _read_current_state(self, change: Change, mark: WriteBaseline) -> CurrentState:
         parent = self._absolute(parent_of(change.path))
         ancestor = self._absolute(mark.above or "/")
         requests: list[Sent] = [ReadStat(parent), ReadStat(ancestor)]
-        if isinstance(change, Create) and change.sequential:
+        if isinstance(change, CreateZnode) and change.sequential:
             stats = [_parse_stat(reply) for reply in await self._synced_read(*requests)]
             return CurrentState(
                 parent=stats[0],
@@ -347,21 +356,23 @@ class WriteOutcomeCommand:
             )
         absolute_path = self._absolute(change.path)
         requests.append(ReadStat(absolute_path))
-        if isinstance(change, Create | SetData):
+        if isinstance(change, CreateZnode | SetData):
             requests.append(ReadData(absolute_path))
         elif isinstance(change, SetAcl):
             requests.append(ReadAcl(absolute_path))
         replies = await self._synced_read(*requests)
         parent_stat, ancestor_stat, znode = (_parse_stat(reply) for reply in replies[:3])
-        acl: list[Ace] | None = None
-        if isinstance(change, Create | SetData):
+        acl: list[AclEntry] | None = None
+        if isinstance(change, CreateZnode | SetData):
             znode = _parse_data(replies[3], znode)
         elif isinstance(change, SetAcl) and isinstance(replies[3], Answer):
             acl, packed = replies[3].value
             znode = unpack(packed)
         return CurrentState(znode, acl, parent_stat, ancestor_stat)
 
-    async def _read_candidates(self, change: Create, mark: Mark, parent: Znode | None) -> dict[Path, Znode | None]:
+    async def _read_candidates(
+        self, change: CreateZnode, mark: WriteBaseline, parent: Znode | None
+    ) -> dict[Path, Znode | None]:
         """Read the znode at each candidate path, including its data if the length matches."""
         paths = candidate_paths(change, mark, parent) or []
         stats = await self._synced_read(*(ReadStat(self._absolute(path)) for path in paths))
@@ -381,7 +392,7 @@ class WriteOutcomeCommand:
 
 
 def _parse_stat(reply: Answer | ZooKeeperError) -> Znode | None:
-    """Parse the reply to an exists request. Return None for a missing znode, and raise `Refused` for other errors."""
+    """Parse the reply to an exists request. Return None for a missing znode, and raise `CommandError` for other errors."""
     return unpack(_require_success(reply).value) if _exists(reply) else None
 
 
@@ -397,9 +408,9 @@ def _exists(reply: Answer | ZooKeeperError) -> bool:
 
 
 def _require_success(reply: Answer | ZooKeeperError) -> Answer:
-    """Raise `Refused` for an error reply, which is no evidence for either outcome."""
+    """Raise `CommandError` for an error reply, which is no evidence for either outcome."""
     if isinstance(reply, ZooKeeperError):
-        raise Refused("invalid-state", f"The verification read failed: {name_of(reply.code)}.", "Try again.")
+        raise CommandError("invalid-state", f"The verification read failed: {name_of(reply.code)}.", "Try again.")
     return reply
 
 

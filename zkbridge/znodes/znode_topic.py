@@ -13,11 +13,11 @@ from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.hidden import Hidden
 from zkbridge.model.text import clean, count, ordinal
 from zkbridge.model.znode import Znode as Kept
-from zkbridge.model.znode import join, kind_shown, name_of, parent_of, sequence_of, told
+from zkbridge.model.znode import join, kind_shown, name_of, parent_of, told
 from zkbridge.protocol.base import Message, Ms, Path
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.topics import Topic
-from zkbridge.protocol.znodes import Children, Row, Znode
+from zkbridge.protocol.znodes import Children, Row, Znode, get_sequence_number
 from zkbridge.runtime.topics import TopicSource
 from zkbridge.znodes.stat_descriptions import explain, kind_words, session_words
 
@@ -35,7 +35,7 @@ def value(path: str, data: bytes | None, tree: TreeReader, finder: Finder, holde
             path,
             True,
             locked=True,
-            sequential=sequence_of(name_of(path)) is not None,
+            sequential=get_sequence_number(name_of(path)) is not None,
             summary="This znode exists, but Zooscope has no read access to it.",
         )
     shown = (znode.data if data is None else data)[:PREVIEW]
@@ -47,7 +47,7 @@ def value(path: str, data: bytes | None, tree: TreeReader, finder: Finder, holde
         path=path,
         exists=True,
         kind=kind_shown(znode, tree.kinds),
-        sequential=sequence_of(name_of(path)) is not None,
+        sequential=get_sequence_number(name_of(path)) is not None,
         data=b64encode(shown).decode(),
         preview=len(shown),
         stat=told(znode),

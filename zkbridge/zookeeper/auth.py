@@ -7,7 +7,7 @@ import os
 from collections.abc import Callable, Iterable, Mapping
 
 from zkbridge.protocol.clusters import Cluster
-from zkbridge.protocol.editing import Ace, digest_of
+from zkbridge.protocol.editing import AclEntry, make_digest_id
 from zkbridge.zookeeper.connection import LOST, Lost, WireConnection
 from zkbridge.zookeeper.requests import AUTH_FAILED, NEEDS_SASL, Authenticate, ReadStat, SaslToken, Sent
 from zkbridge.zookeeper.sasl import Exchange, ExchangeFailed, begin
@@ -51,13 +51,13 @@ class Identity:
         if self._cluster.sasl is not None:
             begin(self._cluster.sasl, self._password(), "check.invalid")
 
-    def reader(self) -> Callable[[Iterable[Ace]], bool]:
+    def reader(self) -> Callable[[Iterable[AclEntry]], bool]:
         """A function that says whether an ACL certainly lets this identity read. ZooKeeper also knows identities that
         cannot be told from here, such as addresses and names in certificates."""
         holders = {("world", "anyone")}
         user, _, password = self._digest().partition(":")
         if user:
-            holders.add(("digest", digest_of(user, password)))
+            holders.add(("digest", make_digest_id(user, password)))
         if self._cluster.sasl is not None and self._cluster.sasl.mechanism == "DIGEST-MD5":
             holders.add(("sasl", self._cluster.sasl.user))
         return lambda acl: any("r" in ace.perms and (ace.scheme, ace.id) in holders for ace in acl)

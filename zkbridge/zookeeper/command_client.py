@@ -16,8 +16,8 @@ from typing import Any
 from zkbridge.model.observations import spell_address
 from zkbridge.model.transaction_size import expanded_auth_bytes
 from zkbridge.protocol import prefixes
-from zkbridge.protocol.base import Ms, Refused
-from zkbridge.protocol.status import SERVED, Status
+from zkbridge.protocol.base import CommandError, Ms
+from zkbridge.protocol.status import SERVED_STATES, Status
 from zkbridge.zookeeper.errors import CONNECTION_LOSS, OPERATION_TIMEOUT, REQUEST_TIMEOUT
 from zkbridge.zookeeper.limits import takes
 from zkbridge.zookeeper.requests import BEFORE, USUAL_REQUEST, Make, Multi, Sent, WhoAmI, WriteAcl, WriteData
@@ -40,7 +40,7 @@ QUOTA_ROOT = "/zookeeper/quota"
 
 Address = tuple[str, int]
 
-TAKES = SERVED - {"read-only"}
+TAKES = SERVED_STATES - {"read-only"}
 """States in which the ensemble accepts changes."""
 
 ASKER = ContextVar("ASKER", default="")
@@ -85,25 +85,25 @@ class CommandClient:
         return CommandClient(session, self._standing, self.clock)
 
     def need_live(self, *, reading: bool = False) -> None:
-        """Raise `Refused` if the ensemble does not accept changes now. With ``reading``, it is enough that it
+        """Raise `CommandError` if the ensemble does not accept changes now. With ``reading``, it is enough that it
         answers."""
         status = self._standing()
-        if self.session.connected and status.state in (SERVED if reading else TAKES):
+        if self.session.connected and status.state in (SERVED_STATES if reading else TAKES):
             return
         where = status.server or "the ensemble"
         why = f" {status.problem.message}" if status.problem is not None else ""
         what = "nothing could be read" if reading else "nothing was done"
         if status.state == "no-quorum":
             does = "cannot serve reads" if reading else "cannot accept writes"
-            raise Refused(
+            raise CommandError(
                 "no-quorum",
                 f"The ensemble {does} now, so {what}.{why}",
                 status.problem.hint if status.problem is not None else "",
             )
         if status.state == "read-only":
             text = f"Zooscope is connected to {where}, which has no quorum and is read-only, so nothing was done."
-            raise Refused("read-only", text, "Try again when the ensemble has a quorum.")
-        raise Refused(
+            raise CommandError("read-only", text, "Try again when the ensemble has a quorum.")
+        raise CommandError(
             "not-live",
             f"Zooscope is not connected to {where}, so {what}.{why}",
             "Try again when Zooscope has reconnected.",
@@ -111,19 +111,19 @@ class CommandClient:
 
     async def read(self, *requests: Sent, deadline: float = PREPARE) -> list[Answer | ZooKeeperError]:
         """Send all requests at once. The replies are in the same order, and each is an answer or an error. Raise
-        `Refused` if there is no answer."""
+        `CommandError` if there is no answer."""
         self.need_live(reading=True)
         try:
             async with asyncio.timeout(deadline):
                 replies = await self._send_all(requests)
         except TimeoutError:
-            raise Refused(
+            raise CommandError(
                 "not-live",
                 f"{self.session.server} did not respond within {deadline:g} s: nothing was done.",
                 "Try again when Zooscope has reconnected.",
             ) from None
         if any(isinstance(reply, ZooKeeperError) and reply.code in UNSURE for reply in replies):
-            raise Refused(
+            raise CommandError(
                 "not-live",
                 f"The connection to {self.session.server} was lost: nothing was done.",
                 "Try again when Zooscope has reconnected.",
@@ -131,7 +131,7 @@ class CommandClient:
         return replies
 
     async def change(self, request: Sent) -> Answer:
-        """Send a change, once. Raise `ZooKeeperError` if the ensemble refused it, and `Refused` if nothing was sent or
+        """Send a change, once. Raise `ZooKeeperError` if the ensemble refused it, and `CommandError` if nothing was sent or
         the result is not known."""
         _reject_quota_write(request)
         await self.need_room(request)
@@ -141,7 +141,7 @@ class CommandClient:
             async with asyncio.timeout(CHANGE):
                 answer = await self._send(request)
         except TimeoutError:
-            raise Refused(
+            raise CommandError(
                 "unknown",
                 f"{server} did not respond within {CHANGE:g} s: the change may or may not have happened.",
                 "Check the current state before you try again.",
@@ -149,7 +149,7 @@ class CommandClient:
         except ZooKeeperError as refusal:
             if refusal.code not in UNSURE:
                 raise
-            raise Refused(
+            raise CommandError(
                 "unknown",
                 f"The connection to {server} was lost before it responded: the change may or may not have happened.",
                 "Check the current state before you try again.",
@@ -159,7 +159,7 @@ class CommandClient:
         return answer
 
     async def need_room(self, request: Sent) -> None:
-        """Raise `Refused` if the request, or the transaction it expands to, is too large for one of the servers."""
+        """Raise `CommandError` if the request, or the transaction it expands to, is too large for one of the servers."""
         await self.check_size(BEFORE + len(request.serialize()) + await self._auth_expansion_bytes(request))
 
     async def _auth_expansion_bytes(self, request: Sent) -> int:
@@ -178,7 +178,7 @@ class CommandClient:
         return auth_entries * self._auth_entry_bytes
 
     async def check_size(self, length: int) -> None:
-        """Raise `Refused` if ``length`` bytes exceed ``jute.maxbuffer`` on any server, since each gets every change."""
+        """Raise `CommandError` if ``length`` bytes exceed ``jute.maxbuffer`` on any server, since each gets every change."""
         if length <= SMALL_REQUEST:
             return
         servers = frozenset({*self.session.hosts.servers, *self._servers()})
@@ -237,21 +237,21 @@ def _reject_quota_write(request: Sent) -> None:
     """
     for operation in _operations(request):
         if isinstance(operation, Make | WriteData) and prefixes.covers(QUOTA_ROOT, operation.path):
-            raise Refused(
+            raise CommandError(
                 "protected",
                 f"Zooscope does not write under {QUOTA_ROOT}, because malformed quota data can stop the servers.",
                 "Use setquota and delquota in zkCli.sh.",
             )
 
 
-def too_large(length: int, refusing: Sequence[str]) -> Refused:
+def too_large(length: int, refusing: Sequence[str]) -> CommandError:
     """``refusing``: the servers that do not accept this length; empty if no server has answered."""
     why = (
         f"{' and '.join(sorted(refusing))} would reject it"
         if refusing
         else "no server confirmed that it accepts this size"
     )
-    return Refused(
+    return CommandError(
         "too-large",
         f"The request would be {length:,} bytes, and {why} (jute.maxbuffer). It was not sent.",
         "Split the data over several znodes, or raise jute.maxbuffer on every server and client.",

@@ -14,7 +14,7 @@ import msgspec
 from zkbridge.model.observations import hexadecimal, spell_address
 from zkbridge.model.text import count
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.status import ACCEPT, SEPARATE_INSTALLATIONS_HINT
+from zkbridge.protocol.status import ACCEPT_HINT, SEPARATE_INSTALLATIONS_HINT
 from zkbridge.zookeeper import tls
 from zkbridge.zookeeper.four_letter_words import KEEPER_BANNER, ZOOKEEPER_BANNER, NoAnswer
 from zkbridge.zookeeper.srvr import Srvr, ask
@@ -56,7 +56,7 @@ HINTS: dict[Code | tls.Code, str] = {
     "separate-installations": SEPARATE_INSTALLATIONS_HINT,
     "moved-backwards": (
         "The ensemble was restored from a backup, was reinstalled, or lost its disks. Zooscope still shows the last "
-        f"known state. {ACCEPT}"
+        f"known state. {ACCEPT_HINT}"
     ),
     "stalled": (
         "Check the disks that hold the transaction logs (dataLogDir, or else dataDir) and the network between the "

@@ -8,8 +8,8 @@ import msgspec
 
 from zkbridge.model.observations import hexadecimal
 from zkbridge.model.znode import Znode, ahead, parent_of
-from zkbridge.protocol.base import Refused
-from zkbridge.protocol.editing import Create, Delete, SetAcl, SetData
+from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.editing import CreateZnode, DeleteZnode, SetAcl, SetData
 from zkbridge.zookeeper import errors
 from zkbridge.zookeeper.errors import (
     BAD_ARGUMENTS,
@@ -27,12 +27,12 @@ from zkbridge.zookeeper.errors import (
 )
 from zkbridge.zookeeper.requests import NO_AUTH, NO_NODE, NOT_HERE, UNIMPLEMENTED
 
-Change = Create | SetData | Delete | SetAcl
+Change = CreateZnode | SetData | DeleteZnode | SetAcl
 
 Identities = Sequence[tuple[str, str]] | None
 """The identities of a session, each with scheme and name. None if the servers do not report them."""
 
-NEEDS = {Create: "create", SetData: "write", Delete: "delete", SetAcl: "admin"}
+NEEDS = {CreateZnode: "create", SetData: "write", DeleteZnode: "delete", SetAcl: "admin"}
 """The ACL permission that each change needs. To create or delete a znode, the parent must give it."""
 
 ZOO_CFG = "Or set extendedTypesEnabled=true in zoo.cfg (-Dzookeeper.extendedTypesEnabled=true) of every server."
@@ -47,7 +47,7 @@ class FoundAfterwards(msgspec.Struct, frozen=True):
     """The identities of the bridge's session."""
 
 
-def explain(error: int, change: Change, path: str, now: FoundAfterwards) -> Refused:
+def explain(error: int, change: Change, path: str, now: FoundAfterwards) -> CommandError:
     """``path`` is the path that ZooKeeper complains about. It can be a parent that was to be created too."""
     parent = parent_of(path)
     where = short(path)
@@ -57,56 +57,56 @@ def explain(error: int, change: Change, path: str, now: FoundAfterwards) -> Refu
         return _wrong_version(change, where, now.znode)
     if error == NODE_EXISTS:
         if path != change.path:
-            return Refused("exists", f"Another client just created {where}. Nothing was changed.", "Try again.")
-        return Refused("exists", f"{where} already exists.", "Choose another name, or edit the existing znode.")
+            return CommandError("exists", f"Another client just created {where}. Nothing was changed.", "Try again.")
+        return CommandError("exists", f"{where} already exists.", "Choose another name, or edit the existing znode.")
     if error == NO_NODE:
-        if isinstance(change, Create):
-            return Refused(
+        if isinstance(change, CreateZnode):
+            return CommandError(
                 "no-znode",
                 f"The parent {short(parent)} does not exist.",
                 "Check the path, or create the missing parents too.",
             )
-        return Refused("no-znode", f"{where} does not exist.", "It may have been deleted. Check the tree.")
+        return CommandError("no-znode", f"{where} does not exist.", "It may have been deleted. Check the tree.")
     if error == NOT_EMPTY:
         count = now.znode.num_children if now.znode is not None else 0
         has = f"{count:,} {'child' if count == 1 else 'children'}" if count else "children"
-        return Refused(
+        return CommandError(
             "not-empty",
             f"{where} has {has}, and ZooKeeper deletes only znodes without children.",
             "Delete its children first, or delete the whole subtree.",
         )
     if error == NO_CHILDREN_FOR_EPHEMERALS:
         owner = f" of session {hexadecimal(now.parent.owner)}" if now.parent is not None else ""
-        return Refused(
+        return CommandError(
             "ephemeral-parent",
             f"{short(parent)} is an ephemeral znode{owner}, and ephemeral znodes cannot have children.",
             "Choose a parent that is not ephemeral.",
         )
     if error == INVALID_ACL:
-        return Refused(
+        return CommandError(
             "bad-acl",
             f"ZooKeeper rejected the ACL for {where} as invalid.",
             "Each entry needs a scheme that the servers support (world, auth, digest, ip, x509, sasl) and a "
             "valid id for that scheme. 'auth' requires an authenticated session.",
         )
     if error == NOT_HERE:
-        return Refused("not-permitted", f"{where} cannot be created through Zooscope.", "Choose another path.")
-    if error == UNIMPLEMENTED and isinstance(change, Create):
+        return CommandError("not-permitted", f"{where} cannot be created through Zooscope.", "Choose another path.")
+    if error == UNIMPLEMENTED and isinstance(change, CreateZnode):
         return _unsupported(change)
     return _refused(error, where)
 
 
-def _wrong_version(change: Change, where: str, now: Znode | None) -> Refused:
+def _wrong_version(change: Change, where: str, now: Znode | None) -> CommandError:
     if isinstance(change, SetAcl):
         versions = _versions(change.aversion, None if now is None else now.aversion)
-        return Refused(
+        return CommandError(
             "wrong-version",
             f"The ACL of {where} {versions}. Nothing was changed.",
             "Check the current ACL, then try again.",
         )
-    version = -1 if isinstance(change, Create) else change.version
+    version = -1 if isinstance(change, CreateZnode) else change.version
     versions = _versions(version, None if now is None else now.version)
-    return Refused(
+    return CommandError(
         "wrong-version", f"{where} {versions}. Nothing was changed.", "Check the current data, then try again."
     )
 
@@ -120,20 +120,20 @@ def _versions(asked: int, now: int | None) -> str:
     return f"is no longer at version {asked}: it is at version {now}"
 
 
-def _denied(change: Change, path: str, identities: Identities) -> Refused:
+def _denied(change: Change, path: str, identities: Identities) -> CommandError:
     missing = NEEDS[type(change)]
-    holder = parent_of(path) if isinstance(change, Create | Delete) else path
+    holder = parent_of(path) if isinstance(change, CreateZnode | DeleteZnode) else path
     return denied(missing, holder, identities)
 
 
-def denied(missing: str, path: str, identities: Identities) -> Refused:
+def denied(missing: str, path: str, identities: Identities) -> CommandError:
     """Says that the ACL of ``path`` does not give the bridge the permission ``missing``."""
     text = f"The ACL of {short(path)} does not grant Zooscope the '{missing}' permission. {identity(identities)}"
     hint = (
         "Use a client that has this permission, or configure credentials for Zooscope (see "
         "docs/operations/clusters.md)."
     )
-    return Refused("acl-denied", text, hint)
+    return CommandError("acl-denied", text, hint)
 
 
 def may_be_super(identities: Identities) -> bool:
@@ -149,52 +149,54 @@ def identity(identities: Identities) -> str:
     return f"Zooscope is authenticated as {' and '.join(known[:8]) or 'anonymous'}."
 
 
-def _unsupported(change: Create) -> Refused:
+def _unsupported(change: CreateZnode) -> CommandError:
     if change.kind == "ttl":
         text = "TTL znodes are disabled on this ensemble (zookeeper.extendedTypesEnabled)."
-        return Refused("unsupported", text, f"Choose another type. {ZOO_CFG}")
-    return Refused(
+        return CommandError("unsupported", text, f"Choose another type. {ZOO_CFG}")
+    return CommandError(
         "unsupported",
         f"The server does not support znodes of type '{change.kind}'.",
         "Containers need ZooKeeper 3.5.1 or newer, and TTL znodes need 3.5.4.",
     )
 
 
-def _refused(error: int, where: str) -> Refused:
+def _refused(error: int, where: str) -> CommandError:
     name = errors.name_of(error)
     if error in (SESSION_EXPIRED, SESSION_MOVED):
-        return Refused(
+        return CommandError(
             "not-live",
             f"Zooscope's session expired or moved to another server ({name}). Nothing was changed.",
             "Try again when Zooscope has reconnected.",
         )
     if error == NOT_READ_ONLY:
-        return Refused(
+        return CommandError(
             "read-only",
             "The server has lost quorum and is read-only. Nothing was changed.",
             "Try again when the ensemble has a quorum.",
         )
     if error == QUOTA_EXCEEDED:
-        return Refused(
+        return CommandError(
             "invalid-state",
             f"A quota on an ancestor of {where} is exceeded ({name}). Nothing was changed.",
             "Delete znodes under the quota path, or raise the quota.",
         )
     if error == THROTTLED_OP:
-        return Refused("invalid-state", f"The server is overloaded ({name}). Nothing was changed.", "Try again later.")
+        return CommandError(
+            "invalid-state", f"The server is overloaded ({name}). Nothing was changed.", "Try again later."
+        )
     if error == EPHEMERAL_ON_LOCAL_SESSION:
-        return Refused(
+        return CommandError(
             "unsupported",
             f"Zooscope's session is a local session, and local sessions cannot own ephemeral znodes ({name}).",
             "Choose another type, or set localSessionsUpgradingEnabled=true on the servers.",
         )
     if error == BAD_ARGUMENTS:
-        return Refused(
+        return CommandError(
             "bad-request",
             f"The server rejected the arguments for {where} ({name}).",
             "Check the path, type and TTL.",
         )
-    return Refused(
+    return CommandError(
         "failed",
         f"ZooKeeper rejected the change to {where}: {name}. Nothing was changed.",
         "Check the server logs.",

@@ -24,7 +24,7 @@ from zkbridge.model.observations import spell_address
 from zkbridge.model.transactions import Missed, Transaction, Unusual
 from zkbridge.model.znode import CONTAINER_OWNER, TTL_MASK
 from zkbridge.protocol.base import Path, Problem
-from zkbridge.protocol.editing import OPEN, UNKNOWN, Ace
+from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, AclEntry
 from zkbridge.zookeeper.requests import Malformed, read_acl
 from zkbridge.zookeeper.sasl import DigestMd5, ExchangeFailed
 from zkbridge.zookeeper.tls import TlsContext
@@ -121,7 +121,7 @@ class Learner:
         self,
         leader: Callable[[], Leader],
         tell: Callable[[Sequence[Heard]], None],
-        may_read: Callable[[tuple[Ace, ...]], bool],
+        may_read: Callable[[tuple[AclEntry, ...]], bool],
         *,
         troubled: Callable[[Problem | None], None] = lambda problem: None,
         tls: TlsContext | None = None,
@@ -342,10 +342,10 @@ class Learner:
 class _Snapshot:
     """What a SNAP has told so far."""
 
-    def __init__(self, zxid: int, may_read: Callable[[tuple[Ace, ...]], bool]) -> None:
+    def __init__(self, zxid: int, may_read: Callable[[tuple[AclEntry, ...]], bool]) -> None:
         self.zxid = zxid
         self.znodes = Znodes(may_read)
-        self.acls = defaultdict[int, tuple[Ace, ...]](lambda: UNKNOWN, {-1: OPEN})
+        self.acls = defaultdict[int, tuple[AclEntry, ...]](lambda: UNKNOWN_ACL, {-1: OPEN_ACL})
         """By their numbers. Servers do not send the one with -1."""
         self.locks: set[int] = set()
         """Numbers of ACLs that do not let Zooscope read."""
@@ -600,7 +600,7 @@ class _Connection(asyncio.Protocol):
                 znodes.own(buffer[start:end].decode(errors="replace"), owner)
             if special:
                 self._snapshot.owners[buffer[start:end].decode(errors="replace")] = owner
-            if (aversion or acls[acl] != OPEN) and len(unusual) <= UNUSUAL:
+            if (aversion or acls[acl] != OPEN_ACL) and len(unusual) <= UNUSUAL:
                 path = buffer[start:end].decode(errors="replace") or "/"
                 unusual[path] = Unusual(acls[acl], aversion)
             offset = offset_after

@@ -13,8 +13,8 @@ from typing import Any, ClassVar, Protocol
 import msgspec
 
 from zkbridge.model.znode import STAT, Packed, without_data
-from zkbridge.protocol.editing import Ace
-from zkbridge.protocol.znodes import Kind
+from zkbridge.protocol.editing import AclEntry
+from zkbridge.protocol.znodes import ZnodeKind
 
 NO_NODE, NO_AUTH, UNIMPLEMENTED, AUTH_FAILED = -101, -102, -6, -115
 NEEDS_SASL = -124
@@ -280,7 +280,7 @@ BEFORE = 8
 PERMS = {"r": 1, "w": 2, "c": 4, "d": 8, "a": 16}
 
 _LONG = struct.Struct("!q")
-_FLAGS: dict[tuple[Kind, bool], int] = {
+_FLAGS: dict[tuple[ZnodeKind, bool], int] = {
     ("persistent", False): 0,
     ("ephemeral", False): 1,
     ("persistent", True): 2,
@@ -299,8 +299,8 @@ class Make(msgspec.Struct, frozen=True):
 
     path: str
     data: bytes | None
-    acl: Sequence[Ace]
-    kind: Kind = "persistent"
+    acl: Sequence[AclEntry]
+    kind: ZnodeKind = "persistent"
     sequential: bool = False
     ttl: int = 0
 
@@ -356,7 +356,7 @@ class ReadAcl(msgspec.Struct, frozen=True):
     def serialize(self) -> bytes:
         return text(self.path)
 
-    def deserialize(self, body: bytes, offset: int) -> tuple[list[Ace], Packed]:
+    def deserialize(self, body: bytes, offset: int) -> tuple[list[AclEntry], Packed]:
         at = len(body) - STAT.size
         if at < offset:
             raise Malformed("a truncated reply")
@@ -367,7 +367,7 @@ class WriteAcl(msgspec.Struct, frozen=True):
     """Replaces the ACL if its version is ``aversion``; -1 means any. The reply has the packed Stat."""
 
     path: str
-    acl: Sequence[Ace]
+    acl: Sequence[AclEntry]
     aversion: int
     type: ClassVar[int] = 7
 
@@ -410,25 +410,25 @@ class GetEphemerals(msgspec.Struct, frozen=True):
         return _read_names(body, offset + _INT.size, count)[0]
 
 
-def write_acl(acl: Sequence[Ace]) -> bytes:
+def write_acl(acl: Sequence[AclEntry]) -> bytes:
     entries = (_INT.pack(bits(ace.perms)) + text(ace.scheme) + text(ace.id) for ace in acl)
     return _INT.pack(len(acl)) + b"".join(entries)
 
 
-def read_acl(body: bytes, offset: int) -> tuple[list[Ace], int]:
+def read_acl(body: bytes, offset: int) -> tuple[list[AclEntry], int]:
     """An ACL and the offset after it."""
     count, offset = _count(body, offset)
-    acl: list[Ace] = []
+    acl: list[AclEntry] = []
     for _ in range(count):
         (perms,) = _INT.unpack_from(body, offset)
         scheme, offset = read_text(body, offset + 4)
         name, offset = read_text(body, offset)
-        acl.append(Ace(scheme, name, letters(perms)))
+        acl.append(AclEntry(scheme, name, letters(perms)))
     return acl, offset
 
 
 @lru_cache(256)
-def _read_whole_acl(body: bytes) -> tuple[Ace, ...]:
+def _read_whole_acl(body: bytes) -> tuple[AclEntry, ...]:
     """Of thousands of znodes most have the same few."""
     acl, offset = read_acl(body, 0)
     if offset != len(body):

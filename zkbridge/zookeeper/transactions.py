@@ -12,8 +12,8 @@ import msgspec
 
 from zkbridge.model.transactions import Transaction, Write
 from zkbridge.protocol.base import Path
-from zkbridge.protocol.editing import Ace
-from zkbridge.protocol.znodes import Kind
+from zkbridge.protocol.editing import AclEntry
+from zkbridge.protocol.znodes import ZnodeKind
 from zkbridge.zookeeper.requests import Malformed, read_acl, read_text
 
 _HEADER = struct.Struct("!qiqqi")
@@ -25,7 +25,7 @@ _PART = struct.Struct("!ii")
 _DIGEST = 12
 """Bytes."""
 
-_CREATES: dict[int, Kind] = {1: "persistent", 15: "persistent", 19: "container", 21: "ttl"}
+_CREATES: dict[int, ZnodeKind] = {1: "persistent", 15: "persistent", 19: "container", 21: "ttl"}
 """create, create2, createContainer, createTTL."""
 _MAY_BE_EPHEMERAL = (1, 15)
 _DELETES = (2, 20)
@@ -137,7 +137,7 @@ class Znodes:
     """What must be remembered of znodes to understand later transactions: whose the ephemerals are, and which data
     Zooscope may not read. ``may_read`` decides that by an ACL. Paths are those of the servers."""
 
-    def __init__(self, may_read: Callable[[tuple[Ace, ...]], bool]) -> None:
+    def __init__(self, may_read: Callable[[tuple[AclEntry, ...]], bool]) -> None:
         self.may_read = may_read
         self.locked: set[Path] = set()
         self._owners: dict[Path, int] = {}

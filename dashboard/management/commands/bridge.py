@@ -18,7 +18,7 @@ from zkbridge.lab import description
 from zkbridge.launcher import options
 from zkbridge.model import connect_string
 from zkbridge.model.hidden import Hidden
-from zkbridge.protocol.clusters import BadConfig, Cluster
+from zkbridge.protocol.clusters import Cluster, ConfigError
 from zkbridge.runtime.server import CannotListen
 from zkbridge.zookeeper.auth import Identity
 from zkbridge.zookeeper.secret_files import BadSetting
@@ -107,7 +107,7 @@ class Command(ZooscopeCommand):
         except (
             connect_string.BadHosts,
             options.BadOption,
-            BadConfig,
+            ConfigError,
             BadSetting,
             description.NoLab,
             CannotListen,

@@ -11,7 +11,7 @@ from zkbridge.lab import java
 from zkbridge.lab.demo import MOST_NODES, Demo
 from zkbridge.lab.servers import SIZES
 from zkbridge.launcher import options
-from zkbridge.protocol.clusters import PREVIEW, PREVIEWS, BadConfig, reject_cluster_variables
+from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES, PREVIEW_BYTES_RANGE, ConfigError, reject_cluster_variables
 
 DEFAULT_SERVERS = 3
 DEFAULT_NODES = 5
@@ -40,12 +40,14 @@ class Command(SiteCommand):
     def prepare(self, **arguments: Any) -> Maker:
         advice = "Unset it, or use 'zooscope serve'."
         if os.environ.get("ZOOSCOPE_CONFIG", "").strip():
-            raise BadConfig(f"ZOOSCOPE_CONFIG would have no effect in the demo. {advice}")
+            raise ConfigError(f"ZOOSCOPE_CONFIG would have no effect in the demo. {advice}")
         # The preview size is the one cluster setting that the demo applies.
         reject_cluster_variables({**os.environ, "ZOOSCOPE_PREVIEW_BYTES": ""}, "in the demo", advice)
         servers = options.read_integer("--servers", arguments["servers"], SIZES, DEFAULT_SERVERS)
         nodes = options.read_integer("--nodes", arguments["nodes"], range(MOST_NODES + 1), DEFAULT_NODES)
-        preview = options.read_integer("--preview-bytes", arguments["preview_bytes"], PREVIEWS, PREVIEW)
+        preview = options.read_integer(
+            "--preview-bytes", arguments["preview_bytes"], PREVIEW_BYTES_RANGE, DEFAULT_PREVIEW_BYTES
+        )
         trace_port = start.read_trace_port(arguments["trace_port"])
         runtime = java.find()
         return lambda run, address, manage, terminal: Demo(

@@ -10,7 +10,7 @@ from dashboard.management.start import Maker
 from zkbridge.launcher.process_log import Writer
 from zkbridge.launcher.serve import Trace
 from zkbridge.launcher.supervisor import Supervisor
-from zkbridge.protocol.clusters import BadConfig
+from zkbridge.protocol.clusters import ConfigError
 
 
 class Command(serve.Command):
@@ -32,7 +32,7 @@ class Command(serve.Command):
         proxy_port = start.read_trace_port(trace_port)
         clusters = start.chosen(**arguments)
         if len(clusters) > 1:
-            raise BadConfig("Client tracing supports only one cluster. Select it with --zookeeper.")
+            raise ConfigError("Client tracing supports only one cluster. Select it with --zookeeper.")
         return lambda run, address, manage, terminal: Trace(
             Supervisor(run, Writer(run.path / "records.jsonl")), address, manage, clusters, terminal, proxy_port
         )

@@ -38,7 +38,7 @@ class Command(ZooscopeCommand):
             for cluster in settings.CLUSTERS:
                 clusters.with_redis(cluster)
             database.check()
-        except (BadOption, clusters.BadConfig, database.Unusable) as error:
+        except (BadOption, clusters.ConfigError, database.Unusable) as error:
             raise CommandError(str(error)) from None
         command = web_process(*daphne_arguments)
         os.chdir(settings.BASE_DIR)

@@ -8,7 +8,7 @@ import pytest
 
 from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
 from tests.support.nodes import Nodes
-from zkbridge.model.znode import sequence_of
+from zkbridge.protocol.znodes import get_sequence_number
 
 pytestmark = pytest.mark.ensemble
 
@@ -16,7 +16,7 @@ pytestmark = pytest.mark.ensemble
 def test_the_first_leads_and_each_other_watches_the_one_ahead(ensemble: RunningEnsemble, nodes: Nodes) -> None:
     nodes.start_in_turn(4)
     places = [nodes.wait(f"node-{number}", "joined").path for number in range(1, 5)]
-    assert [sequence_of(path) for path in places] == [0, 1, 2, 3]
+    assert [get_sequence_number(path) for path in places] == [0, 1, 2, 3]
     assert nodes.wait("node-1", "elected").path == places[0]
     for number in (2, 3, 4):
         assert nodes.wait(f"node-{number}", "watching").path == places[number - 2]
@@ -71,7 +71,7 @@ def test_a_leader_frozen_too_long_wakes_up_deposed(ensemble: RunningEnsemble, no
     nodes.wait("node-1", "lost")
     assert nodes.wait("node-1", "connected", 2).again
     again = nodes.wait("node-1", "joined", 2).path
-    assert sequence_of(again) == 3 and again != first
+    assert get_sequence_number(again) == 3 and again != first
     assert nodes.wait("node-1", "acknowledged", 2).path == nodes.wait("node-2", "elected").path
     assert len(nodes.said("node-1", "elected")) == 1
 

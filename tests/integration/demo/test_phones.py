@@ -14,8 +14,8 @@ from tests.support.ensemble import SCALE, RunningEnsemble, children
 from zkbridge.lab import description
 from zkbridge.lab.classroom import phones
 from zkbridge.lab.classroom.phones import OPENING, QUIET, TIMEOUT, Line, Servers, clock
-from zkbridge.protocol.base import Refused
-from zkbridge.protocol.classroom import CLASS, Answer, Ask
+from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.classroom import CLASSROOM_PATH, AnswerQuestion, AskQuestion
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(90 * SCALE)]
 
@@ -80,9 +80,9 @@ async def test_a_crash_wakes_only_the_next_and_a_phone_that_leaves_is_gone_at_on
     assert gone is not None and (gone.name, gone.reason, gone.silent_since) == (third, "left", None)
 
     with ensemble.client() as client:
-        ((_, there),) = children(client, [CLASS])
+        ((_, there),) = children(client, [CLASSROOM_PATH])
         assert len(there) == len(LOGINS) - 2
-        data = {client.get(f"{CLASS}/{name}")[0].decode() for name in there}
+        data = {client.get(f"{CLASSROOM_PATH}/{name}")[0].decode() for name in there}
     assert data == set(in_order(line)) and last in data
 
 
@@ -116,7 +116,7 @@ async def test_a_phone_whose_session_somebody_ends_gets_a_new_one(line: Line, en
     await joined(line, 3)
     first, second, third = in_order(line)
     with ensemble.client() as client:
-        client.delete(f"{CLASS}/c_{line.value().phones[first].number:010d}")
+        client.delete(f"{CLASSROOM_PATH}/c_{line.value().phones[first].number:010d}")
     await until("it stands at the end", lambda: in_order(line) == [second, third, first] and is_chain(line, 3))
     assert line.value().phones[first].reason == "lost"
 
@@ -124,7 +124,7 @@ async def test_a_phone_whose_session_somebody_ends_gets_a_new_one(line: Line, en
 async def test_a_closed_class_lets_nobody_new_in_and_all_can_be_sent_away(line: Line) -> None:
     names = await joined(line, 3)
     line.is_open = False
-    with pytest.raises(Refused, match="closed"):
+    with pytest.raises(CommandError, match="closed"):
         line.join(LOGINS[3])
     assert line.join(LOGINS[0]) in names, "who has taken part can return"
     await line.phone(LOGINS[1]).leave("left")
@@ -132,7 +132,7 @@ async def test_a_closed_class_lets_nobody_new_in_and_all_can_be_sent_away(line: 
     await line.end()
     await until("nobody is in line", lambda: not in_order(line))
     assert {phone.reason for phone in line.value().phones.values()} == {"dismissed"}
-    with pytest.raises(Refused, match="closed"):
+    with pytest.raises(CommandError, match="closed"):
         line.join(LOGINS[0])
     line.is_open = True
     for phone in line._known.values():
@@ -152,7 +152,7 @@ async def test_a_class_that_begins_again_tells_of_its_own_phones(line: Line, ens
         "dismissed",
     )
     with ensemble.client() as client:
-        client.delete(CLASS)  # as ZooKeeper does with an empty container, a minute later
+        client.delete(CLASSROOM_PATH)  # as ZooKeeper does with an empty container, a minute later
     line.is_open = True
     for phone in line._known.values():
         phone.asked = 0  # more than a second ago
@@ -166,15 +166,15 @@ async def test_a_class_that_begins_again_tells_of_its_own_phones(line: Line, ens
 
 
 async def test_a_full_class_gives_places_of_closed_pages_to_others(line: Line, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(phones, "MOST", 3)
+    monkeypatch.setattr(phones, "MAX_PARTICIPANTS", 3)
     names = await joined(line, 3)
-    with pytest.raises(Refused, match="class is full"):
+    with pytest.raises(CommandError, match="class is full"):
         line.join(LOGINS[3])
     closed, *others = in_order(line)
     line.phone(names[closed]).asked = clock() - QUIET - 1
     new = line.join(LOGINS[3])
     await until("the new one has the place", lambda: in_order(line) == [*others, new] and is_chain(line, 3))
-    with pytest.raises(Refused, match="class is full"):
+    with pytest.raises(CommandError, match="class is full"):
         line.join(LOGINS[4])
     line.phone(names[others[0]]).asked = clock() - QUIET - 1
     line.phone(names[others[0]]).fall_silent("asleep")
@@ -196,10 +196,10 @@ async def test_one_tab_joins_while_another_one_leaves(line: Line) -> None:
 
 async def test_a_class_goes_on_after_its_process_was_killed(line: Line) -> None:
     names = await joined(line, 3)
-    line.poll.ask(Ask("Who is the next leader?", ["maple", "otter"]))
+    line.poll.ask(AskQuestion("Who is the next leader?", ["maple", "otter"]))
     question = line.value().question
     assert question is not None
-    line.poll.answer(Answer(LOGINS[0], question.id, "b"))
+    line.poll.answer(AnswerQuestion(LOGINS[0], question.id, "b"))
     line.is_open = False
     line.tick()
     after = Line(line.servers)
@@ -207,7 +207,7 @@ async def test_a_class_goes_on_after_its_process_was_killed(line: Line) -> None:
     await until("they are back", lambda: len(in_order(after)) == 3)
     assert set(in_order(after)) == set(names) and after.named(LOGINS[0]) == line.named(LOGINS[0])
     assert after.value().question == line.value().question and after.named(LOGINS[0]).answer == "b"
-    with pytest.raises(Refused, match="closed"):
+    with pytest.raises(CommandError, match="closed"):
         after.join(LOGINS[3])
     await after.close()
 

@@ -25,7 +25,7 @@ from tests.support.reckoning import faults
 from zkbridge.lab.workload.commands import WorkloadCommands
 from zkbridge.lab.workload.worker import Master, NodeTasks, NoLongerLeads, Worker, commit
 from zkbridge.model.workload import ASSIGN, STATUS, TASKS, Ledger, Order, Reassignments, Task, write
-from zkbridge.protocol.base import Refused
+from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.status import Status
 from zkbridge.zookeeper.command_client import CommandClient
 
@@ -142,13 +142,13 @@ async def test_a_workload_is_stopped_and_cleared_away(ensemble: RunningEnsemble,
     async with labour(ensemble, tmp_path, 3) as working:
         ordering = working.ordering
         for wrong in ({}, {"tasks": 1, "rate": 1}, {"tasks": 100_001}, {"rate": 500, "seconds": 600}, {"work": "a"}):
-            with pytest.raises(Refused):
+            with pytest.raises(CommandError):
                 await ordering.start(wrong)
-        with pytest.raises(Refused, match="no workload"):
+        with pytest.raises(CommandError, match="no workload"):
             await ordering.stop({})
         await ordering.start({"rate": 50, "seconds": 600, "work": 10})
         await working.made.until("tasks are done", lambda: working.workload.done >= 50)
-        with pytest.raises(Refused, match="already running"):
+        with pytest.raises(CommandError, match="already running"):
             await ordering.start({"tasks": 5})
         stopped = await ordering.stop({})
         await working.made.until("the rest is done", lambda: working.workload.state == "done")
@@ -160,7 +160,7 @@ async def test_a_workload_is_stopped_and_cleared_away(ensemble: RunningEnsemble,
         await working.made.until("nothing is shown", lambda: working.workload.state == "")
         with ensemble.client() as client:
             assert [client.get_children(root) for root in (TASKS, ASSIGN, STATUS)] == [[], [], []]
-        with pytest.raises(Refused, match="no workload"):
+        with pytest.raises(CommandError, match="no workload"):
             await ordering.clear({})
         third = await ordering.start({"tasks": 200, "work": 0})
         assert third.first > again.first
@@ -183,7 +183,7 @@ async def test_two_that_order_at_once_do_not_clear_each_others_tasks_away(ensemb
         making = asyncio.create_task(ordering.run())
         try:
             ends = await asyncio.gather(*(ordering.start({"tasks": 300}) for _ in range(2)), return_exceptions=True)
-            refused = [one for one in ends if isinstance(one, Refused)]
+            refused = [one for one in ends if isinstance(one, CommandError)]
             assert len(refused) == 1 and refused[0].problem.code == "invalid-state", ends
             await made.until("all tasks are there", lambda: len(made.tree.names(TASKS)) == 300)
         finally:

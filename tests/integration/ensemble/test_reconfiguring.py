@@ -29,7 +29,7 @@ from zkbridge.ensemble.state import EnsembleState
 from zkbridge.lab.credentials import set_acl
 from zkbridge.launcher.readiness import free_ports
 from zkbridge.model.dynamic_config import read
-from zkbridge.protocol.base import Problem, Refused
+from zkbridge.protocol.base import CommandError, Problem
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.ensemble import Preview, Reconfigured, Server, ServerSpec
 from zkbridge.protocol.status import Status
@@ -81,7 +81,7 @@ class Bridge:
             try:
                 found: Preview = await self._calls["ensemble.preview"](msgspec.to_builtins(wanted))
                 return found
-            except Refused as refused:
+            except CommandError as refused:
                 assert refused.problem.code == "not-live" and time.monotonic() < deadline, refused.problem
             await asyncio.sleep(0.1)
 
@@ -95,13 +95,13 @@ class Bridge:
         while True:
             try:
                 return await self.reconfig(**wanted)
-            except Refused as refused:
+            except CommandError as refused:
                 assert refused.problem.code in ("not-live", "no-quorum"), refused.problem
                 assert time.monotonic() < deadline, refused.problem
             await asyncio.sleep(0.1)
 
     async def refused(self, method: str, **wanted: Any) -> Problem:
-        with pytest.raises(Refused) as refused:
+        with pytest.raises(CommandError) as refused:
             await self._calls[method](msgspec.to_builtins(wanted))
         return refused.value.problem
 
@@ -248,7 +248,7 @@ async def test_two_at_once_do_not_collide(three: RunningEnsemble) -> None:
             return_exceptions=True,
         )
         (done,) = [one for one in both if isinstance(one, Reconfigured)]
-        (refused,) = [one.problem.code for one in both if isinstance(one, Refused)]
+        (refused,) = [one.problem.code for one in both if isinstance(one, CommandError)]
         assert refused in ("wrong-version", "invalid-state"), both
         (observer,) = [spec.id for spec in done.members if spec.role == "observer"]
         problem = await bridge.refused("ensemble.reconfig", version=version, roles={observer: "participant"})
@@ -369,10 +369,10 @@ async def test_what_became_of_a_change_whose_answer_was_lost(bridge: Bridge, mon
 
     async def lost(request: Any) -> Any:
         await whole(request)
-        raise Refused("unknown", "The connection was lost.")
+        raise CommandError("unknown", "The connection was lost.")
 
     async def unsent(request: Any) -> Any:
-        raise Refused("unknown", "The connection was lost.")
+        raise CommandError("unknown", "The connection was lost.")
 
     monkeypatch.setattr(bridge.asker, "change", lost)
     done = await bridge.reconfig(version=version, roles={follower: "observer"})
@@ -383,7 +383,7 @@ async def test_what_became_of_a_change_whose_answer_was_lost(bridge: Bridge, mon
     await bridge.ready("1", "2", "3", observers=follower)
     back = {"version": done.version, "roles": {follower: "participant"}}
     assert (await bridge.refused("ensemble.reconfig", **back)).code == "failed", "the same session says so at once"
-    with pytest.raises(Refused) as refused:
+    with pytest.raises(CommandError) as refused:
         await bridge.verdict(back, clock())
     assert refused.value.problem.code == "invalid-state"
     began, bridge.later = clock(), MAX_SEND_DELAY_MS + 60_000

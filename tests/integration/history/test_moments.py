@@ -13,13 +13,16 @@ import pytest
 from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
 from tests.support.person import Person
 from tests.support.stack import Page, Stack
-from zkbridge.protocol.topics import spell
+from zkbridge.protocol.topics import format_topic
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]
 
-CHILDREN, NEWEST = spell("children", path="/app"), spell("children", path="/app", order="newest", limit=2)
-ELECTION, LEADER = spell("children", path="/app/election"), spell("znode", path="/app/election/n_0000000000")
-ONE, PARENT = spell("znode", path="/app/a"), spell("znode", path="/app")
+CHILDREN, NEWEST = format_topic("children", path="/app"), format_topic("children", path="/app", order="newest", limit=2)
+ELECTION, LEADER = (
+    format_topic("children", path="/app/election"),
+    format_topic("znode", path="/app/election/n_0000000000"),
+)
+ONE, PARENT = format_topic("znode", path="/app/a"), format_topic("znode", path="/app")
 CHANGES = "changes?limit=100"
 TOPICS = (CHILDREN, NEWEST, ELECTION, LEADER, ONE, PARENT, CHANGES)
 

@@ -18,11 +18,11 @@ from tests.support.receiver import Receiver
 from zkbridge.ensemble.time_series import Row
 from zkbridge.history.time_series_store import Folder, folder_of
 from zkbridge.launcher.readiness import free_ports
-from zkbridge.protocol.charts import LENGTHS, STEPS
+from zkbridge.protocol.charts import BUCKET_MS_BY_SPAN, DURATION_MS_BY_SPAN
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]
 
-FULL = LENGTHS["10m"] // STEPS["10m"]
+FULL = DURATION_MS_BY_SPAN["10m"] // BUCKET_MS_BY_SPAN["10m"]
 
 Start = Callable[..., Command]
 

@@ -22,7 +22,7 @@ from zkbridge.model.observations import LabFacts
 from zkbridge.model.process_log import Record
 from zkbridge.protocol.events import Summary, Timeline
 from zkbridge.protocol.status import Status
-from zkbridge.protocol.topics import parse
+from zkbridge.protocol.topics import parse_topic
 from zkbridge.zookeeper.probes import ServerProbes
 
 pytestmark = pytest.mark.ensemble
@@ -76,7 +76,7 @@ class Watching:
 
     @property
     def told(self) -> list[str]:
-        story = self.cluster_state.value(parse("summary"), clock())
+        story = self.cluster_state.value(parse_topic("summary"), clock())
         assert isinstance(story, Summary)
         return [plain(story.entries[ident].parts) for ident in story.order]
 
@@ -125,12 +125,12 @@ async def test_a_stand_alone_server_is_said_neither_to_elect_nor_to_lead(tmp_pat
         async with watched(alone, Nodes(alone.hosts, tmp_path)) as watching:
             alone.kill("1")
             await watching.tells(r".* Nothing can be read or written \(2\)\.")
-            status = watching.cluster_state.value(parse("status"), clock())
+            status = watching.cluster_state.value(parse_topic("status"), clock())
             assert isinstance(status, Status) and status.problem is not None
             assert status.problem.message == "The only server is not serving requests."
             alone.launch("1")
             await watching.tells(r".* resumed serving.*")
-            timeline = watching.cluster_state.value(parse("timeline"), clock())
+            timeline = watching.cluster_state.value(parse_topic("timeline"), clock())
             assert isinstance(timeline, Timeline)
             said = [*watching.told[1:], *(moment.label for moment in timeline.events.values())]
             assert not [words for words in said if re.search("lead|elect", words)], said

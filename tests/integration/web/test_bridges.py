@@ -17,11 +17,11 @@ from tests.support.person import Person
 from tests.support.stack import MANAGE, Page, Stack
 from tests.zookeeper.certificates import Authority
 from zkbridge.launcher.readiness import free_ports, is_free
-from zkbridge.protocol.frames import MOST_PLACES
+from zkbridge.protocol.frames import USER_QUOTA
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * SCALE)]
 
-SEARCHES = MOST_PLACES[2]
+SEARCHES = USER_QUOTA[2]
 """That one person may have open."""
 
 CONFIG = """

@@ -14,7 +14,7 @@ from tests.support.ensemble import SCALE, RunningEnsemble
 from tests.support.person import Person
 from tests.support.stack import Page, Stack
 from zkbridge.protocol.calls import PERMISSIONS
-from zkbridge.protocol.topics import spell
+from zkbridge.protocol.topics import format_topic
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]
 
@@ -33,11 +33,11 @@ TOPICS = [
     "changes",
     "alerts",
     "charts",
-    *(spell("children", path=path) for path in ("/", "/app", "/keys")),
-    *(spell("znode", path=path) for path in ("/", "/app", "/keys", "/keys/one", "/keys/long")),
-    spell("changes", prefix="/app"),
-    spell("search", q="/"),
-    spell("search", **{"q": "e", "in": "data"}),
+    *(format_topic("children", path=path) for path in ("/", "/app", "/keys")),
+    *(format_topic("znode", path=path) for path in ("/", "/app", "/keys", "/keys/one", "/keys/long")),
+    format_topic("changes", prefix="/app"),
+    format_topic("search", q="/"),
+    format_topic("search", **{"q": "e", "in": "data"}),
 ]
 
 
@@ -93,7 +93,7 @@ async def test_what_is_hidden_or_redacted_reaches_nobody(stack: Stack, ensemble:
                 client.create("/app/seen", b"e")
 
             await asyncio.to_thread(changes)
-            rows = spell("children", path="/app")
+            rows = format_topic("children", path="/app")
             await page.until("the last change", lambda: "seen" in page.values[rows].get("rows", {}))
             await page.until("one more znode", lambda: page.values["status"]["znodes"] == shown + 1)
 

@@ -13,15 +13,15 @@ from kazoo.security import ACL, make_acl, make_digest_acl
 from tests.support.ensemble import BOB, RunningEnsemble
 from tests.support.mirroring import clock, mirroring
 from zkbridge.model.hidden import Hidden
-from zkbridge.protocol.editing import Ace, Child, Seen, digest_of
+from zkbridge.protocol.editing import AclEntry, IdentityChild, IdentityReadResult, make_digest_id
 from zkbridge.protocol.status import Status
 from zkbridge.znodes.impersonation import MAX_LISTED_CHILDREN, ImpersonationCommand, check_password
 from zkbridge.zookeeper.command_client import CommandClient
 
 pytestmark = pytest.mark.ensemble
 
-EVE = digest_of("eve", "secret")
-Look = Callable[..., Awaitable[Seen]]
+EVE = make_digest_id("eve", "secret")
+Look = Callable[..., Awaitable[IdentityReadResult]]
 
 
 @pytest_asyncio.fixture
@@ -35,9 +35,9 @@ async def look(ensemble: RunningEnsemble) -> AsyncIterator[Look]:
 
         command = ImpersonationCommand(CommandClient(found.session, standing, clock), Hidden(["/app/hush"], ["/keys"]))
 
-        async def use(path: str, user: str = "eve", password: str = "secret") -> Seen:  # noqa: S107
+        async def use(path: str, user: str = "eve", password: str = "secret") -> IdentityReadResult:  # noqa: S107
             seen = await command.use({"path": path, "user": user, "password": password})
-            assert isinstance(seen, Seen)
+            assert isinstance(seen, IdentityReadResult)
             return seen
 
         yield use
@@ -77,25 +77,25 @@ async def test_what_an_identity_may_do(look: Look, client: KazooClient) -> None:
     seen = await look("/")
     assert seen.children is not None
     assert [one for one in seen.children if one.name != "zookeeper"] == [
-        Child("app"),
-        Child("own"),
-        Child("shut", locked=True),
+        IdentityChild("app"),
+        IdentityChild("own"),
+        IdentityChild("shut", locked=True),
     ]
 
 
 @pytest.mark.parametrize(
     ("entries", "reads", "judged"),
     [
-        ([Ace("digest", EVE, "w")], False, "right"),
-        ([Ace("digest", "eve:another", "cdrwa")], False, "wrong"),
-        ([Ace("digest", "bob:another", "cdrwa"), Ace("world", "anyone", "r")], True, ""),
-        ([Ace("digest", "eve:x", "rw"), Ace("digest", "bob:x", "r")], True, "right"),
-        ([Ace("digest", "eve:x", "rw"), Ace("digest", "bob:x", "r")], False, ""),
-        ([Ace("digest", "eve:x", "rw"), Ace("ip", "10.0.0.1", "r")], True, ""),
-        ([Ace("digest", "eve:x", "w"), Ace("digest", "bob:x", "r")], True, ""),
+        ([AclEntry("digest", EVE, "w")], False, "right"),
+        ([AclEntry("digest", "eve:another", "cdrwa")], False, "wrong"),
+        ([AclEntry("digest", "bob:another", "cdrwa"), AclEntry("world", "anyone", "r")], True, ""),
+        ([AclEntry("digest", "eve:x", "rw"), AclEntry("digest", "bob:x", "r")], True, "right"),
+        ([AclEntry("digest", "eve:x", "rw"), AclEntry("digest", "bob:x", "r")], False, ""),
+        ([AclEntry("digest", "eve:x", "rw"), AclEntry("ip", "10.0.0.1", "r")], True, ""),
+        ([AclEntry("digest", "eve:x", "w"), AclEntry("digest", "bob:x", "r")], True, ""),
     ],
 )
-def test_an_acl_shows_whether_a_password_is_right(entries: list[Ace], reads: bool, judged: str) -> None:
+def test_an_acl_shows_whether_a_password_is_right(entries: list[AclEntry], reads: bool, judged: str) -> None:
     assert check_password(entries, EVE, [("digest", EVE)], reads) == judged
 
 

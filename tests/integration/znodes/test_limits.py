@@ -11,8 +11,8 @@ from tests.support.caller import Caller
 from tests.support.ensemble import SCALE, RunningEnsemble
 from tests.support.mirroring import clock, mirroring
 from tests.support.stack import Stack
-from zkbridge.protocol.base import Refused
-from zkbridge.protocol.editing import OPEN
+from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.editing import OPEN_ACL
 from zkbridge.protocol.status import Status
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.limits import takes
@@ -37,7 +37,7 @@ async def test_what_one_server_would_not_take_is_not_sent_to_any(
     others = [("127.0.0.1", ensemble.plan.ports[0].client)]
     async with mirroring(make_ensemble(1).hosts) as found:
         await found.live()
-        create = Make("/large", LARGE, OPEN)
+        create = Make("/large", LARGE, OPEN_ACL)
         for servers in ([], others):
             asker = CommandClient(
                 found.session, lambda: Status("live", 0, "tested", 1), clock, lambda servers=servers: servers
@@ -45,7 +45,7 @@ async def test_what_one_server_would_not_take_is_not_sent_to_any(
             if not servers:
                 await asker.need_room(create)
                 continue
-            with pytest.raises(Refused, match=f"127.0.0.1:{others[0][1]} would reject it"):
+            with pytest.raises(CommandError, match=f"127.0.0.1:{others[0][1]} would reject it"):
                 await asker.change(create)
         assert found.session.epoch == 1
 

@@ -15,12 +15,12 @@ import pytest
 from tests.benchmarks.forest import forest, plant
 from tests.support.ensemble import BOB, LOCKED, SCALE, RunningEnsemble
 from tests.support.stack import Page, Stack
-from zkbridge.protocol.topics import spell
+from zkbridge.protocol.topics import format_topic
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]
 
 SECRET = b"s3cret"
-FOUND = spell("search", **{"q": SECRET.decode(), "in": "data"})
+FOUND = format_topic("search", **{"q": SECRET.decode(), "in": "data"})
 
 
 @pytest.fixture(scope="module")
@@ -43,7 +43,7 @@ async def test_what_was_locked_a_moment_ago_is_on_no_page(stack: Stack, shared_e
         client.add_auth("digest", BOB)
         for name in ("before", "while"):
             client.create(f"/app/{name}", SECRET, makepath=True)
-        before, later = (spell("znode", path=f"/app/{name}") for name in ("before", "while"))
+        before, later = (format_topic("znode", path=f"/app/{name}") for name in ("before", "while"))
         async with Page(stack, "status", later) as page:
             await page.until("all of it is known", lambda: page.values.get("status", {}).get("znodes", 0) > 10_000, 60)
             await page.until("it is shown", lambda: page.values.get(later, {}).get("preview"))
@@ -89,8 +89,8 @@ async def test_what_is_said_of_a_system_goes_with_the_right_to_read(
 async def test_what_may_not_be_listed_is_told_and_found_by_its_path(
     stack: Stack, shared_ensemble: RunningEnsemble
 ) -> None:
-    app, mid = spell("children", path="/app"), spell("children", path="/app/mid")
-    deep = spell("znode", path="/app/mid/open")
+    app, mid = format_topic("children", path="/app"), format_topic("children", path="/app/mid")
+    deep = format_topic("znode", path="/app/mid/open")
     async with Page(stack, "status", app, mid) as page:
         await page.until("all of it is known", lambda: page.values.get("status", {}).get("znodes", 0) > 10_000, 60)
         await page.until("two may not be listed", lambda: page.values.get(mid, {}).get("unlisted") == 2)

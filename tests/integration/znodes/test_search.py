@@ -10,14 +10,14 @@ import pytest
 from dashboard.live.hub import MAX_USER_SEARCHES
 from tests.support.ensemble import SCALE, RunningEnsemble
 from tests.support.stack import Page, Stack
-from zkbridge.protocol.topics import spell
+from zkbridge.protocol.topics import format_topic
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(120 * SCALE)]
 
 
 async def search(page: Page, **parameters: str) -> str:
     """Ask for a search; the topic's name."""
-    topic = spell("search", **{name.removesuffix("_"): value for name, value in parameters.items()})
+    topic = format_topic("search", **{name.removesuffix("_"): value for name, value in parameters.items()})
     await page.say({"op": "subscribe", "topic": topic})
     return topic
 

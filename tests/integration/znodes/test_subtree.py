@@ -13,8 +13,8 @@ from kazoo.security import ACL, OPEN_ACL_UNSAFE, Id, Permissions, make_digest_ac
 
 from tests.support.ensemble import BOB, LOCKED, RunningEnsemble
 from tests.support.mirroring import Mirroring, clock, mirroring
-from zkbridge.protocol.base import Refused
-from zkbridge.protocol.editing import Ace, Applied, Entry, Op, Paged, SubtreeCount
+from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.editing import AclEntry, BatchResult, Operation, SubtreeCount, SubtreeEntry, SubtreePage
 from zkbridge.protocol.status import Status
 from zkbridge.znodes.batch_writes import BatchWriteCommands
 from zkbridge.znodes.subtree_reader import SubtreeReadCommands
@@ -46,22 +46,22 @@ class Editing:
         found: SubtreeCount = await self.call("subtree.count", path=path)
         return found
 
-    async def pages(self, path: str, **more: Any) -> list[Paged]:
-        pages: list[Paged] = []
+    async def pages(self, path: str, **more: Any) -> list[SubtreePage]:
+        pages: list[SubtreePage] = []
         after = ""
         while True:
-            page: Paged = await self.call("subtree.page", path=path, after=after, **more)
+            page: SubtreePage = await self.call("subtree.page", path=path, after=after, **more)
             pages.append(page)
             after = page.next
             if not after:
                 return pages
 
-    async def apply(self, *ops: Op, atomic: bool = True) -> Applied:
-        found: Applied = await self.call("subtree.apply", ops=list(ops), atomic=atomic)
+    async def apply(self, *ops: Operation, atomic: bool = True) -> BatchResult:
+        found: BatchResult = await self.call("subtree.apply", ops=list(ops), atomic=atomic)
         return found
 
 
-def entries(pages: list[Paged]) -> list[Entry]:
+def entries(pages: list[SubtreePage]) -> list[SubtreeEntry]:
     return [entry for page in pages for entry in page.entries]
 
 
@@ -102,7 +102,10 @@ async def test_pages_have_every_znode_once_in_order_with_all_that_it_is(ensemble
             assert by_path["/app/large"].data == b"\x00\xff" * 50_000
             assert by_path["/app/e"].kind == "ephemeral" and by_path["/app/e"].owner == f"0x{client.client_id[0]:x}"
             # Servers hide digests from whoever may not change the ACL (CVE-2019-0201).
-            assert by_path["/app/read-only"].acl == [Ace("world", "anyone", "r"), Ace("digest", "bob:x", "cdrwa")]
+            assert by_path["/app/read-only"].acl == [
+                AclEntry("world", "anyone", "r"),
+                AclEntry("digest", "bob:x", "cdrwa"),
+            ]
             locked = by_path["/app/locked"]
             assert locked.locked and locked.data is None and locked.acl is None
             plain = entries(await editing.pages("/app", data=False, acl=False))
@@ -122,7 +125,7 @@ async def test_children_are_named_page_by_page(ensemble: RunningEnsemble) -> Non
             assert not (await editing.call("subtree.names", path="/app/none")).exists
             assert (await editing.call("subtree.names", path="/app/e")).names == []
             for limit in (0, 10_001):
-                with pytest.raises(Refused) as refused:
+                with pytest.raises(CommandError) as refused:
                     await editing.call("subtree.names", path="/app", limit=limit)
                 assert refused.value.problem.code == "bad-request"
 
@@ -132,11 +135,11 @@ async def test_containers_and_ttl_znodes_look_persistent_to_every_client(ensembl
     async with mirroring(ensemble.hosts) as found:
         await found.live()
         editing = Editing(found)
-        ops = [Op("create", "/app", kind="container"), Op("create", "/app/ttl", kind="ttl", ttl=1)]
+        ops = [Operation("create", "/app", kind="container"), Operation("create", "/app/ttl", kind="ttl", ttl=1)]
         assert (await editing.apply(*ops)).done == 2
         await shown(found, "/app/ttl")
         assert {entry.kind for entry in entries(await editing.pages("/app"))} == {"persistent"}
-        assert await editing.apply(Op("create", "/app/t2", kind="ttl", ttl=1 << 40)) != Applied(1)
+        assert await editing.apply(Operation("create", "/app/t2", kind="ttl", ttl=1 << 40)) != BatchResult(1)
 
 
 @contextlib.contextmanager
@@ -175,18 +178,22 @@ async def test_a_transaction_happens_as_a_whole_or_not_at_all(ensemble: RunningE
         async with mirroring(ensemble.hosts) as found:
             await found.live()
             editing = Editing(found)
-            ops = [Op("create", "/app/a", b"1"), Op("set", "/app/a", b"2", version=0), Op("delete", "/app/b")]
+            ops = [
+                Operation("create", "/app/a", b"1"),
+                Operation("set", "/app/a", b"2", version=0),
+                Operation("delete", "/app/b"),
+            ]
             applied = await editing.apply(*ops)
             assert applied.done == 0 and [(failed.at, failed.problem.code) for failed in applied.failed] == [
                 (2, "no-znode")
             ]
             client.sync("/")
             assert client.exists("/app/a") is None
-            applied = await editing.apply(*ops[:2], Op("check", "/app", version=0))
+            applied = await editing.apply(*ops[:2], Operation("check", "/app", version=0))
             client.sync("/")
             assert applied.done == 3 and int(applied.zxid, 16) == client.exists("/app/a").mzxid
             assert client.get("/app/a")[0] == b"2"
-            applied = await editing.apply(Op("check", "/app", version=7), Op("delete", "/app/a"))
+            applied = await editing.apply(Operation("check", "/app", version=7), Operation("delete", "/app/a"))
             assert [failed.problem.code for failed in applied.failed] == ["wrong-version"]
 
 
@@ -198,16 +205,16 @@ async def test_singly_each_ends_by_itself_and_says_why(ensemble: RunningEnsemble
         async with mirroring(ensemble.hosts) as found:
             await found.live()
             applied = await Editing(found).apply(
-                Op("create", "/app/new", b"n", acl=[Ace("world", "anyone", "cdra")]),
-                Op("create", "/app/new"),
-                Op("delete", "/app/full"),
-                Op("set", "/app/locked", b"x"),
-                Op("delete", "/app/nothing"),
-                Op("create", "/app/e/below"),
-                Op("acl", "/app/new", acl=[Ace("world", "anyone", "r")], version=0),
-                Op("set", "/app/full", version=9),
-                Op("acl", "/app/full", acl=[Ace("nonsense", "x", "r")]),
-                Op("create", "/app/ttl", kind="ttl", ttl=5_000),
+                Operation("create", "/app/new", b"n", acl=[AclEntry("world", "anyone", "cdra")]),
+                Operation("create", "/app/new"),
+                Operation("delete", "/app/full"),
+                Operation("set", "/app/locked", b"x"),
+                Operation("delete", "/app/nothing"),
+                Operation("create", "/app/e/below"),
+                Operation("acl", "/app/new", acl=[AclEntry("world", "anyone", "r")], version=0),
+                Operation("set", "/app/full", version=9),
+                Operation("acl", "/app/full", acl=[AclEntry("nonsense", "x", "r")]),
+                Operation("create", "/app/ttl", kind="ttl", ttl=5_000),
                 atomic=False,
             )
             assert applied.done == 3 and applied.lost == 0
@@ -231,28 +238,28 @@ async def test_what_cannot_be_asked_is_refused_and_nothing_is_done(ensemble: Run
             await found.live()
             editing = Editing(found)
 
-            async def code(*ops: Op, atomic: bool = True) -> str:
-                with pytest.raises(Refused) as refused:
+            async def code(*ops: Operation, atomic: bool = True) -> str:
+                with pytest.raises(CommandError) as refused:
                     await editing.apply(*ops, atomic=atomic)
                 return refused.value.problem.code
 
             assert await code() == "bad-request"
-            assert await code(*[Op("check", "/app")] * 1_001) == "bad-request"
-            assert await code(Op("acl", "/app", acl=[Ace("world", "anyone", "r")])) == "bad-request"
-            assert await code(Op("check", "/app"), atomic=False) == "bad-request"
-            assert await code(Op("create", "/app/e", kind="ephemeral")) == "bad-request"
-            assert await code(Op("delete", "/app/../x")) == "bad-path"
-            assert await code(*[Op("create", f"/app/{n}", b"x" * 500_000) for n in range(2)]) == "too-large"
-            applied = await editing.apply(Op("create", "/app/x", b"x" * 1_048_576))
+            assert await code(*[Operation("check", "/app")] * 1_001) == "bad-request"
+            assert await code(Operation("acl", "/app", acl=[AclEntry("world", "anyone", "r")])) == "bad-request"
+            assert await code(Operation("check", "/app"), atomic=False) == "bad-request"
+            assert await code(Operation("create", "/app/e", kind="ephemeral")) == "bad-request"
+            assert await code(Operation("delete", "/app/../x")) == "bad-path"
+            assert await code(*[Operation("create", f"/app/{n}", b"x" * 500_000) for n in range(2)]) == "too-large"
+            applied = await editing.apply(Operation("create", "/app/x", b"x" * 1_048_576))
             assert [failed.problem.code for failed in applied.failed] == ["too-large"]
-            assert (await editing.apply(Op("create", "/app/x", b"x" * 1_048_000))).done == 1
+            assert (await editing.apply(Operation("create", "/app/x", b"x" * 1_048_000))).done == 1
             await shown(found, "/app/x")
             (page,) = await editing.pages("/app/x")
             assert page.entries[0].data == b"x" * 1_048_000
-            with pytest.raises(Refused):
+            with pytest.raises(CommandError):
                 await editing.call("subtree.page", path="/app", after="/application")
             editing.state = "stale"
-            with pytest.raises(Refused) as refused:
+            with pytest.raises(CommandError) as refused:
                 await editing.count("/app")
             assert refused.value.problem.code == "not-live"
 
@@ -273,8 +280,8 @@ async def test_a_step_whose_connection_breaks_is_lost(ensemble: RunningEnsemble,
                     found.session.drop("a test says so")
 
             found.session.send = send_and_break  # type: ignore[method-assign]
-            ops = [Op("create", f"/app/{number}") for number in range(100)]
-            assert await Editing(found).apply(*ops, atomic=atomic) == Applied(0, lost=100)
+            ops = [Operation("create", f"/app/{number}") for number in range(100)]
+            assert await Editing(found).apply(*ops, atomic=atomic) == BatchResult(0, lost=100)
 
 
 async def test_what_was_locked_a_moment_ago_is_on_no_page(ensemble: RunningEnsemble) -> None:
@@ -297,7 +304,7 @@ async def test_what_was_locked_a_moment_ago_is_on_no_page(ensemble: RunningEnsem
                 assert [entry.path for entry in rest if entry.acl is not None] in ([], ["/app/admin"])
             client.set_acls("/app/pw", OPEN_ACL_UNSAFE)
             (pw,) = entries(await editing.pages("/app/pw"))
-            assert pw.data == b"s3cret" and pw.acl == [Ace("world", "anyone", "cdrwa")]
+            assert pw.data == b"s3cret" and pw.acl == [AclEntry("world", "anyone", "cdrwa")]
 
 
 async def test_what_may_not_be_listed_is_counted_as_such(ensemble: RunningEnsemble) -> None:

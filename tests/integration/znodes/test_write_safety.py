@@ -18,10 +18,10 @@ from zkbridge.cluster_state import ClusterState
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.model.observations import hexadecimal
 from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES, close_session_bytes
-from zkbridge.protocol.base import Problem, Refused
-from zkbridge.protocol.editing import Ace, Op
+from zkbridge.protocol.base import CommandError, Problem
+from zkbridge.protocol.editing import AclEntry, Operation
 from zkbridge.protocol.status import Status
-from zkbridge.protocol.topics import MAX_DEPTH
+from zkbridge.protocol.topics import MAX_PATH_DEPTH
 from zkbridge.sessions.commands import SessionExpiryCommands
 from zkbridge.znodes.batch_writes import BatchWriteCommands
 from zkbridge.znodes.commands import ZnodeCommands
@@ -61,7 +61,7 @@ class Commands:
         return await self._calls[method](msgspec.to_builtins(params))
 
     async def refusal(self, method: str, **params: Any) -> Problem:
-        with pytest.raises(Refused) as caught:
+        with pytest.raises(CommandError) as caught:
             await self.call(method, **params)
         return caught.value.problem
 
@@ -133,28 +133,28 @@ async def test_own_ephemerals_are_capped_under_concurrent_requests(ensemble: Run
     async with commands_on(ensemble) as commands:
         creates = [commands.call("znode.create", path=f"/{n}{'x' * 15_000}", kind="ephemeral") for n in range(8)]
         results = await asyncio.gather(*creates, return_exceptions=True)
-    assert [result.problem.code for result in results if isinstance(result, Refused)] == ["too-large"] * 4
+    assert [result.problem.code for result in results if isinstance(result, CommandError)] == ["too-large"] * 4
 
 
 async def test_size_check_includes_expanded_auth_entries(ensemble: RunningEnsemble) -> None:
-    acl = [Ace("auth", str(number), "cdrwa") for number in range(600)]
+    acl = [AclEntry("auth", str(number), "cdrwa") for number in range(600)]
     async with commands_on(ensemble) as commands:
         await commands.session.ask(Authenticate("digest", "u" * 2_000 + ":password"))
         assert (await commands.refusal("znode.create", path="/a", acl=acl)).code == "too-large"
         await commands.call("znode.create", path="/a", acl=acl[:1])
         assert (await commands.refusal("znode.acl", path="/a", acl=acl, aversion=0)).code == "too-large"
-        ops = [Op("create", "/a" + "/b" * depth, acl=acl[:60]) for depth in range(1, 11)]
+        ops = [Operation("create", "/a" + "/b" * depth, acl=acl[:60]) for depth in range(1, 11)]
         assert (await commands.call("subtree.apply", ops=ops)).failed[0].problem.code == "too-large"
         assert (await commands.call("subtree.apply", ops=ops, atomic=False)).done == len(ops)
-        assert not (await commands.call("subtree.apply", ops=[Op("delete", op.path) for op in ops[::-1]])).failed
+        assert not (await commands.call("subtree.apply", ops=[Operation("delete", op.path) for op in ops[::-1]])).failed
         await commands.call("znode.delete", path="/a", version=-1)
 
 
 async def test_create_refuses_very_deep_paths(ensemble: RunningEnsemble) -> None:
-    path = "/a" * (MAX_DEPTH + 1)
+    path = "/a" * (MAX_PATH_DEPTH + 1)
     async with commands_on(ensemble) as commands:
         assert "501 levels" in (await commands.refusal("znode.create", path=path)).message
-        assert "501 levels" in (await commands.refusal("subtree.apply", ops=[Op("create", path)])).message
+        assert "501 levels" in (await commands.refusal("subtree.apply", ops=[Operation("create", path)])).message
 
 
 async def test_quota_znodes_are_protected_under_a_chroot(ensemble: RunningEnsemble) -> None:
@@ -162,7 +162,7 @@ async def test_quota_znodes_are_protected_under_a_chroot(ensemble: RunningEnsemb
         assert (
             await commands.refusal("znode.create", path="/quota/a/zookeeper_stats", parents=True)
         ).code == "protected"
-        assert (await commands.refusal("subtree.apply", ops=[Op("set", "/quota", b"junk")])).code == "protected"
+        assert (await commands.refusal("subtree.apply", ops=[Operation("set", "/quota", b"junk")])).code == "protected"
 
 
 @pytest.mark.thorough
@@ -184,11 +184,13 @@ async def test_server_restarts_after_the_largest_allowed_writes(
             assert preview.close_bytes == MAX_CLOSE_SESSION_BYTES and not preview.close_bytes_is_lower_bound
             await commands.call("session.expire", id=session_id(owner))
             await commands.call("znode.create", path="/big", data=bytes(USUAL_REQUEST - 51), sequential=True)
-            await commands.call("subtree.apply", ops=[Op("create", f"/{n}", bytes(790)) for n in range(1_000)])
-            await commands.call("subtree.apply", ops=[Op("create", "/a" * n) for n in range(1, MAX_DEPTH + 1)])
+            await commands.call("subtree.apply", ops=[Operation("create", f"/{n}", bytes(790)) for n in range(1_000)])
+            await commands.call(
+                "subtree.apply", ops=[Operation("create", "/a" * n) for n in range(1, MAX_PATH_DEPTH + 1)]
+            )
     restart(ensemble)
     with ensemble.client() as client:
-        assert client.exists("/a" * MAX_DEPTH) and client.exists("/999")
+        assert client.exists("/a" * MAX_PATH_DEPTH) and client.exists("/999")
 
 
 @pytest.mark.thorough

@@ -17,8 +17,8 @@ from kazoo.security import ACL, Id, Permissions, make_digest_acl
 from tests.support.ensemble import RunningEnsemble
 from tests.support.mirroring import Mirroring, clock, mirroring
 from tests.support.proxy import Proxy, proxied
-from zkbridge.protocol.base import Problem, Refused
-from zkbridge.protocol.editing import Ace, Done, Mark, Verdict, Whole
+from zkbridge.protocol.base import CommandError, Problem
+from zkbridge.protocol.editing import AclEntry, WriteBaseline, WriteOutcome, WriteResult, ZnodeContents
 from zkbridge.protocol.status import Status
 from zkbridge.znodes.commands import MAX_CREATED_PARENTS, ZnodeCommands
 from zkbridge.znodes.write_outcome import MAX_SEND_DELAY_MS, WriteOutcomeCommand
@@ -30,7 +30,7 @@ pytestmark = pytest.mark.ensemble
 CHANGING = (2, 5, 7, 14, 15)
 """Types of requests."""
 
-READ = [Ace("world", "anyone", "r")]
+READ = [AclEntry("world", "anyone", "r")]
 
 
 class Bridge:
@@ -48,26 +48,26 @@ class Bridge:
     async def call(self, method: str, path: str, **params: Any) -> Any:
         return await self._calls[method](msgspec.to_builtins({"path": path, **params}))
 
-    async def create(self, path: str, data: bytes = b"", **more: Any) -> Done:
-        done: Done = await self.call("znode.create", path, data=data, **more)
+    async def create(self, path: str, data: bytes = b"", **more: Any) -> WriteResult:
+        done: WriteResult = await self.call("znode.create", path, data=data, **more)
         return done
 
     async def refused(self, method: str, path: str, **params: Any) -> Problem:
-        with pytest.raises(Refused) as refused:
+        with pytest.raises(CommandError) as refused:
             await self.call(method, path, **params)
         return refused.value.problem
 
-    async def read(self, path: str) -> Whole:
-        whole: Whole = await self.call("znode.read", path)
+    async def read(self, path: str) -> ZnodeContents:
+        whole: ZnodeContents = await self.call("znode.read", path)
         return whole
 
-    async def mark(self, path: str, **more: Any) -> Mark:
-        mark: Mark = await self.call("znode.mark", path, **more)
+    async def mark(self, path: str, **more: Any) -> WriteBaseline:
+        mark: WriteBaseline = await self.call("znode.mark", path, **more)
         return mark
 
-    async def verdict(self, mark: Mark, method: str, path: str, **params: Any) -> Verdict:
+    async def verdict(self, mark: WriteBaseline, method: str, path: str, **params: Any) -> WriteOutcome:
         question = {"method": method, "params": {"path": path, **params}, "mark": mark}
-        verdict: Verdict = await self._calls["znode.verdict"](msgspec.to_builtins(question))
+        verdict: WriteOutcome = await self._calls["znode.verdict"](msgspec.to_builtins(question))
         return verdict
 
 
@@ -119,7 +119,7 @@ async def test_every_kind_is_made(bridge: Bridge, client: Client) -> None:
 
 
 async def test_parents_are_made_in_the_same_transaction_or_not_at_all(bridge: Bridge, client: Client) -> None:
-    made = await bridge.create("/a/b/c", b"x", parents=True, acl=[Ace("world", "anyone", "cdr")])
+    made = await bridge.create("/a/b/c", b"x", parents=True, acl=[AclEntry("world", "anyone", "cdr")])
     assert made.created_parents == ["/a", "/a/b"] and client.get("/a/b/c")[0] == b"x"
     assert client.exists("/a").czxid == client.exists("/a/b/c").czxid == int(made.zxid, 16)
     assert client.get_acls("/a/b")[0] == client.get_acls("/a/b/c")[0]
@@ -145,7 +145,11 @@ async def test_data_and_acls_are_replaced_and_znodes_deleted(bridge: Bridge, cli
     assert client.get("/a")[0] == b"2" and done.stat.version == 1
     assert int(done.zxid, 16) == client.exists("/a").mzxid
     assert (await bridge.call("znode.set", "/a", data=b"3", version=-1)).stat.version == 2
-    acl = [Ace("digest", "bob:" + "A" * 27 + "=", "cdrwa"), Ace("world", "anyone", "r"), Ace("ip", "127.0.0.1", "dra")]
+    acl = [
+        AclEntry("digest", "bob:" + "A" * 27 + "=", "cdrwa"),
+        AclEntry("world", "anyone", "r"),
+        AclEntry("ip", "127.0.0.1", "dra"),
+    ]
     assert (await bridge.call("znode.acl", "/a", acl=acl, aversion=0)).stat.aversion == 1
     whole = await bridge.read("/a")
     assert whole.acl == acl and whole.data == b"3" and whole.stat and whole.stat.version == 2
@@ -298,7 +302,7 @@ async def test_nothing_is_sent_unless_all_is_well(bridge: Bridge, monkeypatch: p
         "znode.acl": {"acl": msgspec.to_builtins(READ), "aversion": -1},
         "znode.mark": {},
     }.items():
-        with pytest.raises(Refused) as refused:
+        with pytest.raises(CommandError) as refused:
             await ZnodeCommands(asker).calls[method]({"path": "/a", **params})
         assert refused.value.problem.code == (state if state in ("read-only", "no-quorum") else "not-live")
         assert "nothing was done" in refused.value.problem.message
@@ -414,7 +418,7 @@ async def test_a_verdict_waits_for_the_end_of_another_session(bridge: Bridge, cl
     client.create("/a", b"1")
     mark = msgspec.structs.replace(await bridge.mark("/a"), session="0x1234")
     question: tuple[Any, ...] = (mark, "znode.set", "/a")
-    with pytest.raises(Refused) as refused:
+    with pytest.raises(CommandError) as refused:
         await bridge.verdict(*question, data=b"x", version=0)
     assert refused.value.problem.code == "invalid-state" and "Try again in" in refused.value.problem.hint
     bridge.later = MAX_SEND_DELAY_MS + 2 * mark.timeout

@@ -10,7 +10,7 @@ import msgspec
 from zkbridge.lab.classroom.poll import Poll
 from zkbridge.lab.scenarios.audience import Audience
 from zkbridge.protocol.base import Message, Ms
-from zkbridge.protocol.classroom import Answer, Ask, Classroom, Close, Phone, Question
+from zkbridge.protocol.classroom import AnswerQuestion, AskQuestion, Classroom, CloseVoting, Phone, Question
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.scenarios import ScenarioQuestion, ScenarioRun
 from zkbridge.protocol.topics import Topic
@@ -36,9 +36,9 @@ class Room:
     async def _answer(self, call: Call) -> Result:
         value: dict[str, Any] = {}
         if call.method == "classroom.question":
-            value = {"id": self.poll.ask(msgspec.convert(call.params, Ask))}
+            value = {"id": self.poll.ask(msgspec.convert(call.params, AskQuestion))}
         elif call.method == "classroom.question.close":
-            self.poll.close(msgspec.convert(call.params, Close))
+            self.poll.close(msgspec.convert(call.params, CloseVoting))
         else:
             self.poll.skip()
         return Result(call.id, value)
@@ -62,10 +62,10 @@ class Room:
 async def test_a_scenario_goes_on_when_the_lecturer_does_and_tells_what_was_right() -> None:
     room = Room()
     waiting, question = await room.asked()
-    room.poll.answer(Answer("ann", question.id, "b"))
+    room.poll.answer(AnswerQuestion("ann", question.id, "b"))
     await asyncio.sleep(0.1)
     assert not waiting.done() and (question.text, question.options) == (ASKED.text, {"a": "node-5", "b": "node-2"})
-    room.poll.close(Close())
+    room.poll.close(CloseVoting())
     await asyncio.wait_for(waiting, 5)
     told = await room.hear(correct=1, explanation="It was next in line.")
     assert told is not None
@@ -76,7 +76,7 @@ async def test_an_answer_stays_until_the_lecturer_goes_on() -> None:
     room = Room()
     waiting, _ = await room.asked()
     assert not await asyncio.wait_for(room.audience.seen(), 5), "nothing is known yet"
-    room.poll.close(Close())
+    room.poll.close(CloseVoting())
     await asyncio.wait_for(waiting, 5)
     await room.hear(correct=1, explanation="It was next in line.")
     seeing = asyncio.create_task(room.audience.seen())
@@ -91,7 +91,7 @@ async def test_no_answer_stays_when_the_run_is_over() -> None:
     """It would stand above what the next scenario shows."""
     room = Room()
     waiting, _ = await room.asked()
-    room.poll.close(Close())
+    room.poll.close(CloseVoting())
     await asyncio.wait_for(waiting, 5)
     assert await room.hear(correct=1, explanation="It was next in line.") is not None
     assert await room.hear() is None
@@ -100,7 +100,7 @@ async def test_no_answer_stays_when_the_run_is_over() -> None:
 async def test_a_question_without_an_answer_is_removed_when_the_run_ends() -> None:
     room = Room()
     waiting, _ = await room.asked()
-    room.poll.close(Close())
+    room.poll.close(CloseVoting())
     await asyncio.wait_for(waiting, 5)
     assert await room.hear() is None
 

@@ -18,7 +18,7 @@ from zkbridge.lab.scenarios.engine import LIMIT, LOOKS, SCENARIOS, Engine
 from zkbridge.lab.scenarios.script import Denied, NotSo, Question, Scenario, ScenarioContext, Script, World, shuffled
 from zkbridge.lab.variants import HERD
 from zkbridge.model.process_log import LabState, Record
-from zkbridge.protocol.base import Message, Ms, Problem, Refused
+from zkbridge.protocol.base import CommandError, Message, Ms, Problem
 from zkbridge.protocol.ensemble import Ensemble, Quorum, Server
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.groups import Diagram, Node
@@ -263,7 +263,7 @@ async def test_cancelled_it_is_put_back() -> None:
     play = await bench.end()
     assert (play.state, play.message) == ("cancelled", "The scenario was canceled.")
     assert bench.lab.down == set() and bench.lab.nodes == 3
-    with pytest.raises(Refused, match="No scenario is running"):
+    with pytest.raises(CommandError, match="No scenario is running"):
         await bench.engine.cancel(Call(3, "scenario.cancel"))
 
 
@@ -287,12 +287,12 @@ async def test_refusals_say_why() -> None:
         ({}, "Invalid parameters"),
         ({"name": "one", "x": 1}, "Invalid parameters"),
     ):
-        with pytest.raises(Refused, match=words):
+        with pytest.raises(CommandError, match=words):
             await bench.engine.run(Call(1, "scenario.run", params))
     await bench.run()
-    with pytest.raises(Refused, match="'One' is running"):
+    with pytest.raises(CommandError, match="'One' is running"):
         await bench.run()
-    with pytest.raises(Refused, match="Another scenario is running: 'One'"):
+    with pytest.raises(CommandError, match="Another scenario is running: 'One'"):
         await bench.engine.cancel(Call(1, "scenario.cancel", {"name": "two"}))
     await bench.end()
     for change, words in (
@@ -306,15 +306,15 @@ async def test_refusals_say_why() -> None:
         bench = Bench(breaks)
         for name, value in change.items():
             setattr(bench.lab, name, value)
-        with pytest.raises(Refused, match=words):
+        with pytest.raises(CommandError, match=words):
             await bench.run()
         assert bench.lab.asked == []
-    with pytest.raises(Refused, match="only in a lab"):
+    with pytest.raises(CommandError, match="only in a lab"):
         await Bench(breaks, lab=False).run()
 
 
 async def test_nothing_is_played_where_something_is_hidden() -> None:
-    with pytest.raises(Refused, match="znodes that are hidden"):
+    with pytest.raises(CommandError, match="znodes that are hidden"):
         await Bench(breaks, hidden=True).run()
 
 
@@ -411,7 +411,7 @@ async def test_a_run_of_another_bridge_that_lives_is_left_alone() -> None:
     other.engine.read_all()
     other.engine.tick()
     assert not other.engine.running
-    with pytest.raises(Refused, match="has not been reset yet"):
+    with pytest.raises(CommandError, match="has not been reset yet"):
         await other.run()
     await forget(first)
 
@@ -419,7 +419,7 @@ async def test_a_run_of_another_bridge_that_lives_is_left_alone() -> None:
 async def test_what_cannot_be_recorded_is_not_begun() -> None:
     bench = Bench(breaks)
     bench.full = True
-    with pytest.raises(Refused, match="not started because it cannot be recorded: No space"):
+    with pytest.raises(CommandError, match="not started because it cannot be recorded: No space"):
         await bench.run()
     assert bench.lab.asked == [] and not bench.engine.running
     bench.full = False
@@ -435,7 +435,7 @@ async def test_a_bridge_that_was_killed_in_mid_run_is_made_good_by_the_next() ->
     following = Bench(breaks, first.lab, first.records)
     assert not following.engine.running, "not before all of the past is read"
     assert "has not been reset yet" in following.told[-1].available["one"].blocked_reason
-    with pytest.raises(Refused, match="has not been reset yet"):
+    with pytest.raises(CommandError, match="has not been reset yet"):
         await following.run()
     following.engine.read_all()
     following.engine.tick()

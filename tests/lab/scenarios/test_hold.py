@@ -10,7 +10,7 @@ import pytest
 from tests.lab.scenarios.test_engine import Bench, breaks, endless, forget
 from zkbridge.lab.scenarios.engine import LIMIT
 from zkbridge.lab.scenarios.script import Question, Script
-from zkbridge.protocol.base import Refused
+from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.frames import Call
 from zkbridge.protocol.scenarios import ScenarioRun
 
@@ -102,9 +102,9 @@ async def test_cancelled_as_soon_as_it_began_it_is_put_back_and_told() -> None:
 
 async def test_no_other_begins_while_it_holds() -> None:
     bench = await held()
-    with pytest.raises(Refused, match="The scenario 'One' has not been reset yet"):
+    with pytest.raises(CommandError, match="The scenario 'One' has not been reset yet"):
         await bench.run()
-    with pytest.raises(Refused, match="Another scenario is running: 'One'"):
+    with pytest.raises(CommandError, match="Another scenario is running: 'One'"):
         await bench.engine.put_back(Call(3, "scenario.reset", {"name": "two"}))
     await bench.engine.put_back(PUT_BACK)
     await bench.end()
@@ -113,10 +113,10 @@ async def test_no_other_begins_while_it_holds() -> None:
 
 async def test_what_does_not_hold_is_not_put_back_by_that() -> None:
     bench = Bench(endless)
-    with pytest.raises(Refused, match="No scenario is running"):
+    with pytest.raises(CommandError, match="No scenario is running"):
         await bench.engine.put_back(PUT_BACK)
     await bench.run(hold=True)
-    with pytest.raises(Refused, match="is still running"):
+    with pytest.raises(CommandError, match="is still running"):
         await bench.engine.put_back(PUT_BACK)
     await bench.engine.cancel(CANCEL)
     await bench.end()

@@ -9,9 +9,9 @@ import pytest
 from zkbridge.lab.workload.commands import WorkloadCommands, check
 from zkbridge.model.connect_string import parse
 from zkbridge.model.hidden import NOTHING, Hidden
-from zkbridge.protocol.base import Refused
+from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.status import Status
-from zkbridge.protocol.workload import Start
+from zkbridge.protocol.workload import StartWorkload
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.session import Session
 
@@ -25,36 +25,42 @@ def ordering(lab: bool = True, hidden: Hidden = NOTHING) -> WorkloadCommands:
 
 @pytest.mark.parametrize(
     "wanted",
-    [Start(1), Start(100_000, work=0), Start(rate=1, seconds=1), Start(rate=2_000, seconds=50), Start(5, work=60_000)],
+    [
+        StartWorkload(1),
+        StartWorkload(100_000, work=0),
+        StartWorkload(rate=1, seconds=1),
+        StartWorkload(rate=2_000, seconds=50),
+        StartWorkload(5, work=60_000),
+    ],
 )
-def test_what_is_within_bounds(wanted: Start) -> None:
+def test_what_is_within_bounds(wanted: StartWorkload) -> None:
     check(wanted)
 
 
 @pytest.mark.parametrize(
     ("wanted", "words"),
     [
-        (Start(), "either 'tasks'"),
-        (Start(5, rate=5), "or 'rate'"),
-        (Start(100_001), "'tasks' is 100001. It must be from 0 to 100,000"),
-        (Start(-1), "'tasks' is -1"),
-        (Start(rate=2_001), "'rate' is 2001"),
-        (Start(rate=1, seconds=0), "'seconds' is 0. It must be from 1 to 600"),
-        (Start(rate=1, seconds=601), "'seconds' is 601"),
-        (Start(1, work=60_001), "'work' is 60001"),
-        (Start(1, work=-1), "'work' is -1"),
-        (Start(rate=500, seconds=600), "300,000 tasks. The limit is 100,000"),
+        (StartWorkload(), "either 'tasks'"),
+        (StartWorkload(5, rate=5), "or 'rate'"),
+        (StartWorkload(100_001), "'tasks' is 100001. It must be from 0 to 100,000"),
+        (StartWorkload(-1), "'tasks' is -1"),
+        (StartWorkload(rate=2_001), "'rate' is 2001"),
+        (StartWorkload(rate=1, seconds=0), "'seconds' is 0. It must be from 1 to 600"),
+        (StartWorkload(rate=1, seconds=601), "'seconds' is 601"),
+        (StartWorkload(1, work=60_001), "'work' is 60001"),
+        (StartWorkload(1, work=-1), "'work' is -1"),
+        (StartWorkload(rate=500, seconds=600), "300,000 tasks. The limit is 100,000"),
     ],
 )
-def test_what_is_not(wanted: Start, words: str) -> None:
-    with pytest.raises(Refused, match=words):
+def test_what_is_not(wanted: StartWorkload, words: str) -> None:
+    with pytest.raises(CommandError, match=words):
         check(wanted)
 
 
 @pytest.mark.parametrize("method", ["workload.start", "workload.stop", "workload.clear"])
 async def test_only_a_lab_has_nodes_that_work(method: str) -> None:
     params = {"tasks": 5} if method == "workload.start" else {}
-    with pytest.raises(Refused) as refused:
+    with pytest.raises(CommandError) as refused:
         await ordering(lab=False).calls[method](params)
     assert refused.value.problem.code == "no-lab"
 
@@ -62,7 +68,7 @@ async def test_only_a_lab_has_nodes_that_work(method: str) -> None:
 @pytest.mark.parametrize("hidden", [Hidden(["/tasks"]), Hidden(["/assign"]), Hidden([], ["/status"])])
 async def test_what_is_hidden_is_not_worked_on(hidden: Hidden) -> None:
     for method in ("workload.stop", "workload.clear"):
-        with pytest.raises(Refused) as refused:
+        with pytest.raises(CommandError) as refused:
             await ordering(hidden=hidden).calls[method]({})
         assert refused.value.problem.code == "protected" and "/" not in refused.value.problem.message
 

@@ -9,7 +9,7 @@ import msgspec
 from tests.support.simulated_cluster import World
 from zkbridge.model.workload import Ledger, Order, Reassignments, Result, Task, write
 from zkbridge.model.znode import Znode
-from zkbridge.protocol.topics import parse
+from zkbridge.protocol.topics import parse_topic
 from zkbridge.protocol.workload import Workload
 
 
@@ -133,7 +133,7 @@ def test_values_change_twice_a_second_at_the_most() -> None:
     for number in range(2, 102):
         world.put(f"/status/{name(number)}", write(Result()))
         world.wait(50)
-        stamps.add(world.cluster_state.stamp(parse("workload")))
+        stamps.add(world.cluster_state.stamp(parse_topic("workload")))
     assert len(stamps) <= 11
 
 

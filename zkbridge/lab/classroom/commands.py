@@ -7,24 +7,34 @@ from functools import partial
 import msgspec
 
 from zkbridge.lab.client import LabClient
-from zkbridge.protocol.base import Message, Refused, Request
-from zkbridge.protocol.classroom import Answer, Ask, Close, Heard, Login, Named, Nothing, Opened, Show
+from zkbridge.protocol.base import CommandError, Message, Request
+from zkbridge.protocol.classroom import (
+    AnswerQuestion,
+    AskQuestion,
+    CloseVoting,
+    NoParameters,
+    ParticipantHeartbeat,
+    ParticipantIdentity,
+    ParticipantRequest,
+    QuestionOpened,
+    ShowPage,
+)
 from zkbridge.znodes.commands import Handler, Params, read_params
 
 TAKES: dict[str, tuple[type[Request], type[Message]]] = {
-    "phone.join": (Login, Named),
-    "phone.leave": (Login, Named),
-    "phone.crash": (Login, Named),
-    "phone.heard": (Heard, Message),
-    "phone.answer": (Answer, Named),
-    "phone.read": (Login, Named),
-    "classroom.open": (Nothing, Message),
-    "classroom.close": (Nothing, Message),
-    "classroom.end": (Nothing, Message),
-    "classroom.show": (Show, Message),
-    "classroom.question": (Ask, Opened),
-    "classroom.question.close": (Close, Message),
-    "classroom.question.skip": (Nothing, Message),
+    "phone.join": (ParticipantRequest, ParticipantIdentity),
+    "phone.leave": (ParticipantRequest, ParticipantIdentity),
+    "phone.crash": (ParticipantRequest, ParticipantIdentity),
+    "phone.heard": (ParticipantHeartbeat, Message),
+    "phone.answer": (AnswerQuestion, ParticipantIdentity),
+    "phone.read": (ParticipantRequest, ParticipantIdentity),
+    "classroom.open": (NoParameters, Message),
+    "classroom.close": (NoParameters, Message),
+    "classroom.end": (NoParameters, Message),
+    "classroom.show": (ShowPage, Message),
+    "classroom.question": (AskQuestion, QuestionOpened),
+    "classroom.question.close": (CloseVoting, Message),
+    "classroom.question.skip": (NoParameters, Message),
 }
 """The parameters and the value of each call."""
 
@@ -38,5 +48,5 @@ async def _pass_on(phones: LabClient | None, method: str, params: Params) -> Mes
     takes, answers = TAKES[method]
     wanted = read_params(params, takes)
     if phones is None:
-        raise Refused("no-lab", "The classroom is available only in a lab.", "Start one with `make demo`.")
+        raise CommandError("no-lab", "The classroom is available only in a lab.", "Start one with `make demo`.")
     return msgspec.convert(await phones.ask(method, **msgspec.to_builtins(wanted)), answers)

@@ -39,27 +39,28 @@ from zkbridge.lab.credentials import NAME as IDENTITY
 from zkbridge.lab.supervisor import Question
 from zkbridge.model.connect_string import Hosts, parse
 from zkbridge.model.observations import WatchEvent
-from zkbridge.model.znode import join, name_of, sequence_of, unpack
-from zkbridge.protocol.base import Message, Ms, Problem, Refused
+from zkbridge.model.znode import join, name_of, unpack
+from zkbridge.protocol.base import CommandError, Message, Ms, Problem
 from zkbridge.protocol.classroom import (
-    CLASS,
-    MOST,
-    Answer,
-    Ask,
+    CLASSROOM_PATH,
+    MAX_PARTICIPANTS,
+    AnswerQuestion,
+    AskQuestion,
     Classroom,
-    Close,
+    CloseVoting,
     Departure,
-    Heard,
-    Login,
-    Named,
-    Opened,
+    DepartureReason,
+    ParticipantHeartbeat,
+    ParticipantIdentity,
+    ParticipantRequest,
     Phone,
-    Show,
+    QuestionOpened,
+    ShowPage,
     Wave,
-    Why,
 )
 from zkbridge.protocol.clusters import Cluster
-from zkbridge.protocol.editing import OPEN, READABLE, Ace
+from zkbridge.protocol.editing import OPEN_ACL, READ_ONLY_ACL, AclEntry
+from zkbridge.protocol.znodes import get_sequence_number
 from zkbridge.zookeeper.auth import Identity
 from zkbridge.zookeeper.requests import NO_NODE, AddWatch, Make, MultiRead, ReadStat
 from zkbridge.zookeeper.session import Session, ZooKeeperError
@@ -136,7 +137,7 @@ class Servers:
         lab = description.read(run_dir)
         identity = str(run_dir / IDENTITY) if lab.guarded else ""
         self._identity = Identity(Cluster("demo", digest_file=identity)) if identity else None
-        self.acl: tuple[Ace, ...] = READABLE if identity else OPEN
+        self.acl: tuple[AclEntry, ...] = READ_ONLY_ACL if identity else OPEN_ACL
         self.hosts = parse(lab.hosts)
 
     def look(self) -> Hosts:
@@ -194,7 +195,7 @@ class Candidate:
             asyncio.create_task(self._placing(self.session)),
         ]
 
-    def fall_silent(self, why: Why) -> None:
+    def fall_silent(self, why: DepartureReason) -> None:
         if self.session is None or self.silent is not None:
             return
         self.session.awake.clear()
@@ -210,11 +211,11 @@ class Candidate:
         # This asks the server something at once. If the session is still alive, that is as good as a ping.
         self._look.set()
 
-    async def leave(self, why: Why) -> None:
+    async def leave(self, why: DepartureReason) -> None:
         """Close the session. ZooKeeper deletes the znode at once."""
         await self.end(why)
 
-    def end(self, why: Why) -> Coroutine[Any, Any, None]:
+    def end(self, why: DepartureReason) -> Coroutine[Any, Any, None]:
         """Take part no more, from now on. What is returned closes the session. Its owner may join again meanwhile."""
         session, tasks = self.session, self._tasks
         self.session, self.silent, self._tasks = None, None, []
@@ -299,7 +300,7 @@ class Candidate:
                     self.leads = True
                     self.set(watches="")
                 return
-            ahead = join(CLASS, order[place - 1])
+            ahead = join(CLASSROOM_PATH, order[place - 1])
             if ahead == self.watched:
                 return
             self.watched = ahead
@@ -319,13 +320,15 @@ class Candidate:
             acl = self._line.servers.acl
             self._unsure = True
             try:
-                path, _ = await session.ask(Make(f"{CLASS}/c_", self.name.encode(), acl, "ephemeral", sequential=True))
+                path, _ = await session.ask(
+                    Make(f"{CLASSROOM_PATH}/c_", self.name.encode(), acl, "ephemeral", sequential=True)
+                )
             except ZooKeeperError as error:
                 if error.code != NO_NODE:
                     raise
                 # As a container, it disappears by itself when the class is over.
                 with contextlib.suppress(ZooKeeperError):  # another phone was faster
-                    await session.ask(Make(CLASS, b"", acl, "container"))
+                    await session.ask(Make(CLASSROOM_PATH, b"", acl, "container"))
                 self._look.set()
                 raise
         self._unsure = False
@@ -334,7 +337,7 @@ class Candidate:
 
     async def _find(self, session: Session) -> str:
         """The znode of this phone, if there is one."""
-        paths = [join(CLASS, name) for name in await candidates(session)]
+        paths = [join(CLASSROOM_PATH, name) for name in await candidates(session)]
         found = await session.ask(MultiRead(data=paths))
         names = [unpack(one).data.decode(errors="replace") if isinstance(one, bytes) else "" for one in found]
         return dict(zip(names, paths, strict=True)).get(self.name, "")
@@ -349,10 +352,10 @@ async def _close(session: Session | None, tasks: Collection[asyncio.Task[None]])
 
 async def candidates(session: Session) -> list[str]:
     """The names of all candidates, lowest number first."""
-    (names,) = await session.ask(MultiRead(children=[CLASS]))
+    (names,) = await session.ask(MultiRead(children=[CLASSROOM_PATH]))
     if isinstance(names, int):
         raise ZooKeeperError(names)
-    numbers = {name: number for name in names if (number := sequence_of(name)) is not None}
+    numbers = {name: number for name in names if (number := get_sequence_number(name)) is not None}
     return sorted(numbers, key=numbers.__getitem__)
 
 
@@ -412,10 +415,10 @@ class Line:
         awake = [one.session for one in self._known.values() if one.session is not None and one.silent is None]
         return not any(session.connected for session in awake)
 
-    def named(self, login: str) -> Named:
+    def named(self, login: str) -> ParticipantIdentity:
         """What belongs to this login."""
         phone = self._known.get(login)
-        return Named(phone.name if phone is not None else "", *self.poll.answer_of(login))
+        return ParticipantIdentity(phone.name if phone is not None else "", *self.poll.answer_of(login))
 
     # what people do
 
@@ -430,22 +433,22 @@ class Line:
         candidate = self._known.get(login)
         return candidate is not None and (candidate.session is not None or candidate.phone.reason != "dismissed")
 
-    def vote(self, answer: Answer) -> None:
-        """Record or change a vote. Raise `Refused` if it is not accepted."""
+    def vote(self, answer: AnswerQuestion) -> None:
+        """Record or change a vote. Raise `CommandError` if it is not accepted."""
         if not self.can_participate(answer.by):
             message = "The class is closed, so only participants who have already joined can vote."
-            raise Refused("invalid-state", message, "Ask the lecturer to open the class.")
+            raise CommandError("invalid-state", message, "Ask the lecturer to open the class.")
         self.poll.answer(answer)
         self.changed()
 
     def join(self, login: str) -> str:
-        """Let the phone of ``login`` take part, and return its name. Raise `Refused`."""
+        """Let the phone of ``login`` take part, and return its name. Raise `CommandError`."""
         now, phone = clock(), self._known.get(login)
         if not self.can_participate(login):
-            raise Refused("invalid-state", "The class is closed, so no more phones can join.", "Ask the lecturer.")
+            raise CommandError("invalid-state", "The class is closed, so no more phones can join.", "Ask the lecturer.")
         if phone is None or phone.session is None:
             if phone is not None and now - phone.asked < ONCE:
-                raise Refused("too-many", "You are rejoining too quickly.", "Wait a second.")
+                raise CommandError("too-many", "You are rejoining too quickly.", "Wait a second.")
             self._make_room(now)
         if phone is None:
             self._forget(now)
@@ -458,20 +461,20 @@ class Line:
 
     def _make_room(self, now: Ms) -> None:
         """If the class is full, end the session of the phone whose page has not answered for the longest time. Raise
-        `Refused` if all answer."""
+        `CommandError` if all answer."""
         taking = [one for one in self._known.values() if one.session is not None]
-        if len(taking) < MOST:
+        if len(taking) < MAX_PARTICIPANTS:
             return
         first = min(taking, key=lambda one: max(one.heard, one.asked))
         if now - max(first.heard, first.asked) < QUIET:
-            raise Refused("too-many", f"The class is full ({MOST} phones).")
+            raise CommandError("too-many", f"The class is full ({MAX_PARTICIPANTS} phones).")
         self._begin(first.end("asleep"))
 
     def phone(self, login: str) -> Candidate:
-        """Raise `Refused` if this login does not take part."""
+        """Raise `CommandError` if this login does not take part."""
         phone = self._known.get(login)
         if phone is None or phone.session is None:
-            raise Refused("invalid-state", "You have not joined the class.")
+            raise CommandError("invalid-state", "You have not joined the class.")
         return phone
 
     async def end(self) -> None:
@@ -494,7 +497,7 @@ class Line:
                 if phone.session is not None:
                     phone.wake()
                 else:
-                    with contextlib.suppress(Refused):  # somebody else has its place
+                    with contextlib.suppress(CommandError):  # somebody else has its place
                         self.join(login)
         for phone in self._known.values():
             if now - max(phone.heard, phone.asked + OPENING) > QUIET:
@@ -547,7 +550,7 @@ class Line:
     def stands(self, phone: Candidate) -> None:
         """It has a new znode."""
         self._standing[phone.path] = phone
-        number = sequence_of(phone.path) or 0
+        number = get_sequence_number(phone.path) or 0
         phone.set(state="in", since=clock(), number=number, watches="", fired_at=None, fired_by="", soon=False)
         for one in self._standing.values():
             if one.watched == phone.path:  # it saw the znode before this process had the answer
@@ -579,7 +582,7 @@ class Line:
         self._departures[path] = Departure(
             phone.name, phone.phone.number, at, phone.phone.reason, led, silent, remaining_count=left
         )
-        while len(self._departures) > MOST:
+        while len(self._departures) > MAX_PARTICIPANTS:
             del self._departures[next(iter(self._departures))]
 
     # what its own session says
@@ -610,10 +613,10 @@ class Line:
     async def _compare(self, observer: Session) -> None:
         """Find out what was deleted while there was no watch."""
         with contextlib.suppress(ZooKeeperError, TimeoutError):  # then there is a new connection soon
-            await observer.ask(AddWatch(CLASS))
+            await observer.ask(AddWatch(CLASSROOM_PATH))
             standing = list(self._standing)
             try:
-                there = {join(CLASS, name) for name in await candidates(observer)}
+                there = {join(CLASSROOM_PATH, name) for name in await candidates(observer)}
             except ZooKeeperError as error:
                 if error.code != NO_NODE:
                     raise
@@ -691,7 +694,7 @@ class Answers:
                 if question.method == "follow":
                     await self._follow(writer)
                 answer: Message | dict[str, Problem] = await self._known[question.method](question.params)
-            except Refused as refused:
+            except CommandError as refused:
                 answer = {"problem": refused.problem}
             except (msgspec.DecodeError, ValueError, KeyError) as error:
                 answer = {"problem": Problem("bad-request", f"Invalid classroom request: {error}.")}
@@ -718,22 +721,22 @@ class Answers:
             self._line.followers.discard(changed)
 
     async def _join(self, params: dict[str, Any]) -> Message:
-        login = msgspec.convert(params, Login).by
+        login = msgspec.convert(params, ParticipantRequest).by
         self._line.join(login)
         return self._line.named(login)
 
     async def _leave(self, params: dict[str, Any]) -> Message:
-        phone = self._line.phone(msgspec.convert(params, Login).by)
+        phone = self._line.phone(msgspec.convert(params, ParticipantRequest).by)
         await phone.leave("left")
-        return Named(phone.name)
+        return ParticipantIdentity(phone.name)
 
     async def _crash(self, params: dict[str, Any]) -> Message:
-        phone = self._line.phone(msgspec.convert(params, Login).by)
+        phone = self._line.phone(msgspec.convert(params, ParticipantRequest).by)
         phone.fall_silent("crashed")
-        return Named(phone.name)
+        return ParticipantIdentity(phone.name)
 
     async def _heard(self, params: dict[str, Any]) -> Message:
-        self._line.heard(msgspec.convert(params, Heard).logins)
+        self._line.heard(msgspec.convert(params, ParticipantHeartbeat).logins)
         return Message()
 
     async def _open(self, params: dict[str, Any]) -> Message:
@@ -748,28 +751,28 @@ class Answers:
         return Message()
 
     async def _answer(self, params: dict[str, Any]) -> Message:
-        answer = msgspec.convert(params, Answer)
+        answer = msgspec.convert(params, AnswerQuestion)
         self._line.vote(answer)
         return self._line.named(answer.by)
 
     async def _read(self, params: dict[str, Any]) -> Message:
-        return self._line.named(msgspec.convert(params, Login).by)
+        return self._line.named(msgspec.convert(params, ParticipantRequest).by)
 
     async def _show(self, params: dict[str, Any]) -> Message:
-        address = msgspec.convert(params, Show).url
+        address = msgspec.convert(params, ShowPage).url
         if address and not PAGE.fullmatch(address):
-            raise Refused("bad-request", "The URL must be a path that starts with a single '/'.")
+            raise CommandError("bad-request", "The URL must be a path that starts with a single '/'.")
         self._line.shows = address
         self._line.changed()
         return Message()
 
     async def _ask(self, params: dict[str, Any]) -> Message:
-        ident = self._line.poll.ask(msgspec.convert(params, Ask))
+        ident = self._line.poll.ask(msgspec.convert(params, AskQuestion))
         self._line.changed()
-        return Opened(ident)
+        return QuestionOpened(ident)
 
     async def _close_question(self, params: dict[str, Any]) -> Message:
-        self._line.poll.close(msgspec.convert(params, Close))
+        self._line.poll.close(msgspec.convert(params, CloseVoting))
         self._line.changed()
         return Message()
 

@@ -9,8 +9,8 @@ from string import ascii_lowercase
 
 import msgspec
 
-from zkbridge.protocol.base import Refused
-from zkbridge.protocol.classroom import Answer, Ask, Close, Question
+from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.classroom import AnswerQuestion, AskQuestion, CloseVoting, Question
 
 LONGEST = 400
 """Characters of a question, and of its explanation."""
@@ -35,26 +35,28 @@ class Poll(msgspec.Struct):
         answers = dict(sorted(Counter(self.answers.values()).items()))
         return msgspec.structs.replace(self.question, answers=answers, participant_count=len({*logins, *self.answers}))
 
-    def ask(self, asked: Ask) -> str:
-        """Returns the id of the question. Raise `Refused` if it is too long, or has too few or too many options."""
+    def ask(self, asked: AskQuestion) -> str:
+        """Returns the id of the question. Raise `CommandError` if it is too long, or has too few or too many options."""
         text, options = asked.text.strip(), [option.strip() for option in asked.options]
         if not 0 < len(text) <= LONGEST:
-            raise Refused("bad-request", f"A question must have 1 to {LONGEST} characters.")
+            raise CommandError("bad-request", f"A question must have 1 to {LONGEST} characters.")
         if not 2 <= len(options) <= 6 or not all(0 < len(option) <= LONGEST_OPTION for option in options):
-            raise Refused("bad-request", f"A question needs 2 to 6 options of 1 to {LONGEST_OPTION} characters each.")
+            raise CommandError(
+                "bad-request", f"A question needs 2 to 6 options of 1 to {LONGEST_OPTION} characters each."
+            )
         letters = dict(zip(ascii_lowercase, options, strict=False))
         self.question = Question(uuid.uuid4().hex[:12], text, letters, open=True, source=asked.source)
         self.answers = {}
         return self.question.id
 
-    def answer(self, given: Answer) -> None:
+    def answer(self, given: AnswerQuestion) -> None:
         question = self.question
         if question is None or question.id != given.question or not question.open:
-            raise Refused("invalid-state", "This question is closed.")
+            raise CommandError("invalid-state", "This question is closed.")
         if given.option not in question.options:
-            raise Refused("bad-request", "This question has no such option.")
+            raise CommandError("bad-request", "This question has no such option.")
         if given.by not in self.answers and len(self.answers) >= MOST_ANSWERS:
-            raise Refused("too-many", f"This question has reached the limit of {MOST_ANSWERS} votes.")
+            raise CommandError("too-many", f"This question has reached the limit of {MOST_ANSWERS} votes.")
         self.answers[given.by] = given.option
 
     def answer_of(self, login: str) -> tuple[str, str]:
@@ -63,13 +65,13 @@ class Poll(msgspec.Struct):
             return "", ""
         return self.question.id, self.answers[login]
 
-    def close(self, closed: Close) -> None:
+    def close(self, closed: CloseVoting) -> None:
         if self.question is None:
-            raise Refused("invalid-state", "There is no question.")
+            raise CommandError("invalid-state", "There is no question.")
         self.question = msgspec.structs.replace(self.question, open=False)
         if closed.correct:
             if closed.correct not in self.question.options:
-                raise Refused("bad-request", "This question has no such option.")
+                raise CommandError("bad-request", "This question has no such option.")
             why = closed.explanation.strip()[:LONGEST]
             self.question = msgspec.structs.replace(self.question, correct=closed.correct, explanation=why)
 

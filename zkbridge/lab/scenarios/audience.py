@@ -12,7 +12,7 @@ from zkbridge.protocol.base import Message, Ms
 from zkbridge.protocol.classroom import Classroom, Question
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.scenarios import ScenarioQuestion, ScenarioRun
-from zkbridge.protocol.topics import Topic, parse
+from zkbridge.protocol.topics import Topic, parse_topic
 
 LOOK = 0.05
 """Seconds between two checks whether the lecturer wants to go on."""
@@ -86,7 +86,7 @@ class Audience:
         return question if question is not None and question.id == self._asked else None
 
     def _class(self) -> Classroom:
-        value = self._value(parse("classroom"), time.time() * 1000)
+        value = self._value(parse_topic("classroom"), time.time() * 1000)
         assert isinstance(value, Classroom)
         return value
 

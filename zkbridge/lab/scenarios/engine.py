@@ -36,12 +36,21 @@ from zkbridge.lab.scenarios.restore import broken, lab_state, put_back
 from zkbridge.lab.scenarios.script import NotSo, Scenario, ScenarioContext, Script, World, count
 from zkbridge.model.observations import Member
 from zkbridge.model.process_log import LabState, Record
-from zkbridge.protocol import COMMAND
-from zkbridge.protocol.base import Hex, Message, Ms, Refused
+from zkbridge.protocol import CLI_COMMAND
+from zkbridge.protocol.base import CommandError, Hex, Message, Ms
 from zkbridge.protocol.frames import Call, Result
-from zkbridge.protocol.scenarios import Begun, Cancel, FinishedRun, PlayState, PutBack, Run, ScenarioRun, Scenarios
+from zkbridge.protocol.scenarios import (
+    CancelScenario,
+    FinishedRun,
+    ResetScenario,
+    RunReference,
+    RunScenario,
+    RunState,
+    ScenarioRun,
+    Scenarios,
+)
 from zkbridge.protocol.scenarios import Scenario as Known
-from zkbridge.protocol.status import SERVED
+from zkbridge.protocol.status import SERVED_STATES
 from zkbridge.protocol.topics import Topic
 from zkbridge.zookeeper.session import Session
 
@@ -165,20 +174,20 @@ class Engine:
 
     # ── calls ───────────────────────────────────────────────────────────────
 
-    async def run(self, call: Call) -> Begun:
-        asked = _read(call, Run)
+    async def run(self, call: Call) -> RunReference:
+        asked = _read(call, RunScenario)
         if not self._lab:
-            raise Refused(
+            raise CommandError(
                 "no-lab",
                 "Scenarios can run only in a lab.",
-                f"Run '{COMMAND} scenario' to start a temporary lab.",
+                f"Run '{CLI_COMMAND} scenario' to start a temporary lab.",
             )
         scenario = self._scenarios.get(asked.name)
         if scenario is None:
             known = ", ".join(self._scenarios)
-            raise Refused("bad-request", f"Unknown scenario {asked.name[:60]!r}.", f"Available: {known}.")
+            raise CommandError("bad-request", f"Unknown scenario {asked.name[:60]!r}.", f"Available: {known}.")
         if self._hidden:
-            raise Refused(
+            raise CommandError(
                 "not-permitted",
                 "Scenarios would reveal znodes that are hidden on this cluster.",
                 "Use a lab without hidden znodes.",
@@ -187,21 +196,21 @@ class Engine:
             assert self._play is not None
             if self._play.state == "holding":
                 words = f"The scenario '{self._play.title}' has not been reset yet."
-                raise Refused("invalid-state", words, "Reset it first.")
+                raise CommandError("invalid-state", words, "Reset it first.")
             words = f"The scenario '{self._play.title}' is running."
-            raise Refused("invalid-state", words, "Wait for it to finish, or cancel it.")
+            raise CommandError("invalid-state", words, "Wait for it to finish, or cancel it.")
         conditions = self._conditions()
         hindered = self._hindered(scenario, conditions)
         if hindered:
             hint = "" if scenario.fits(conditions.servers) else f"Run: {' or '.join(scenario.commands)}"
-            raise Refused("invalid-state", f"'{scenario.title}' cannot run now. {hindered}", hint)
+            raise CommandError("invalid-state", f"'{scenario.title}' cannot run now. {hindered}", hint)
         by = call.by or "an unknown user"
         world = World(self._around, f"scenario {scenario.name}, for {by}")
         play = ScenarioRun(uuid.uuid4().hex[:12], scenario.name, scenario.title, "running", by, world.began)
         before = lab_state(world)
         lock = self._around.lock()
         if lock is None:
-            raise Refused(
+            raise CommandError(
                 "invalid-state", "Another bridge of this lab is running a scenario.", "Wait for it to finish."
             )
         earlier, self._play = self._play, play
@@ -211,7 +220,7 @@ class Engine:
         except OSError as error:
             self._play = earlier
             lock.close()
-            raise Refused(
+            raise CommandError(
                 "failed", f"The scenario was not started because it cannot be recorded: {error.strerror}."
             ) from error
         self._world, self._cancelled, self._hold, self._lock = world, False, Hold(), lock
@@ -220,10 +229,10 @@ class Engine:
         self._refresh()
         # Let the task begin. If it were cancelled before its first step, nothing would be put back.
         await asyncio.sleep(0)
-        return Begun(play.run)
+        return RunReference(play.run)
 
-    async def cancel(self, call: Call) -> Begun:
-        play = self._under_way(_read(call, Cancel).name)
+    async def cancel(self, call: Call) -> RunReference:
+        play = self._under_way(_read(call, CancelScenario).name)
         if play.state == "holding":
             # The run is over and its result stays. Only put everything back.
             self._hold.let_go()
@@ -232,26 +241,26 @@ class Engine:
             self._cancelled = True
             assert self._task is not None
             self._task.cancel()
-        return Begun(play.run)
+        return RunReference(play.run)
 
-    async def put_back(self, call: Call) -> Begun:
+    async def put_back(self, call: Call) -> RunReference:
         """End the hold. A second call does no harm, because two people may press the button at the same time."""
-        play = self._under_way(_read(call, PutBack).name)
+        play = self._under_way(_read(call, ResetScenario).name)
         if play.state == "running":
-            raise Refused(
+            raise CommandError(
                 "invalid-state",
                 f"The scenario '{play.title}' is still running.",
                 "Wait for it to finish, or cancel it.",
             )
         self._hold.let_go()
-        return Begun(play.run)
+        return RunReference(play.run)
 
     def _under_way(self, name: str) -> ScenarioRun:
-        """The current run. Raise `Refused` if there is none, or if it is of another scenario than ``name``."""
+        """The current run. Raise `CommandError` if there is none, or if it is of another scenario than ``name``."""
         if not self.running or self._play is None:
-            raise Refused("invalid-state", "No scenario is running.")
+            raise CommandError("invalid-state", "No scenario is running.")
         if name not in ("", self._play.name):
-            raise Refused("invalid-state", f"Another scenario is running: '{self._play.title}'.")
+            raise CommandError("invalid-state", f"Another scenario is running: '{self._play.title}'.")
         return self._play
 
     # ── a run ───────────────────────────────────────────────────────────────
@@ -281,7 +290,7 @@ class Engine:
         self._task = asyncio.create_task(self._finish(script, left.before or LabState(), "failed", words))
         self._refresh()
 
-    async def _finish(self, script: Script, before: LabState, state: PlayState, words: str) -> None:
+    async def _finish(self, script: Script, before: LabState, state: RunState, words: str) -> None:
         """Put everything back, and say how the run ended."""
         # This has its own task, so that it continues when this one is cancelled.
         back = asyncio.create_task(self._back(script, before))
@@ -310,7 +319,7 @@ class Engine:
             self._lock.close()
         self._refresh()
 
-    async def _played(self, scenario: Scenario, script: Script) -> tuple[PlayState, str]:
+    async def _played(self, scenario: Scenario, script: Script) -> tuple[RunState, str]:
         try:
             await scenario.play(script)
             await script.pause()
@@ -354,7 +363,10 @@ class Engine:
     def _conditions(self) -> _Conditions:
         world = World(self._around, "")
         return _Conditions(
-            len(world.ensemble().servers), len(world.nodes("alive")), world.status().state in SERVED, broken(world)
+            len(world.ensemble().servers),
+            len(world.nodes("alive")),
+            world.status().state in SERVED_STATES,
+            broken(world),
         )
 
     def _hindered(self, scenario: Scenario, conditions: _Conditions) -> str:
@@ -391,7 +403,7 @@ def _read(call: Call, kind: type[Any]) -> Any:
     try:
         return msgspec.convert(call.params, kind)
     except msgspec.ValidationError as error:
-        raise Refused("bad-request", f"Invalid parameters: {error}.") from None
+        raise CommandError("bad-request", f"Invalid parameters: {error}.") from None
 
 
 # All scenarios of the course, in its order. The one for a person's own client is beside them.

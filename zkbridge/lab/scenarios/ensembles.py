@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from zkbridge.lab.scenarios.restore import ROOT
 from zkbridge.lab.scenarios.script import PATIENCE, SOON, Question, Scenario, Script, line, seconds
-from zkbridge.protocol.status import SERVED
+from zkbridge.protocol.status import SERVED_STATES
 
 NO_WRITES = ("not-live", "no-quorum", "read-only")
 
@@ -31,7 +31,7 @@ async def play(script: Script) -> None:
             "connections [client_suspended *]."
         )
     async with script.step("Try to write") as told:
-        await world.until("Zooscope loses its connection", lambda: world.status().state not in SERVED, PATIENCE)
+        await world.until("Zooscope loses its connection", lambda: world.status().state not in SERVED_STATES, PATIENCE)
         await world.until("all servers are down", lambda: world.ensemble().quorum.up == 0, PATIENCE)
         refused = await world.refusal("znode.set", path=ROOT, data="eA==", version=-1)
         told.words = f"With the only server down [process_killed server-{server}], a write was {_told(refused)}."

@@ -13,7 +13,7 @@ from zkbridge.lab.scenarios.script import LOOK, NotSo, World
 from zkbridge.lab.variants import CHAIN, HERD
 from zkbridge.model.process_log import LabState
 from zkbridge.protocol.base import Path
-from zkbridge.protocol.ensemble import SERVING, Server
+from zkbridge.protocol.ensemble import SERVING_ROLES, Server
 from zkbridge.protocol.groups import Node
 
 ROOT: Path = "/scenario"
@@ -220,4 +220,4 @@ async def _clear(world: World, path: Path) -> None:
 
 
 def _serves(server: Server) -> bool:
-    return server.role in SERVING and server.process in ("", "running")
+    return server.role in SERVING_ROLES and server.process in ("", "running")

@@ -19,16 +19,16 @@ from zkbridge.lab.faults import LONGEST, TIMED
 from zkbridge.lab.variants import CHAIN
 from zkbridge.model.observations import Member, WatchEvent
 from zkbridge.model.process_log import Record, RecordKind
-from zkbridge.protocol import COMMAND
+from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import Hex, Message, Ms, Path
-from zkbridge.protocol.editing import Done, Whole
+from zkbridge.protocol.editing import WriteResult, ZnodeContents
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.groups import Diagram, Groups, Node, NodeState
 from zkbridge.protocol.lab import Lab
 from zkbridge.protocol.scenarios import Check, ResultSpan, ScenarioQuestion, ScenarioRun, Step, Table, Write
 from zkbridge.protocol.status import Status
-from zkbridge.protocol.topics import Topic, parse, spell
+from zkbridge.protocol.topics import Topic, format_topic, parse_topic
 from zkbridge.protocol.workload import Workload
 from zkbridge.protocol.znodes import Children
 from zkbridge.zookeeper.requests import NO_NODE, Sync, text
@@ -108,7 +108,7 @@ class World:
         return self.around.clock()
 
     def topic(self, kind: type[Value], name: str, **parameters: str | int) -> Value:
-        value = self.around.value(parse(spell(name, **parameters)), self.now)
+        value = self.around.value(parse_topic(format_topic(name, **parameters)), self.now)
         assert isinstance(value, kind)
         return value
 
@@ -205,18 +205,18 @@ class World:
             return denied.code
         return ""
 
-    async def create(self, path: Path, data: bytes = b"", **more: Any) -> Done:
-        return await self._ask(Done, "znode.create", path=path, data=_base64(data), **more)
+    async def create(self, path: Path, data: bytes = b"", **more: Any) -> WriteResult:
+        return await self._ask(WriteResult, "znode.create", path=path, data=_base64(data), **more)
 
-    async def set(self, path: Path, data: bytes, version: int = -1) -> Done:
-        return await self._ask(Done, "znode.set", path=path, data=_base64(data), version=version)
+    async def set(self, path: Path, data: bytes, version: int = -1) -> WriteResult:
+        return await self._ask(WriteResult, "znode.set", path=path, data=_base64(data), version=version)
 
-    async def delete(self, path: Path, version: int = -1) -> Done:
-        return await self._ask(Done, "znode.delete", path=path, version=version)
+    async def delete(self, path: Path, version: int = -1) -> WriteResult:
+        return await self._ask(WriteResult, "znode.delete", path=path, version=version)
 
-    async def read(self, path: Path) -> Whole:
+    async def read(self, path: Path) -> ZnodeContents:
         """The current state of a znode."""
-        return await self._ask(Whole, "znode.read", path=path)
+        return await self._ask(ZnodeContents, "znode.read", path=path)
 
     async def _ask(self, answer: type[Value], method: str, /, **params: Any) -> Value:
         return msgspec.convert(await self.act(method, **params), answer)
@@ -430,7 +430,7 @@ class Scenario(msgspec.Struct, frozen=True):
     @property
     def commands(self) -> list[str]:
         """How to start a lab with the right number of servers: with a page, and without."""
-        return [f"{COMMAND} demo --servers {self.suits}", f"{COMMAND} scenario {self.name}"]
+        return [f"{CLI_COMMAND} demo --servers {self.suits}", f"{CLI_COMMAND} scenario {self.name}"]
 
     @property
     def suits(self) -> int:

@@ -6,8 +6,7 @@ from collections.abc import Awaitable, Callable
 
 from zkbridge.lab.scenarios.restore import ROOT
 from zkbridge.lab.scenarios.script import NotSo, Question, Scenario, Script, World
-from zkbridge.model.znode import sequence_of
-from zkbridge.protocol.znodes import Stat
+from zkbridge.protocol.znodes import Stat, get_sequence_number
 
 
 async def play(script: Script) -> None:
@@ -78,7 +77,7 @@ async def _predict(script: Script, when: str, first: Callable[[World], Awaitable
         stat = await _stat(world, ROOT)
         expected = (stat.cversion + stat.children) // 2
         made = await world.create(f"{ROOT}/n_", sequential=True)
-        number = sequence_of(made.path)
+        number = get_sequence_number(made.path)
         told.words = (
             f"Add cversion and children, and divide by 2: ({stat.cversion} + {stat.children}) / 2 = {expected}. The "
             f"server created <{made.path}>."

@@ -34,10 +34,10 @@ from zkbridge.model.workload import (
     write,
 )
 from zkbridge.model.znode import Znode, join, next_number, unpack
-from zkbridge.protocol import COMMAND
-from zkbridge.protocol.base import Refused
-from zkbridge.protocol.editing import OPEN, READABLE
-from zkbridge.protocol.workload import Start, Started, Stop, Stopped
+from zkbridge.protocol import CLI_COMMAND
+from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.editing import OPEN_ACL, READ_ONLY_ACL
+from zkbridge.protocol.workload import StartWorkload, StopWorkload, WorkloadStarted, WorkloadStopped
 from zkbridge.znodes.commands import Handler, Params, read_params
 from zkbridge.zookeeper.command_client import Answer, CommandClient
 from zkbridge.zookeeper.requests import Check, Make, Multi, MultiRead, Remove, Sent, Sync, WriteAcl, WriteData, blamed
@@ -73,7 +73,7 @@ class WorkloadCommands:
 
     def __init__(self, asker: CommandClient, lab: bool, guarded: bool = False, hidden: Hidden = NOTHING) -> None:
         self._hidden = any(hidden.hides(path) or hidden.redacts(path) for path in ROOTS)
-        self._asker, self._lab, self._acl = asker, lab, READABLE if guarded else OPEN
+        self._asker, self._lab, self._acl = asker, lab, READ_ONLY_ACL if guarded else OPEN_ACL
         self._absolute = asker.session.hosts.absolute
         self._ordered = asyncio.Event()
         self._turn = asyncio.Lock()
@@ -85,22 +85,22 @@ class WorkloadCommands:
             "workload.clear": self.clear,
         }
 
-    async def start(self, params: Params) -> Started:
+    async def start(self, params: Params) -> WorkloadStarted:
         """Start a workload. Znodes of an earlier one are deleted, unless some of its tasks are not finished."""
-        wanted = read_params(params, Start)
+        wanted = read_params(params, StartWorkload)
         check(wanted)
         self._need_lab()
         async with self._turn:
             return await self._start(wanted)
 
-    async def _start(self, wanted: Start) -> Started:
+    async def _start(self, wanted: StartWorkload) -> WorkloadStarted:
         roots = await self._roots()
         unfinished = await self._unfinished(roots)
         if roots.order.state == "creating" and self._made(roots) < roots.order.tasks or unfinished:
             left = (
                 f"{unfinished:,} of its tasks are not finished" if unfinished else "its tasks are still being created"
             )
-            raise Refused(
+            raise CommandError(
                 "invalid-state", f"A workload is already running: {left}.", "Wait for it to finish, or clear it."
             )
         if any(root is not None and root.num_children for root in (roots.tasks, roots.assign, roots.status)):
@@ -117,11 +117,11 @@ class WorkloadCommands:
                 await self._asker.change(WriteAcl(self._absolute(path), self._acl, -1))
         await self._together([self._put(path, value, known[path]) for path, value in data.items()])
         self._ordered.set()
-        return Started(tasks, first)
+        return WorkloadStarted(tasks, first)
 
-    async def stop(self, params: Params) -> Stopped:
+    async def stop(self, params: Params) -> WorkloadStopped:
         """Create no more tasks. Existing tasks are still done."""
-        read_params(params, Stop)
+        read_params(params, StopWorkload)
         self._need_lab()
         async with self._turn:
             roots = await self._roots()
@@ -129,21 +129,21 @@ class WorkloadCommands:
             if roots.order.state == "creating":
                 await self._write_order(roots, msgspec.structs.replace(roots.order, state="stopped"))
             # Tasks may have been made until the order was written, and none is after that.
-            return Stopped(self._made(await self._roots()))
+            return WorkloadStopped(self._made(await self._roots()))
 
-    async def clear(self, params: Params) -> Stopped:
+    async def clear(self, params: Params) -> WorkloadStopped:
         """Create no more tasks, and delete the existing ones. The three parents stay, because they count the tasks. So
         no number is used twice, and a worker that still has an old task can do no harm."""
-        read_params(params, Stop)
+        read_params(params, StopWorkload)
         self._need_lab()
         async with self._turn:
             roots = await self._roots()
             if roots.tasks is None or not roots.order.state and not await self._children(ROOTS):
-                raise Refused("invalid-state", "There is no workload.", "Start one first.")
+                raise CommandError("invalid-state", "There is no workload.", "Start one first.")
             first = roots.order.first
             await self._write_order(roots, Order())
             made = self._made(await self._roots(), first)
-            return Stopped(made, await self._empty())
+            return WorkloadStopped(made, await self._empty())
 
     async def run(self) -> None:
         """Create tasks when there is a workload, for ever."""
@@ -154,7 +154,7 @@ class WorkloadCommands:
             self._ordered.clear()
             try:
                 pause = await self.step()
-            except (Refused, ZooKeeperError, TimeoutError) as problem:
+            except (CommandError, ZooKeeperError, TimeoutError) as problem:
                 log.debug("Cannot create tasks: %s", problem)
                 pause = AGAIN
             if pause is not None:
@@ -185,19 +185,19 @@ class WorkloadCommands:
 
     def _need_lab(self) -> None:
         if self._hidden:
-            raise Refused(
+            raise CommandError(
                 "protected", "The znodes of the workload are hidden on this cluster.", "Ask an administrator."
             )
         if not self._lab:
-            raise Refused(
+            raise CommandError(
                 "no-lab",
                 "Workloads can run only in a lab.",
-                f"Start a lab with '{COMMAND} demo'.",
+                f"Start a lab with '{CLI_COMMAND} demo'.",
             )
 
     def _need_order(self, roots: Roots) -> None:
         if roots.tasks is None or not roots.order.state:
-            raise Refused("invalid-state", "There is no workload.", "Start one first.")
+            raise CommandError("invalid-state", "There is no workload.", "Start one first.")
 
     async def _roots(self, *before: Sent) -> Roots:
         *_, answer = await self._asker.read(
@@ -247,7 +247,7 @@ class WorkloadCommands:
                     deleted += len(batch)
                 else:
                     deleted += sum([await self._tried([one]) for one in batch])
-        raise Refused(
+        raise CommandError(
             "invalid-state",
             f"Clearing the workload timed out after {CLEARING:g} s. {deleted:,} znodes were deleted.",
             "Clear it again.",
@@ -262,7 +262,7 @@ class WorkloadCommands:
         answer: Answer = await self._asker.change(Multi(operations))
         at = blamed(answer.value)
         if at is not None:
-            raise Refused(
+            raise CommandError(
                 "invalid-state",
                 "The workload was modified concurrently, so nothing was done.",
                 "Check the workload, then try again.",
@@ -285,10 +285,10 @@ class WorkloadCommands:
         return max(0, next_number(roots.tasks.cversion, roots.tasks.num_children) - first)
 
 
-def check(wanted: Start) -> None:
-    """Raise `Refused` if a number is too large or too small."""
+def check(wanted: StartWorkload) -> None:
+    """Raise `CommandError` if a number is too large or too small."""
     if bool(wanted.tasks) == bool(wanted.rate):
-        raise Refused(
+        raise CommandError(
             "bad-request",
             "Specify either 'tasks' or 'rate'.",
             'For example {"tasks": 1000, "work": 20} or {"rate": 50, "seconds": 60}.',
@@ -301,10 +301,12 @@ def check(wanted: Start) -> None:
     }
     for name, (value, least, most) in bounds.items():
         if not least <= value <= most:
-            raise Refused("bad-request", f"The parameter {name!r} is {value}. It must be from {least:,} to {most:,}.")
+            raise CommandError(
+                "bad-request", f"The parameter {name!r} is {value}. It must be from {least:,} to {most:,}."
+            )
     total = wanted.tasks or wanted.rate * wanted.seconds
     if total > MOST_TASKS:
-        raise Refused(
+        raise CommandError(
             "too-many",
             f"{wanted.rate} tasks per second for {wanted.seconds} s is {total:,} tasks. The limit is {MOST_TASKS:,}.",
             "Reduce the rate or the duration.",
