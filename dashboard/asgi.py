@@ -25,7 +25,7 @@ django = get_asgi_application()
 
 # ruff: noqa: E402 - what follows needs the settings
 from dashboard import urls
-from dashboard.accounts.open_sockets import Sockets
+from dashboard.accounts.open_sockets import SocketRegistry
 from dashboard.core import addresses, clusters, connections
 from dashboard.core.static_files import StaticFiles
 from dashboard.decoding.decoders import Decoders
@@ -51,7 +51,7 @@ def compose(hubs: Sequence[tuple[Cluster, Hub]], origins: list[str], decoders: D
     """The application. The scope of every request and socket has a cluster, its hub, the decoders and the client."""
     http = StaticFiles(connections.KeptThreads(django), settings.STATIC_ROOT, settings.STATIC_URL)
     routes = ProtocolTypeRouter({"http": http, "websocket": OwnPages(CookieMiddleware(websocket), origins)})
-    shared = {"decoders": decoders, "sockets": Sockets(), "hubs": tuple(hubs)}
+    shared = {"decoders": decoders, "sockets": SocketRegistry(), "hubs": tuple(hubs)}
     places = {clusters.place(cluster.name): (cluster, hub) for cluster, hub in hubs}
     place = re.compile(re.escape(clusters.place("")) + "[^/]+(?=/)")
 

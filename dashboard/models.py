@@ -1,4 +1,4 @@
-"""The tables of the web process: links, permissions, tokens, jobs and the audit log."""
+"""Models for access links, permissions, API tokens, the audit log and jobs."""
 
 import uuid
 from typing import Any, NoReturn
@@ -12,7 +12,7 @@ from zkbridge.protocol.calls import PERMISSIONS, VIEW
 
 
 class Action(models.Model):
-    """Has no table. Django needs it for the permissions of actions."""
+    """A model without a table that exists only to declare Zooscope's permissions to Django."""
 
     class Meta:
         managed = False
@@ -21,7 +21,10 @@ class Action(models.Model):
 
 
 class AccessLink(models.Model):
-    """A link to join. Only a digest is kept, so the database alone does not let anybody in."""
+    """A login link (for an operator) or an invite link (for viewers).
+
+    Only a digest of the token is stored, so a copy of the database is not enough to sign in.
+    """
 
     class Role(models.TextChoices):
         OPERATOR = "operator"
@@ -29,25 +32,27 @@ class AccessLink(models.Model):
 
     digest = models.CharField(max_length=64, unique=True)
     role = models.CharField(max_length=8, choices=Role.choices)
+    # An invite link's token is derived from this seed and the secret key, so that the link can be shown again.
     seed = models.CharField(max_length=32, blank=True)
-    """For a viewers' link: its token is made from this and the secret key, so that the link can be shown again."""
     created_at = models.DateTimeField(default=timezone.now)
     expires_at = models.DateTimeField()
+    # Login links are single-use. For invite links, this is updated at most once a minute.
     last_used_at = models.DateTimeField(null=True)
-    """When an operator used it, who can do so only once; or when a viewer last did, to the minute."""
     revoked_at = models.DateTimeField(null=True)
 
 
 class Grant(models.Model):
-    """A permission below one path, and with ``cluster`` only on that cluster. Permissions for everything are Django's
-    own, of users and groups."""
+    """A permission limited to a path prefix, a cluster, or both.
+
+    Unrestricted permissions are ordinary Django user and group permissions.
+    """
 
     user = models.ForeignKey(settings.AUTH_USER_MODEL, models.CASCADE, null=True, related_name="grants")
     group = models.ForeignKey(Group, models.CASCADE, null=True, related_name="grants")
     permission = models.CharField(max_length=40)
     cluster = models.CharField(max_length=60, blank=True)
+    # An absolute path. The grant covers this znode and its descendants.
     prefix = models.TextField(default="/")
-    """An absolute path. The grant holds there and below, by whole segments."""
 
     class Meta:
         constraints = [
@@ -59,12 +64,12 @@ class Grant(models.Model):
 
 
 class SsoGroupMembership(models.Model):
-    """Somebody is in this group because the company's identity provider says so. See `dashboard.accounts.sign_on`."""
+    """A group membership that comes from the identity provider. See `dashboard.accounts.sign_on`."""
 
     user = models.ForeignKey(settings.AUTH_USER_MODEL, models.CASCADE, related_name="sso_memberships")
     group = models.ForeignKey(Group, models.CASCADE)
+    # An administrator had already added the user to the group, so single sign-on must not remove the membership.
     assigned_manually = models.BooleanField()
-    """An administrator had put the person into the group before. So the person stays in it."""
 
     class Meta:
         constraints = [models.UniqueConstraint(fields=["user", "group"], name="unique_sso_membership")]
@@ -83,60 +88,62 @@ class SsoAccount(models.Model):
 
 
 class Revision(models.Model):
-    """One row that counts all changes of rights. See `dashboard.accounts.revision`."""
+    """A single-row counter that increases with every permission change. See `dashboard.accounts.revision`."""
 
     number = models.BigIntegerField(default=0)
 
 
 class ApiToken(models.Model):
-    """A token for scripts. Only a digest is kept, and the token itself is shown once."""
+    """An API token. Only a digest is stored; the token itself is shown once, at creation."""
 
     user = models.ForeignKey(settings.AUTH_USER_MODEL, models.CASCADE, related_name="api_tokens")
     name = models.CharField(max_length=60)
     digest = models.CharField(max_length=64, unique=True)
+    # The first characters of the token, which help users to recognize it.
     prefix = models.CharField(max_length=12)
-    """The first characters of the token, so that people recognise it."""
+    # A JSON list of permission names. A token never has more permissions than its user.
     scopes = models.TextField()
-    """JSON: the permissions of the token. It never has more than its user."""
     created_at = models.DateTimeField(default=timezone.now)
     expires_at = models.DateTimeField()
+    # Updated at most once a minute.
     last_used_at = models.DateTimeField(null=True)
-    """When it was last used, to the minute."""
     revoked_at = models.DateTimeField(null=True)
+    # The ID of the login link that the creator signed in with. Revoking the link also revokes the token.
     link = models.BigIntegerField(null=True)
-    """The number of the link by which its maker came. The token ends with the link."""
 
 
 class RateLimitBucket(models.Model):
-    """The number of recent wrong passwords or tokens of one address or account. See `dashboard.accounts.rate_limit`."""
+    """Recent failed authentication attempts of one IP address or account. See `dashboard.accounts.rate_limit`."""
 
     subject = models.CharField(max_length=120, unique=True)
+    # The number of failed attempts in the bucket as of `at`.
     level = models.FloatField(default=0.0)
-    """The wrong guesses that still count at ``at``."""
     at = models.DateTimeField(db_index=True)
 
 
-class Immutable(TypeError):
-    """Raised if code tries to change or remove a row of the audit log."""
+class ImmutableEntryError(TypeError):
+    """Raised on an attempt to modify or delete an audit log entry."""
 
 
 class AuditEntryQuerySet(models.QuerySet["AuditEntry"]):
-    """Rows can only be added and read."""
+    """An append-only query set."""
 
-    def _refuse(self, *arguments: Any, **options: Any) -> NoReturn:
-        raise Immutable("Audit log entries cannot be modified or deleted.")
+    def _reject(self, *args: Any, **kwargs: Any) -> NoReturn:
+        raise ImmutableEntryError("Audit log entries cannot be modified or deleted.")
 
-    update = delete = bulk_update = update_or_create = _update = _raw_delete = _refuse  # type: ignore[assignment]
+    update = delete = bulk_update = update_or_create = _update = _raw_delete = _reject  # type: ignore[assignment]
 
-    def bulk_create(self, rows: Any, *arguments: Any, **options: Any) -> Any:
-        if options.get("update_conflicts") or len(arguments) > 2:
-            self._refuse()
-        return super().bulk_create(rows, *arguments, **options)
+    def bulk_create(self, entries: Any, *args: Any, **kwargs: Any) -> Any:
+        if kwargs.get("update_conflicts") or len(args) > 2:
+            self._reject()
+        return super().bulk_create(entries, *args, **kwargs)
 
 
 class AuditEntry(models.Model):
-    """One action of a person. It is written before the call, and closed once with the result. See
-    `dashboard.accounts.audit_log`."""
+    """One user action, written before the action runs and closed once with its result.
+
+    See `dashboard.accounts.audit_log`.
+    """
 
     class Result(models.TextChoices):
         PENDING = "pending"
@@ -153,28 +160,26 @@ class AuditEntry(models.Model):
     at = models.DateTimeField(default=timezone.now)
     user = models.CharField(max_length=150)
     client_ip = models.CharField(max_length=45)
-    """The client's IP address."""
+    # The prefix and name of the API token; empty for a browser session.
     api_token = models.CharField(max_length=80, blank=True)
-    """The API token that was used, by its beginning and name; '' for a page."""
     action = models.CharField(max_length=40)
     cluster = models.CharField(max_length=60, blank=True)
+    # A node ID, server ID or znode path; empty if the action creates its target.
     target = models.TextField(blank=True)
-    """The id of the node or server, or the path of the znode; '' if the action creates one."""
+    # JSON, like `response`. A JSONField would open the database at the start of every management command.
+    # Znode data is recorded only as its length and a digest.
     parameters = models.TextField()
-    """JSON, like ``response``. Django's JSONField would open the database at the start of every command. For data of
-    znodes, there is only the length and a digest."""
+    # The client's idempotency key. A second request with the same key is answered from this entry.
     request_id = models.UUIDField(null=True)
-    """The page's key for this request. A second request with the same key is answered from this row."""
+    # Stays pending if the web process exits before the result arrives.
     result = models.CharField(max_length=8, choices=Result.choices, default=Result.PENDING)
-    """'pending' while the call is running, or if the web process ended before the result came."""
+    # The problem code, if the action did not succeed.
     code = models.CharField(max_length=40, blank=True)
-    """The code of the problem, if there was one."""
     response = models.TextField(blank=True)
     ended_at = models.DateTimeField(null=True)
+    # Resolves an unknown result from the later state of the ensemble. Written at most once.
     verdict = models.CharField(max_length=12, choices=Verdict.choices, default=Verdict.NONE)
-    """What an unknown result turned out to be, from the later state of the ensemble. It is written once."""
     verdict_message = models.TextField(blank=True)
-    """The explanation of the verdict."""
 
     objects = AuditEntryQuerySet.as_manager()
 
@@ -183,59 +188,57 @@ class AuditEntry(models.Model):
         base_manager_name = "objects"
         constraints = [models.UniqueConstraint(fields=["user", "request_id"], name="unique_audit_request_id")]
 
-    def save(self, *arguments: Any, **options: Any) -> None:
+    def save(self, *args: Any, **kwargs: Any) -> None:
         if not self._state.adding:
-            raise Immutable("Audit log entries cannot be modified.")
-        super().save(*arguments, **options)
+            raise ImmutableEntryError("Audit log entries cannot be modified.")
+        super().save(*args, **kwargs)
 
-    def delete(self, *arguments: Any, **options: Any) -> NoReturn:
-        raise Immutable("Audit log entries cannot be deleted.")
+    def delete(self, *args: Any, **kwargs: Any) -> NoReturn:
+        raise ImmutableEntryError("Audit log entries cannot be deleted.")
 
 
 class Job(models.Model):
-    """Long work on a subtree: its parameters, progress and result. See `dashboard.jobs`."""
+    """A long-running operation on a subtree, with its parameters, progress and result. See `dashboard.jobs`."""
 
     class State(models.TextChoices):
         RUNNING = "running"
         DONE = "done"
         FAILED = "failed"
         CANCELLED = "cancelled"
+        # The result of a step was lost, or the web process exited while the job was running.
         UNKNOWN = "unknown"
-        """The result of a step was lost, or the web process ended while the job was running."""
 
     id = models.UUIDField(primary_key=True, default=uuid.uuid4)
+    # The required permission, such as "subtree.delete", or "subtree.diff", which requires none.
     kind = models.CharField(max_length=40)
-    """The permission that it needed: 'subtree.delete' …, or 'subtree.diff', which needs none."""
     user = models.CharField(max_length=150)
     cluster = models.CharField(max_length=60, blank=True)
     path = models.TextField()
+    # JSON, like `problem` and `report`.
     parameters = models.TextField()
-    """JSON, like ``report``."""
+    # Null for read-only jobs.
     audit_entry = models.ForeignKey(AuditEntry, models.PROTECT, null=True)
-    """Its row in the audit log. A job that only reads has none."""
+    # The entry for the target cluster of a cross-cluster copy.
     target_audit_entry = models.ForeignKey(AuditEntry, models.PROTECT, null=True, related_name="+")
-    """The one of the other cluster, if it copies to another."""
     state = models.CharField(max_length=9, choices=State.choices, default=State.RUNNING)
     done = models.BigIntegerField(default=0)
     total = models.BigIntegerField(null=True)
+    # The current activity or, once finished, a summary such as "Removed 412 of 500 znodes."
     message = models.TextField(blank=True)
-    """What it is doing, and later what it did: 'Removed 412 of 500 znodes.'"""
     problem = models.TextField(blank=True)
-    """The problem that ended it, as JSON."""
     report = models.TextField(blank=True)
+    # Cancellation was requested. The job stops after its current step.
     cancelling = models.BooleanField(default=False)
-    """Somebody has cancelled it. It ends after the current step."""
+    # Identifies the web process that runs the job.
     worker = models.CharField(max_length=40, blank=True)
-    """The web process that runs it."""
     started_at = models.DateTimeField(default=timezone.now)
+    # The worker's last heartbeat.
     last_seen_at = models.DateTimeField(default=timezone.now)
-    """When its worker last updated the row."""
     ended_at = models.DateTimeField(null=True)
 
     class Meta:
         ordering = ["-started_at"]
 
     @property
-    def rows(self) -> list[AuditEntry]:
-        """Those in the audit log."""
-        return [row for row in (self.audit_entry, self.target_audit_entry) if row is not None]
+    def audit_entries(self) -> list[AuditEntry]:
+        return [entry for entry in (self.audit_entry, self.target_audit_entry) if entry is not None]

@@ -174,9 +174,9 @@ SESSION_COOKIE_AGE = 12 * 3600
 SESSION_ENGINE = "dashboard.accounts.viewers"
 AUTHENTICATION_BACKENDS = [
     "django.contrib.auth.backends.ModelBackend",
-    "dashboard.accounts.viewers.Backend",
-    *(["dashboard.accounts.sign_on.Backend"] if REMOTE_USER else []),
-    *(["dashboard.accounts.sign_on.ByOpenId"] if OIDC else []),
+    "dashboard.accounts.viewers.ViewerBackend",
+    *(["dashboard.accounts.sign_on.ProxyBackend"] if REMOTE_USER else []),
+    *(["dashboard.accounts.sign_on.OidcBackend"] if OIDC else []),
 ]
 SESSION_COOKIE_HTTPONLY = True
 SESSION_COOKIE_SAMESITE = "Lax"

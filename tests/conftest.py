@@ -68,7 +68,7 @@ def migrated(
     found = {}
     with django_db_blocker.unblock():
         setup_databases(verbosity=0, interactive=False, serialized_aliases=())
-        audit_triggers.unseal(connection)
+        audit_triggers.drop_triggers(connection)
         with connection.cursor() as cursor:
             for table in connection.introspection.django_table_names(only_existing=True, include_views=False):
                 cursor.execute(f"SELECT * FROM {table}")
@@ -85,7 +85,7 @@ def database(migrated: dict[str, list[Any]], django_db_blocker: Any) -> Iterator
 
     from dashboard.accounts import permissions
 
-    permissions._at_revision.cache_clear()  # the revision of all rights begins again
+    permissions._get_cached_grants.cache_clear()  # the revision of all rights begins again
     with django_db_blocker.unblock():
         yield
         with transaction.atomic(), connection.cursor() as cursor:

@@ -1,5 +1,7 @@
-"""Tokens for scripts. A token belongs to a person, and has a name, permissions and an end. It never allows more than
-its person may do."""
+"""Create, verify and revoke API tokens.
+
+A token belongs to a user and has a name, scopes and an expiry date. It never allows more than its user is allowed.
+"""
 
 import hashlib
 import json
@@ -14,144 +16,157 @@ from django.db.models import Q
 from django.utils import timezone
 
 from dashboard.accounts import audit_log
-from dashboard.accounts.audit_log import By
-from dashboard.accounts.invitations import OPERATOR
+from dashboard.accounts.audit_log import Actor
+from dashboard.accounts.invitations import OPERATOR_USERNAME
 from dashboard.models import ApiToken
 from zkbridge.protocol.calls import PERMISSIONS, VIEW
 
-BEGINNING = "zs_"
-DAYS, MOST_DAYS, MOST_DAYS_BY_LINK = 30, 365, 1
-"""How long a token lasts: by default, at most, and at most for people who came by a link, because no new password can
-end it and nobody knows to whom it belongs."""
+TOKEN_PREFIX = "zs_"  # noqa: S105 - not a secret
+DEFAULT_LIFETIME_DAYS = 30
+MAX_LIFETIME_DAYS = 365
+# Operators who sign in with a link share one account, so their tokens have no identifiable owner, and no password
+# change revokes them.
+MAX_LINK_USER_LIFETIME_DAYS = 1
+MAX_ACTIVE_TOKENS = 50  # Per user.
+MAX_NAME_LENGTH = 60
 
-MOST = 50
-"""Valid tokens that a person can have."""
-
-LONGEST_NAME = 60
-
-_TOKEN = re.compile(r"zs_[A-Za-z0-9_-]{43}")
-_MINUTE = timedelta(minutes=1)
+_TOKEN_PATTERN = re.compile(r"zs_[A-Za-z0-9_-]{43}")
+_LAST_USED_RESOLUTION = timedelta(minutes=1)
 
 
-class BadToken(ValueError):
-    """Raised if such a token cannot be created. The text says why."""
+class TokenCreationError(ValueError):
+    """Raised if a token cannot be created. The message is suitable for the user."""
 
 
 @transaction.atomic
-def make(
-    user: AbstractUser, name: str, scopes: Iterable[str], days: int | None, by: By | str, link: int | None = None
+def create(
+    user: AbstractUser,
+    name: str,
+    scopes: Iterable[str],
+    days: int | None,
+    actor: Actor | str,
+    link_id: int | None = None,
 ) -> tuple[ApiToken, str]:
-    """Create a token for ``user``. Returns it with its text, which is kept nowhere. ``days``: None for the default.
-    ``link``: the number of the link by which the person came."""
-    name, wanted, most = name.strip(), list(dict.fromkeys(scopes)), most_days(user)
-    days = min(DAYS, most) if days is None else days
-    if not 0 < len(name) <= LONGEST_NAME or not name.isprintable():
-        raise BadToken(f"The token name must have 1 to {LONGEST_NAME} printable characters.")
-    if most < days <= MOST_DAYS:
-        raise BadToken(
+    """Create a token for ``user``.
+
+    Args:
+        days: The lifetime, or None for the default.
+        link_id: The login link that the user signed in with, if any.
+
+    Returns:
+        The token and its secret, which is not stored.
+    """
+    name = name.strip()
+    unique_scopes = list(dict.fromkeys(scopes))
+    max_days = get_max_lifetime_days(user)
+    days = min(DEFAULT_LIFETIME_DAYS, max_days) if days is None else days
+    if not 0 < len(name) <= MAX_NAME_LENGTH or not name.isprintable():
+        raise TokenCreationError(f"The token name must have 1 to {MAX_NAME_LENGTH} printable characters.")
+    if max_days < days <= MAX_LIFETIME_DAYS:
+        raise TokenCreationError(
             "Tokens created after signing in with a link expire after one day. Sign in with a password to "
             "create a longer-lived token."
         )
-    if not 1 <= days <= MOST_DAYS:
-        raise BadToken(f"The token lifetime must be 1 to {MOST_DAYS} days.")
-    for scope in wanted:
+    if not 1 <= days <= MAX_LIFETIME_DAYS:
+        raise TokenCreationError(f"The token lifetime must be 1 to {MAX_LIFETIME_DAYS} days.")
+    for scope in unique_scopes:
         if scope not in (*PERMISSIONS, VIEW):
-            raise BadToken(f"Unknown permission {scope[:40]!r}.")
-    if not may_have(user):
-        raise BadToken("API tokens require an account with a password, or an operator login link.")
-    if working(user).count() >= MOST:
-        raise BadToken(f"You have reached the limit of {MOST} active tokens. Revoke one first.")
-    text = BEGINNING + secrets.token_urlsafe(32)
+            raise TokenCreationError(f"Unknown permission {scope[:40]!r}.")
+    if not can_have_tokens(user):
+        raise TokenCreationError("API tokens require an account with a password, or an operator login link.")
+    if active_tokens(user).count() >= MAX_ACTIVE_TOKENS:
+        raise TokenCreationError(f"You have reached the limit of {MAX_ACTIVE_TOKENS} active tokens. Revoke one first.")
+    secret = TOKEN_PREFIX + secrets.token_urlsafe(32)
     token = ApiToken.objects.create(
         user=user,
         name=name,
-        digest=_digest(text),
-        prefix=text[:8],
-        scopes=json.dumps(wanted),
+        digest=_digest(secret),
+        prefix=secret[:8],
+        scopes=json.dumps(unique_scopes),
         expires_at=timezone.now() + timedelta(days=days),
-        link=link,
+        link=link_id,
     )
-    audit_log.note(by, "token.create", spell(token), {"scopes": wanted, "days": days})
-    return token, text
+    audit_log.record(actor, "token.create", format_label(token), {"scopes": unique_scopes, "days": days})
+    return token, secret
 
 
 @transaction.atomic
-def revoke(user: AbstractUser, pk: int, by: By | str) -> bool:
-    """End one of the person's tokens; False if there is no such valid token."""
-    token = working(user).filter(pk=pk).first()
+def revoke(user: AbstractUser, pk: int, actor: Actor | str) -> bool:
+    """Revoke one of the user's tokens. Return False if the user has no such active token."""
+    token = active_tokens(user).filter(pk=pk).first()
     if token is None:
         return False
     ApiToken.objects.filter(pk=pk).update(revoked_at=timezone.now())
-    audit_log.note(by, "token.revoke", spell(token), {})
+    audit_log.record(actor, "token.revoke", format_label(token), {})
     return True
 
 
 @transaction.atomic
-def revoke_all(user: AbstractUser, by: By | str) -> int:
-    """End all tokens of the person. Returns how many there were."""
-    return sum(revoke(user, token.pk, by) for token in working(user))
+def revoke_all(user: AbstractUser, actor: Actor | str) -> int:
+    """Revoke all of the user's tokens and return how many there were."""
+    return sum(revoke(user, token.pk, actor) for token in active_tokens(user))
 
 
-def shown(text: str) -> ApiToken | None:
-    """The valid token with this ``text``, or None. It is found by its digest, so the time of the search reveals
-    nothing. The time of use is recorded to the minute."""
-    if not _TOKEN.fullmatch(text):
+def authenticate(secret: str) -> ApiToken | None:
+    """Return the active token with this secret, or None, and record its use.
+
+    The lookup is by digest, so its timing reveals nothing about the secret.
+    """
+    if not _TOKEN_PATTERN.fullmatch(secret):
         return None
     now = timezone.now()
     token = (
         ApiToken.objects.select_related("user")
-        .filter(digest=_digest(text), revoked_at=None, expires_at__gt=now, user__is_active=True)
+        .filter(digest=_digest(secret), revoked_at=None, expires_at__gt=now, user__is_active=True)
         .first()
     )
-    if token is not None and (token.last_used_at is None or now - token.last_used_at >= _MINUTE):
-        ApiToken.objects.filter(Q(last_used_at=None) | Q(last_used_at__lte=now - _MINUTE), pk=token.pk).update(
-            last_used_at=now
-        )
+    if token is not None and (token.last_used_at is None or now - token.last_used_at >= _LAST_USED_RESOLUTION):
+        ApiToken.objects.filter(
+            Q(last_used_at=None) | Q(last_used_at__lte=now - _LAST_USED_RESOLUTION), pk=token.pk
+        ).update(last_used_at=now)
     return token
 
 
-def working(user: AbstractUser):  # type: ignore[no-untyped-def]
-    """The person's valid tokens."""
+def active_tokens(user: AbstractUser):  # type: ignore[no-untyped-def]
     return ApiToken.objects.filter(user=user.pk, revoked_at=None, expires_at__gt=timezone.now())
 
 
-def listed(user: AbstractUser) -> list[ApiToken]:
-    """The valid tokens, newest first, and then those that ended in the last 30 days."""
+def list_tokens(user: AbstractUser) -> list[ApiToken]:
+    """Return the active tokens, newest first, followed by those that expired or were revoked in the last 30 days."""
     now = timezone.now()
-    lately = now - timedelta(days=30)
-    ended = Q(revoked_at__isnull=False) | Q(expires_at__lte=now)
+    cutoff = now - timedelta(days=30)
+    inactive = Q(revoked_at__isnull=False) | Q(expires_at__lte=now)
     recent = ApiToken.objects.filter(
-        ended, Q(revoked_at=None) | Q(revoked_at__gt=lately), user=user.pk, expires_at__gt=lately
+        inactive, Q(revoked_at=None) | Q(revoked_at__gt=cutoff), user=user.pk, expires_at__gt=cutoff
     )
-    return [*working(user).order_by("-id"), *recent.order_by("-id")[:MOST]]
+    return [*active_tokens(user).order_by("-id"), *recent.order_by("-id")[:MAX_ACTIVE_TOKENS]]
 
 
-def state(token: ApiToken) -> str:
-    """'active', 'revoked' or 'expired'."""
+def get_state(token: ApiToken) -> str:
+    """Return "active", "revoked" or "expired"."""
     if token.revoked_at is not None:
         return "revoked"
     return "active" if token.expires_at > timezone.now() else "expired"
 
 
-def scopes(token: ApiToken) -> list[str]:
-    found: list[str] = json.loads(token.scopes)
-    return found
+def get_scopes(token: ApiToken) -> list[str]:
+    scopes: list[str] = json.loads(token.scopes)
+    return scopes
 
 
-def spell(token: ApiToken) -> str:
-    """The name of a token in the audit log: 'zs_Ab3x9… deploy'."""
+def format_label(token: ApiToken) -> str:
+    """Format a token for the audit log, for example "zs_Ab3x9… deploy"."""
     return f"{token.prefix}… {token.name}"
 
 
-def most_days(user: AbstractUser) -> int:
-    return MOST_DAYS if user.has_usable_password() else MOST_DAYS_BY_LINK
+def get_max_lifetime_days(user: AbstractUser) -> int:
+    return MAX_LIFETIME_DAYS if user.has_usable_password() else MAX_LINK_USER_LIFETIME_DAYS
 
 
-def may_have(user: AbstractUser) -> bool:
-    """Whether the person can have tokens. People who came by the viewers' link cannot, because they are forgotten with
-    their session."""
-    return user.has_usable_password() or user.get_username() == OPERATOR
+def can_have_tokens(user: AbstractUser) -> bool:
+    """Return whether the user can own tokens. Invited viewers cannot, because they exist only in their session."""
+    return user.has_usable_password() or user.get_username() == OPERATOR_USERNAME
 
 
-def _digest(text: str) -> str:
-    return hashlib.sha256(text.encode()).hexdigest()
+def _digest(secret: str) -> str:
+    return hashlib.sha256(secret.encode()).hexdigest()

@@ -1,6 +1,7 @@
-"""The audit log: who asked for what, from where, when, and the result.
+"""Write the audit log: who requested what, from where, when, and with what result.
 
-A row is opened before the call and closed after it. Without a row there is no call.
+The log is write-ahead: an entry is opened before an action runs and closed afterwards. If the entry cannot be written,
+the action does not run.
 """
 
 import json
@@ -12,53 +13,66 @@ from asgiref.sync import sync_to_async
 from django.db import IntegrityError, models, transaction
 from django.utils import timezone
 
-from dashboard.models import AuditEntry, Immutable
+from dashboard.models import AuditEntry, ImmutableEntryError
 
 Result = AuditEntry.Result
 
-written: Counter[str] = Counter()
-"""Rows that this process has written, by method."""
+# The number of entries that this process has written, by action.
+entries_written: Counter[str] = Counter()
 
 
-class Repeated(Exception):
-    """Raised if this person has already sent a request with this key. ``row`` has its result."""
+class DuplicateRequestError(Exception):
+    """Raised if the user has already sent a request with this idempotency key. ``entry`` holds its result."""
 
-    def __init__(self, row: AuditEntry) -> None:
-        super().__init__(f"request {row.request_id} is row {row.pk}")
-        self.row = row
+    def __init__(self, entry: AuditEntry) -> None:
+        super().__init__(f"request {entry.request_id} already has audit log entry {entry.pk}")
+        self.entry = entry
 
 
-def write(row: AuditEntry) -> None:
-    """Write the new row of an action before it is called. Raise `Repeated` if its key already has a row."""
+def open_entry(entry: AuditEntry) -> None:
+    """Save a pending entry before its action runs.
+
+    Raises:
+        DuplicateRequestError: The user already has an entry with the same request ID.
+    """
     try:
         with transaction.atomic():
-            row.save()
+            entry.save()
     except IntegrityError:
-        first = AuditEntry.objects.filter(user=row.user, request_id=row.request_id).first() if row.request_id else None
-        if first is None:
+        original = (
+            AuditEntry.objects.filter(user=entry.user, request_id=entry.request_id).first()
+            if entry.request_id
+            else None
+        )
+        if original is None:
             raise
-        raise Repeated(first) from None
-    written[row.action] += 1
+        raise DuplicateRequestError(original) from None
+    entries_written[entry.action] += 1
 
 
 @dataclass(frozen=True)
-class By:
-    """Who makes a change, from which address, and with which token (`dashboard.accounts.permissions.via`)."""
+class Actor:
+    """The user who makes a change, with the client IP address and the API token, if any."""
 
-    who: str
-    address: str = ""
-    via: str = ""
+    username: str
+    client_ip: str = ""
+    token_label: str = ""
 
 
-def note(by: By | str, method: str, target: str, parameters: dict[str, Any]) -> None:
-    """Write a row about a change in the database itself, in the same transaction. There is no call to wait for. ``by``:
-    a name is enough for changes at the shell."""
-    now, by = timezone.now(), By(by) if isinstance(by, str) else by
+def record(actor: Actor | str, action: str, target: str, parameters: dict[str, Any]) -> None:
+    """Record a change to the database itself. Call this in the transaction that makes the change.
+
+    Args:
+        actor: A plain name is enough for changes made from the command line.
+    """
+    now = timezone.now()
+    if isinstance(actor, str):
+        actor = Actor(actor)
     AuditEntry.objects.create(
-        user=by.who,
-        client_ip=by.address,
-        api_token=by.via,
-        action=method,
+        user=actor.username,
+        client_ip=actor.client_ip,
+        api_token=actor.token_label,
+        action=action,
         target=target,
         parameters=json.dumps(parameters),
         result=Result.OK,
@@ -66,29 +80,33 @@ def note(by: By | str, method: str, target: str, parameters: dict[str, Any]) -> 
         at=now,
         ended_at=now,
     )
-    written[method] += 1
+    entries_written[action] += 1
 
 
 @sync_to_async
-def close(row: AuditEntry, result: Result, answer: dict[str, Any], code: str = "") -> None:
-    """Write the result, once. Raise `Immutable` if the row is already closed."""
-    still_open = models.QuerySet(AuditEntry).filter(pk=row.pk, result=Result.PENDING)
-    if not still_open.update(result=result, code=code, response=json.dumps(answer), ended_at=timezone.now()):
-        raise Immutable(f"Audit log entry {row.pk} already has a result.")
+def close_entry(entry: AuditEntry, result: Result, response: dict[str, Any], code: str = "") -> None:
+    """Record the result of a pending entry.
+
+    Raises:
+        ImmutableEntryError: The entry is already closed.
+    """
+    still_open = models.QuerySet(AuditEntry).filter(pk=entry.pk, result=Result.PENDING)
+    if not still_open.update(result=result, code=code, response=json.dumps(response), ended_at=timezone.now()):
+        raise ImmutableEntryError(f"Audit log entry {entry.pk} already has a result.")
 
 
 @sync_to_async
-def judge(row: AuditEntry, verdict: str, found: str) -> None:
-    """Write the later verdict on an unknown result, once."""
-    unknown = models.QuerySet(AuditEntry).filter(pk=row.pk, result=Result.UNKNOWN, verdict=AuditEntry.Verdict.NONE)
-    if not unknown.update(verdict=AuditEntry.Verdict(verdict), verdict_message=found):
-        raise Immutable(f"Audit log entry {row.pk} already has a verdict, or its result is known.")
+def record_verdict(entry: AuditEntry, verdict: str, message: str) -> None:
+    """Record what an unknown result turned out to be. This is possible only once."""
+    unresolved = models.QuerySet(AuditEntry).filter(pk=entry.pk, result=Result.UNKNOWN, verdict=AuditEntry.Verdict.NONE)
+    if not unresolved.update(verdict=AuditEntry.Verdict(verdict), verdict_message=message):
+        raise ImmutableEntryError(f"Audit log entry {entry.pk} already has a verdict, or its result is known.")
 
 
-async def read(pk: int) -> AuditEntry:
+async def get_entry(pk: int) -> AuditEntry:
     return await AuditEntry.objects.aget(pk=pk)
 
 
-async def of(who: str, pk: int) -> AuditEntry | None:
-    """The row with this number, if it belongs to ``who``."""
-    return await AuditEntry.objects.filter(user=who, pk=pk).afirst() if pk < 1 << 63 else None
+async def get_user_entry(username: str, pk: int) -> AuditEntry | None:
+    """Return the entry with this ID if it belongs to ``username``."""
+    return await AuditEntry.objects.filter(user=username, pk=pk).afirst() if pk < 1 << 63 else None

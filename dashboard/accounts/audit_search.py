@@ -1,4 +1,4 @@
-"""Searches the audit log, and makes pages and files of it."""
+"""Search, paginate and export the audit log."""
 
 import csv
 import io
@@ -23,7 +23,7 @@ from zkbridge.protocol.calls import PERMISSIONS, SCENARIO, WORKLOAD
 
 RESULTS = tuple(AuditEntry.Result.values)
 
-METHODS = (
+ACTIONS = (
     *(name for name in PERMISSIONS if name not in ("audit.read", "users.manage")),
     *SCENARIO,
     *WORKLOAD,
@@ -40,7 +40,6 @@ METHODS = (
     "token.revoke",
     "audit.prune",
 )
-"""Everything that a row can be about."""
 
 COLUMNS = (
     "id",
@@ -59,198 +58,210 @@ COLUMNS = (
     "parameters",
     "response",
 )
-AT_A_TIME = 1_000
-"""Rows read at a time for a file."""
+EXPORT_BATCH_SIZE = 1_000
 
-_FORMULA = re.compile(r'((?:^|[;|\t\r\n])[\s"]*+)(?=[=+@\-＝＋＠－])')
-"""What stands before a formula. Not only at the beginning: the spreadsheet decides what separates cells, and in many
-countries takes ';'."""
+# Matches the text before a spreadsheet formula. A formula can also start in the middle of a value, because the
+# spreadsheet chooses the cell separator, which is ";" in many locales.
+_FORMULA_START = re.compile(r'((?:^|[;|\t\r\n])[\s"]*+)(?=[=+@\-＝＋＠－])')
+
+# The boundaries of a path, or of the prefix of a descendant's path, in JSON or in a message. The syntax works in both
+# SQLite (which uses Python's re) and PostgreSQL. Ambiguous text matches, so that the entry is hidden.
+_PATH_START = r"(^|[^A-Za-z0-9_.~-]|\\\\[nrt]|\\\\u[0-9a-f]{4})"
+_PATH_END = r"($|[^A-Za-z0-9_-])"
 
 
-_BEFORE, _AFTER = r"(^|[^A-Za-z0-9_.~-]|\\\\[nrt]|\\\\u[0-9a-f]{4})", r"($|[^A-Za-z0-9_-])"
-"""What stands around a path in JSON or in a sentence, so that it is that path or one below it. As SQLite (that is, as
-Python) and PostgreSQL understand it alike. In doubt a row is not shown."""
-
-
-class BadFilter(ValueError):
-    """Raised for a filter that is not possible. The text says which."""
+class InvalidFilterError(ValueError):
+    """Raised for an invalid search filter. The message is suitable for the user."""
 
 
 @dataclass(frozen=True)
 class Filters:
     user: str = ""
     action: str = ""
+    # Matches entries whose target, or whose copy or move destination, is at or under this path.
     path: str = ""
-    """The target is this path or below it, or something was copied or moved there."""
     result: str = ""
+    # ISO 8601, in UTC by default. A date includes the whole day.
     since: str = ""
     until: str = ""
-    """Times in ISO 8601, in UTC unless they say otherwise. A day means the whole day."""
 
 
 @dataclass(frozen=True)
-class Reach:
-    """The part of the log that somebody can read: rows about ``cluster`` and about none, except those that name
-    something ``hidden``, or an ``unseen`` cluster."""
+class Visibility:
+    """The part of the audit log that a user can read.
+
+    It consists of the entries for ``cluster`` and for no cluster, except those that mention a hidden path or cluster.
+    """
 
     cluster: str
-    hidden: tuple[str, ...] = ()
-    unseen: tuple[str, ...] = ()
+    hidden_paths: tuple[str, ...] = ()
+    hidden_clusters: tuple[str, ...] = ()
 
 
-async def reach(user: User) -> Reach:
-    """What ``user``, who may read the log of the current cluster, can read."""
-    cluster, seen = permissions.cluster_of(user), await permissions.visible(user, settings.CLUSTERS)
-    return Reach(cluster.name, cluster.hidden, tuple(one.name for one in settings.CLUSTERS if one.name not in seen))
+async def get_visibility(user: User) -> Visibility:
+    """Return which entries ``user`` can read. The caller has checked ``audit.read`` on the current cluster."""
+    cluster = permissions.get_cluster(user)
+    visible_names = await permissions.get_visible_clusters(user, settings.CLUSTERS)
+    hidden_clusters = tuple(other.name for other in settings.CLUSTERS if other.name not in visible_names)
+    return Visibility(cluster.name, cluster.hidden, hidden_clusters)
 
 
-def found(filters: Filters, reach: Reach) -> "models.QuerySet[AuditEntry]":
-    """The matching rows, newest first. Raise `BadFilter`."""
+def search(filters: Filters, visibility: Visibility) -> "models.QuerySet[AuditEntry]":
+    """Return the matching entries, newest first, or raise `InvalidFilterError`."""
     if "\0" in f"{filters.user}{filters.action}{filters.path}":
-        raise BadFilter("Filters cannot contain the character U+0000.")  # which PostgreSQL takes in no text
-    rows: models.QuerySet[AuditEntry] = AuditEntry.objects.filter(cluster__in=("", reach.cluster))
-    for number, prefix in enumerate(reach.hidden):
-        rows = _without(rows, prefix, f"hidden_{number}")
-    for name in reach.unseen:  # of grants
-        rows = rows.exclude(parameters__contains=f'"cluster": {json.dumps(name)}')
+        raise InvalidFilterError("Filters cannot contain the character U+0000.")  # PostgreSQL rejects it.
+    entries: models.QuerySet[AuditEntry] = AuditEntry.objects.filter(cluster__in=("", visibility.cluster))
+    for index, prefix in enumerate(visibility.hidden_paths):
+        entries = _exclude_path(entries, prefix, f"hidden_{index}")
+    for name in visibility.hidden_clusters:  # Entries about grants name the cluster in their parameters.
+        entries = entries.exclude(parameters__contains=f'"cluster": {json.dumps(name)}')
     if filters.user:
-        rows = rows.filter(user=filters.user)
+        entries = entries.filter(user=filters.user)
     if filters.action:
-        if filters.action not in METHODS:
-            raise BadFilter(f"Unknown action {filters.action[:40]!r}. Use a name such as znode.set.")
-        rows = rows.filter(action=filters.action)
+        if filters.action not in ACTIONS:
+            raise InvalidFilterError(f"Unknown action {filters.action[:40]!r}. Use a name such as znode.set.")
+        entries = entries.filter(action=filters.action)
     if filters.path:
         if not filters.path.startswith("/"):
-            raise BadFilter("The path must start with '/', for example /app.")
+            raise InvalidFilterError("The path must start with '/', for example /app.")
         if path := filters.path.rstrip("/"):
-            rows = _about(rows, path)
+            entries = _filter_by_path(entries, path)
     if filters.result:
         if filters.result not in RESULTS:
-            raise BadFilter(f"The result must be one of {', '.join(RESULTS)}.")
-        rows = rows.filter(result=filters.result)
+            raise InvalidFilterError(f"The result must be one of {', '.join(RESULTS)}.")
+        entries = entries.filter(result=filters.result)
     if filters.since:
-        rows = rows.filter(at__gte=_moment("since", filters.since, timedelta()))
+        entries = entries.filter(at__gte=_parse_time("since", filters.since, timedelta()))
     if filters.until:
-        rows = rows.filter(at__lt=_moment("until", filters.until, timedelta(days=1)))
-    return rows
+        entries = entries.filter(at__lt=_parse_time("until", filters.until, timedelta(days=1)))
+    return entries
 
 
 @sync_to_async
-def page(filters: Filters, reach: Reach, before: int | None, limit: int) -> tuple[list[AuditEntry], int | None]:
-    """The newest ``limit`` rows that are older than ``before``, and the start of the next page, or None."""
-    rows = found(filters, reach)
+def get_page(
+    filters: Filters, visibility: Visibility, before: int | None, limit: int
+) -> tuple[list[AuditEntry], int | None]:
+    """Return up to ``limit`` entries with an ID below ``before``, and the cursor of the next page, if any."""
+    entries = search(filters, visibility)
     if before is not None:
-        rows = rows.filter(pk__lt=before)
-    listed = list(rows[: limit + 1])
-    return listed[:limit], listed[limit - 1].pk if len(listed) > limit else None
+        entries = entries.filter(pk__lt=before)
+    page = list(entries[: limit + 1])
+    return page[:limit], page[limit - 1].pk if len(page) > limit else None
 
 
-def told(row: AuditEntry) -> dict[str, Any]:
-    """A row for JSON."""
+def serialize_entry(entry: AuditEntry) -> dict[str, Any]:
     return {
-        "id": row.pk,
-        "at": row.at.isoformat(),
-        "user": row.user,
-        "api_token": row.api_token,
-        "client_ip": row.client_ip,
-        "action": row.action,
-        "cluster": row.cluster,
-        "target": row.target,
-        "result": row.result,
-        "code": row.code,
-        "ended_at": row.ended_at.isoformat() if row.ended_at else None,
-        "verdict": row.verdict,
-        "verdict_message": row.verdict_message,
-        "parameters": _json(row.parameters),
-        "response": _json(row.response),
+        "id": entry.pk,
+        "at": entry.at.isoformat(),
+        "user": entry.user,
+        "api_token": entry.api_token,
+        "client_ip": entry.client_ip,
+        "action": entry.action,
+        "cluster": entry.cluster,
+        "target": entry.target,
+        "result": entry.result,
+        "code": entry.code,
+        "ended_at": entry.ended_at.isoformat() if entry.ended_at else None,
+        "verdict": entry.verdict,
+        "verdict_message": entry.verdict_message,
+        "parameters": _parse_json(entry.parameters),
+        "response": _parse_json(entry.response),
     }
 
 
-async def as_json(filters: Filters, user: User) -> AsyncIterator[str]:
-    """One array, with a row in each line."""
-    first = True
+async def stream_json(filters: Filters, user: User) -> AsyncIterator[str]:
+    """Stream the entries as a JSON array, one entry per line."""
+    is_first = True
     yield "["
-    async for rows in _all(filters, user):
-        for row in rows:
-            yield f"{'' if first else ','}\n{json.dumps(told(row), ensure_ascii=False)}"
-            first = False
+    async for entries in _iterate_batches(filters, user):
+        for entry in entries:
+            yield f"{'' if is_first else ','}\n{json.dumps(serialize_entry(entry), ensure_ascii=False)}"
+            is_first = False
     yield "\n]\n"
 
 
-async def as_csv(filters: Filters, user: User) -> AsyncIterator[str]:
-    """With a line of titles. Text that a spreadsheet could take for a formula gets an apostrophe."""
-    yield _line(COLUMNS)
-    async for rows in _all(filters, user):
-        for row in rows:
-            values = told(row) | {"parameters": row.parameters, "response": row.response}
-            yield _line([harmless("" if values[name] is None else str(values[name])) for name in COLUMNS])
+async def stream_csv(filters: Filters, user: User) -> AsyncIterator[str]:
+    """Stream the entries as CSV with a header row."""
+    yield _format_csv_line(COLUMNS)
+    async for entries in _iterate_batches(filters, user):
+        for entry in entries:
+            values = serialize_entry(entry) | {"parameters": entry.parameters, "response": entry.response}
+            yield _format_csv_line(
+                [escape_formulas("" if values[name] is None else str(values[name])) for name in COLUMNS]
+            )
 
 
-def harmless(text: str) -> str:
-    return _FORMULA.sub(r"\1'", text)
+def escape_formulas(text: str) -> str:
+    """Prevent CSV injection by putting an apostrophe before anything that a spreadsheet could evaluate."""
+    return _FORMULA_START.sub(r"\1'", text)
 
 
-async def _all(filters: Filters, user: User) -> AsyncIterator[list[AuditEntry]]:
-    """All rows, some at a time, so that a long log is never in memory as a whole, as long as ``user`` may read it."""
+async def _iterate_batches(filters: Filters, user: User) -> AsyncIterator[list[AuditEntry]]:
+    """Yield the matching entries in batches to bound memory use, rechecking permissions before each batch."""
     before: int | None = None
     while True:
         await permissions.recheck(user)
-        rows, before = await page(filters, await reach(user), before, AT_A_TIME)
-        yield rows
+        entries, before = await get_page(filters, await get_visibility(user), before, EXPORT_BATCH_SIZE)
+        yield entries
         if before is None:
             return
 
 
-def _about(rows: "models.QuerySet[AuditEntry]", path: str) -> "models.QuerySet[AuditEntry]":
-    """Those whose target, or where it was brought to, is ``path`` or lies below it. Without LIKE, to which 'a' may be
-    'A'."""
-    beginning = f'"to": {json.dumps(path)[:-1]}'
-    rows = rows.annotate(
-        beginning=Left("target", len(path) + 1),
-        to=StrIndex("parameters", Value(f'{beginning}"')),
-        to_below=StrIndex("parameters", Value(f"{beginning}/")),
+def _filter_by_path(entries: "models.QuerySet[AuditEntry]", path: str) -> "models.QuerySet[AuditEntry]":
+    """Keep the entries whose target or destination is at or under ``path``.
+
+    This avoids LIKE, which is case-insensitive in SQLite.
+    """
+    destination_json = f'"to": {json.dumps(path)[:-1]}'
+    entries = entries.annotate(
+        target_prefix=Left("target", len(path) + 1),
+        to=StrIndex("parameters", Value(f'{destination_json}"')),
+        to_descendant=StrIndex("parameters", Value(f"{destination_json}/")),
     )
-    brought = Q(action__in=("subtree.copy", "subtree.move")) & (Q(to__gt=0) | Q(to_below__gt=0))
-    return rows.filter(Q(target=path) | Q(beginning=f"{path}/") | brought)
+    is_destination = Q(action__in=("subtree.copy", "subtree.move")) & (Q(to__gt=0) | Q(to_descendant__gt=0))
+    return entries.filter(Q(target=path) | Q(target_prefix=f"{path}/") | is_destination)
 
 
-def _without(rows: "models.QuerySet[AuditEntry]", prefix: str, name: str) -> "models.QuerySet[AuditEntry]":
-    """Those whose target is not at or below ``prefix``, and which name no such path: what came of a deed on a whole
-    subtree, or of the end of a session, says in a sentence what was in its way."""
-    spelled = json.dumps(prefix)[1:-1]
-    named = f"{_BEFORE}{re.escape(spelled)}{_AFTER}"
-    names = Q(target=prefix) | Q(**{name: f"{prefix}/"})
-    for column, text in (("parameters", spelled), ("response", spelled), ("verdict_message", prefix)):
-        pattern = f"{_BEFORE}{re.escape(prefix)}{_AFTER}" if column == "verdict_message" else named
-        names |= Q(**{f"{column}__contains": text, f"{column}__regex": pattern})
-    return rows.annotate(**{name: Left("target", len(prefix) + 1)}).exclude(names)
+def _exclude_path(
+    entries: "models.QuerySet[AuditEntry]", prefix: str, annotation: str
+) -> "models.QuerySet[AuditEntry]":
+    """Exclude the entries that target or mention a path at or under ``prefix``.
+
+    The result of a subtree job or of closing a session can mention such a path in its message.
+    """
+    json_prefix = json.dumps(prefix)[1:-1]
+    mentions_path = Q(target=prefix) | Q(**{annotation: f"{prefix}/"})
+    for column, text in (("parameters", json_prefix), ("response", json_prefix), ("verdict_message", prefix)):
+        pattern = f"{_PATH_START}{re.escape(text)}{_PATH_END}"
+        mentions_path |= Q(**{f"{column}__contains": text, f"{column}__regex": pattern})
+    return entries.annotate(**{annotation: Left("target", len(prefix) + 1)}).exclude(mentions_path)
 
 
-def _moment(name: str, text: str, whole_day: timedelta) -> datetime:
+def _parse_time(name: str, text: str, date_offset: timedelta) -> datetime:
     try:
         day = parse_date(text)
-        at = _in_utc(parse_datetime(text)) if day is None else None
+        timestamp = _to_utc(parse_datetime(text)) if day is None else None
         if day is not None:
-            return datetime(day.year, day.month, day.day, tzinfo=UTC) + whole_day
+            return datetime(day.year, day.month, day.day, tzinfo=UTC) + date_offset
     except (ValueError, OverflowError):
-        at = None
-    if at is None:
-        raise BadFilter(f"{name!r} must be a date or a timestamp, such as 2026-01-31 or 2026-01-31T18:30.")
-    return at
+        timestamp = None
+    if timestamp is None:
+        raise InvalidFilterError(f"{name!r} must be a date or a timestamp, such as 2026-01-31 or 2026-01-31T18:30.")
+    return timestamp
 
 
-def _in_utc(at: datetime | None) -> datetime | None:
-    """Raise `OverflowError` for what lies beyond the years that there are."""
-    if at is None or at.tzinfo is None:
-        return at and at.replace(tzinfo=UTC)
-    return at.astimezone(UTC)
+def _to_utc(timestamp: datetime | None) -> datetime | None:
+    """Convert a timestamp to UTC. Raise `OverflowError` if the result is outside the range of `datetime`."""
+    if timestamp is None or timestamp.tzinfo is None:
+        return timestamp and timestamp.replace(tzinfo=UTC)
+    return timestamp.astimezone(UTC)
 
 
-def _json(text: str) -> Any:
+def _parse_json(text: str) -> Any:
     return json.loads(text) if text else None
 
 
-def _line(cells: Any) -> str:
+def _format_csv_line(cells: Any) -> str:
     line = io.StringIO()
     csv.writer(line).writerow(cells)
     return line.getvalue()

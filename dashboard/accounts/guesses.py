@@ -1,7 +1,7 @@
-"""Limits how many passwords of ZooKeeper's users people can try: ZooKeeper itself limits nothing.
+"""Rate-limit attempts to guess the passwords of ZooKeeper users. ZooKeeper itself has no such limit.
 
-Somebody who looks at a znode as another user can see whether a password is right. So can somebody who writes an ACL, if
-the answer depends on whether a password is the one that is there already.
+Viewing a znode as another identity reveals whether a password is correct. So does writing an ACL, if the response
+depends on whether a password matches the existing one.
 """
 
 from collections.abc import Iterable
@@ -15,20 +15,27 @@ from dashboard.core.errors import Refused
 from zkbridge.protocol.editing import AclEntry
 
 
-async def count(request: HttpRequest, user: str) -> None:
-    """Count a try at the password of ``user``, by the person who sent ``request``. Raise `Refused` if there were too
-    many."""
-    who, address = request.auth.get_username(), request.META.get("REMOTE_ADDR") or ""
-    wait = await rate_limit.take(rate_limit.of_identity(who, address, f"{clusters.of(request).name} {user}"))
-    if wait:
-        words = "Too many attempts with ZooKeeper credentials."
-        raise Refused(errors.problem("rate-limited", words, f"Wait {ceil(wait)} s, then try again."), ceil(wait))
+async def count_attempt(request: HttpRequest, zookeeper_user: str) -> None:
+    """Count an attempt at the password of ``zookeeper_user``. Raise `Refused` if the client is over the limit."""
+    buckets = rate_limit.identity_buckets(
+        request.auth.get_username(),
+        request.META.get("REMOTE_ADDR") or "",
+        f"{clusters.of(request).name} {zookeeper_user}",
+    )
+    wait_seconds = await rate_limit.count_attempt(buckets)
+    if wait_seconds:
+        message = "Too many attempts with ZooKeeper credentials."
+        raise Refused(
+            errors.problem("rate-limited", message, f"Wait {ceil(wait_seconds)} s, then try again."), ceil(wait_seconds)
+        )
 
 
-async def count_written(request: HttpRequest, path: str, entries: Iterable[AclEntry]) -> None:
-    """Count each password in ``entries`` that is compared with the ACL at ``path``. People with ``subtree.export`` can
-    have the digests anyway."""
-    given = [ace for ace in entries if ace.scheme == "digest" and not acl.is_masked(ace)]
-    if given and not await permissions.allows(request.auth, "subtree.export", path):
-        for ace in given:
-            await count(request, ace.id.partition(":")[0])
+async def count_acl_attempts(request: HttpRequest, path: str, entries: Iterable[AclEntry]) -> None:
+    """Count an attempt for each password in ``entries`` that will be compared with the ACL at ``path``.
+
+    Users with ``subtree.export`` are exempt, because they can read the digests anyway.
+    """
+    with_passwords = [ace for ace in entries if ace.scheme == "digest" and not acl.is_masked(ace)]
+    if with_passwords and not await permissions.allows(request.auth, "subtree.export", path):
+        for ace in with_passwords:
+            await count_attempt(request, ace.id.partition(":")[0])

@@ -1,6 +1,7 @@
-"""Joining with a link.
+"""Sign in with a login link (for operators) or an invite link (for viewers).
 
-Links have a secret. So their answers redirect at once to an address without it, send no Referer, and are not cached.
+Link URLs contain a secret, so their responses redirect immediately to a URL without it, suppress the Referer header,
+and are not cached.
 """
 
 from __future__ import annotations
@@ -27,134 +28,147 @@ from django.utils.crypto import salted_hmac
 from django.views.decorators.http import require_POST, require_safe
 
 from dashboard.accounts import audit_log, open_sockets, viewers
-from dashboard.accounts.audit_log import By
+from dashboard.accounts.audit_log import Actor
 from dashboard.accounts.permissions import OPERATORS
 from dashboard.core import csrf, errors
 from dashboard.core.addresses import customer
 from dashboard.models import AccessLink, ApiToken
 
 Role = AccessLink.Role
-LIFETIME = {Role.OPERATOR: timedelta(hours=24), Role.VIEWER: timedelta(days=30)}
-OPERATOR = "operator"
-"""The user for all operators who come by a link."""
-LINK = "link"
-"""Where the session of an operator has the number of the link."""
-VERB = {Role.OPERATOR: "login/link", Role.VIEWER: "invite"}
+LINK_LIFETIMES = {Role.OPERATOR: timedelta(hours=24), Role.VIEWER: timedelta(days=30)}
+# The account shared by all operators who sign in with a link.
+OPERATOR_USERNAME = "operator"
+# The session key under which an operator's session stores the ID of its login link.
+LINK_SESSION_KEY = "link"
+URL_PREFIXES = {Role.OPERATOR: "login/link", Role.VIEWER: "invite"}
 
-Why = Literal["used", "expired", "revoked", "no-such-link"]
+RejectionReason = Literal["used", "expired", "revoked", "no-such-link"]
 
-_LINK = re.compile(r"(?:^|/)(?:(link|invite|phone)/)?([A-Za-z0-9_-]{32})/?$")
-
-
-class BadLink(Exception):
-    """Raised for a link that lets nobody in. ``why`` says the reason."""
-
-    def __init__(self, why: Why) -> None:
-        super().__init__(why)
-        self.why = why
+_LINK_PATTERN = re.compile(r"(?:^|/)(?:(link|invite|phone)/)?([A-Za-z0-9_-]{32})/?$")
 
 
-def issue(role: Role) -> str:
+class InvalidLinkError(Exception):
+    """Raised if a link cannot be used to sign in."""
+
+    def __init__(self, reason: RejectionReason) -> None:
+        super().__init__(reason)
+        self.reason = reason
+
+
+def create_link(role: Role) -> str:
     """Create a link for this role, and return its token."""
     seed = secrets.token_urlsafe(18) if role == Role.VIEWER else ""
-    token = _viewer_token(seed) if seed else secrets.token_urlsafe(24)
-    AccessLink.objects.create(digest=_digest(token), role=role, seed=seed, expires_at=timezone.now() + LIFETIME[role])
+    token = _derive_invite_token(seed) if seed else secrets.token_urlsafe(24)
+    AccessLink.objects.create(
+        digest=_digest(token), role=role, seed=seed, expires_at=timezone.now() + LINK_LIFETIMES[role]
+    )
     return token
 
 
-def viewers_token() -> str:
-    """The token of the viewers' link: the current one if it is valid for another week, and otherwise a new one."""
-    soon = timezone.now() + timedelta(days=7)
-    for row in AccessLink.objects.filter(role=Role.VIEWER, revoked_at=None, expires_at__gt=soon).order_by("-id"):
-        token = _viewer_token(row.seed)
-        if _digest(token) == row.digest:  # it is not once the secret key has changed
+def get_invite_token() -> str:
+    """Return the token of the current invite link, creating a new link if none is valid for another week."""
+    min_expiry = timezone.now() + timedelta(days=7)
+    for link in AccessLink.objects.filter(role=Role.VIEWER, revoked_at=None, expires_at__gt=min_expiry).order_by("-id"):
+        token = _derive_invite_token(link.seed)
+        if _digest(token) == link.digest:  # The digests differ if the secret key has changed.
             return token
-    return issue(Role.VIEWER)
+    return create_link(Role.VIEWER)
 
 
-def parse(pasted: str) -> str | None:
-    """The token in an address or code that somebody has pasted. The rest of the address does not matter."""
-    found = _LINK.search(pasted.strip())
-    return found[2] if found else None
+def extract_token(pasted: str) -> str | None:
+    """Extract the token from a pasted URL or code, ignoring the rest of the URL."""
+    match = _LINK_PATTERN.search(pasted.strip())
+    return match[2] if match else None
 
 
-def spend(token: str, role: Role | None = None) -> AccessLink:
-    """The link with this ``token``. Raise `BadLink`. An operator's token can be used only once, even if two people use
-    it at the same time."""
-    row = AccessLink.objects.filter(digest=_digest(token)).first()
+def redeem(token: str, role: Role | None = None) -> AccessLink:
+    """Return the link with this token and record its use.
+
+    A login link can be redeemed only once, even by concurrent requests.
+
+    Raises:
+        InvalidLinkError: The link is unknown, revoked, already used or expired.
+    """
+    link = AccessLink.objects.filter(digest=_digest(token)).first()
     now = timezone.now()
-    if row is None or (role and row.role != role):
-        raise BadLink("no-such-link")
-    if row.revoked_at:
-        raise BadLink("revoked")
-    if row.last_used_at and row.role == Role.OPERATOR:
-        raise BadLink("used")
-    if row.expires_at <= now:
-        raise BadLink("expired")
-    if row.role == Role.OPERATOR and not AccessLink.objects.filter(
-        pk=row.pk, last_used_at=None, revoked_at=None
+    if link is None or (role and link.role != role):
+        raise InvalidLinkError("no-such-link")
+    if link.revoked_at:
+        raise InvalidLinkError("revoked")
+    if link.last_used_at and link.role == Role.OPERATOR:
+        raise InvalidLinkError("used")
+    if link.expires_at <= now:
+        raise InvalidLinkError("expired")
+    if link.role == Role.OPERATOR and not AccessLink.objects.filter(
+        pk=link.pk, last_used_at=None, revoked_at=None
     ).update(last_used_at=now):
-        raise BadLink("used")
-    if row.role == Role.VIEWER and (row.last_used_at is None or now - row.last_used_at >= timedelta(minutes=1)):
-        AccessLink.objects.filter(pk=row.pk).update(last_used_at=now)
-    return row
+        raise InvalidLinkError("used")
+    if link.role == Role.VIEWER and (link.last_used_at is None or now - link.last_used_at >= timedelta(minutes=1)):
+        AccessLink.objects.filter(pk=link.pk).update(last_used_at=now)
+    return link
 
 
-def operator() -> AbstractUser:
-    """The user for all operators who come by a link."""
-    user, made = get_user_model().objects.get_or_create(username=OPERATOR)
-    if made:
+def get_operator_user() -> AbstractUser:
+    """Return the account shared by all operators who sign in with a link, creating it if necessary."""
+    user, created = get_user_model().objects.get_or_create(username=OPERATOR_USERNAME)
+    if created:
         user.set_unusable_password()
         user.save(update_fields=["password"])
     user.groups.add(Group.objects.get(name=OPERATORS))
     return user
 
 
-def revoke() -> None:
-    """End all links and sessions, and the tokens of operators who came by a link."""
+def revoke_all() -> None:
+    """Revoke all links, all sessions, and the API tokens of the shared operator account."""
     AccessLink.objects.filter(revoked_at=None).update(revoked_at=timezone.now())
-    ApiToken.objects.filter(user__username=OPERATOR, revoked_at=None).update(revoked_at=timezone.now())
+    ApiToken.objects.filter(user__username=OPERATOR_USERNAME, revoked_at=None).update(revoked_at=timezone.now())
     Session.objects.all().delete()
-    for user in get_user_model().objects.filter(username=OPERATOR):
-        user.set_unusable_password()  # a new one, which ends sessions that are still open somewhere
+    for user in get_user_model().objects.filter(username=OPERATOR_USERNAME):
+        user.set_unusable_password()  # The new random value invalidates sessions that are already loaded.
         user.save(update_fields=["password"])
 
 
-def open_links() -> list[tuple[AccessLink, bool]]:
-    """The links that let somebody in, or that have. Each with whether a browser is logged in by it, which is known only
-    of operators."""
+def list_active_links() -> list[tuple[AccessLink, bool]]:
+    """List the links that are still usable or that an operator is signed in with.
+
+    Returns:
+        Pairs of a link and whether a browser is signed in with it. This is known only for login links.
+    """
     now = timezone.now()
-    rows = AccessLink.objects.filter(revoked_at=None).order_by("-role", "-id")
-    logged_in = {session.get_decoded().get(LINK) for session in Session.objects.filter(expire_date__gt=now)}
-    found = [(row, row.role == Role.OPERATOR and row.pk in logged_in) for row in rows]
-    return [(row, inside) for row, inside in found if inside or (row.expires_at > now and not _is_spent(row))]
+    sessions = Session.objects.filter(expire_date__gt=now)
+    signed_in_link_ids = {session.get_decoded().get(LINK_SESSION_KEY) for session in sessions}
+    active_links = []
+    for link in AccessLink.objects.filter(revoked_at=None).order_by("-role", "-id"):
+        is_signed_in = link.role == Role.OPERATOR and link.pk in signed_in_link_ids
+        if is_signed_in or (link.expires_at > now and not _is_spent(link)):
+            active_links.append((link, is_signed_in))
+    return active_links
 
 
-def _is_spent(row: AccessLink) -> bool:
-    return row.role == Role.OPERATOR and row.last_used_at is not None
+def _is_spent(link: AccessLink) -> bool:
+    return link.role == Role.OPERATOR and link.last_used_at is not None
 
 
 @transaction.atomic
-def revoke_one(pk: int, by: By | str) -> None:
-    """End one link with the tokens that were made with it, and log out everybody who came by it. Nothing happens if it
-    has ended already."""
-    row = AccessLink.objects.filter(pk=pk, revoked_at=None).first()
-    if row is None:
+def revoke_link(pk: int, actor: Actor | str) -> None:
+    """Revoke a link, along with the sessions and API tokens created with it. This is idempotent."""
+    link = AccessLink.objects.filter(pk=pk, revoked_at=None).first()
+    if link is None:
         return
-    AccessLink.objects.filter(pk=pk).update(revoked_at=timezone.now())  # which ends the sessions of viewers
+    AccessLink.objects.filter(pk=pk).update(revoked_at=timezone.now())  # This also invalidates viewer sessions.
     for session in Session.objects.all():
-        if session.get_decoded().get(LINK) == pk:
+        if session.get_decoded().get(LINK_SESSION_KEY) == pk:
             session.delete()
     ApiToken.objects.filter(link=pk, revoked_at=None).update(revoked_at=timezone.now())
-    audit_log.note(by, "access_link.revoke", f"{row.role} link {pk}", {})
+    audit_log.record(actor, "access_link.revoke", f"{link.role} link {pk}", {})
 
 
-def tidy() -> None:
+def delete_expired() -> None:
     """Delete old links and sessions."""
     now = timezone.now()
-    long_ago = now - viewers.AFTER
-    used = Q(role=Role.OPERATOR, last_used_at__lt=long_ago)
-    AccessLink.objects.filter(used | Q(revoked_at__lt=long_ago) | Q(expires_at__lt=long_ago)).delete()
+    cutoff = now - viewers.SESSION_GRACE_PERIOD
+    used = Q(role=Role.OPERATOR, last_used_at__lt=cutoff)
+    AccessLink.objects.filter(used | Q(revoked_at__lt=cutoff) | Q(expires_at__lt=cutoff)).delete()
     Session.objects.filter(expire_date__lt=now).delete()
 
 
@@ -162,89 +176,99 @@ def _digest(token: str) -> str:
     return hashlib.sha256(token.encode("utf-8", "surrogatepass")).hexdigest()
 
 
-def _viewer_token(seed: str) -> str:
+def _derive_invite_token(seed: str) -> str:
     mac = salted_hmac("dashboard.tokens.viewer", seed, algorithm="sha256").digest()
     return base64.urlsafe_b64encode(mac[:24]).decode()
 
 
 logger = logging.getLogger(__name__)
 
-BACKEND = "django.contrib.auth.backends.ModelBackend"
+MODEL_BACKEND = "django.contrib.auth.backends.ModelBackend"
 
 
 @require_safe
-async def enter(request: HttpRequest, token: str) -> HttpResponse:
-    """An operator's link, which works once."""
-    return await by_link(request, token, Role.OPERATOR)
+async def login_link_view(request: HttpRequest, token: str) -> HttpResponse:
+    """Sign in an operator with a single-use login link."""
+    return await handle_link(request, token, Role.OPERATOR)
 
 
 @require_safe
-async def join(request: HttpRequest, token: str) -> HttpResponse:
-    """The viewers' link."""
-    return await by_link(request, token, Role.VIEWER)
+async def invite_link_view(request: HttpRequest, token: str) -> HttpResponse:
+    """Sign in a viewer with an invite link."""
+    return await handle_link(request, token, Role.VIEWER)
 
 
 @require_POST
-async def paste(request: HttpRequest) -> HttpResponse:
-    """The form on the page for people who have not joined. They can paste a link, or its last part."""
-    token = parse(request.POST.get("link", ""))
+async def paste_link_view(request: HttpRequest) -> HttpResponse:
+    """Sign in with a link or token that was pasted into the form on the landing page."""
+    token = extract_token(request.POST.get("link", ""))
     if token is None:
         return errors.door(request, "join.html", {"why": "no-link"}, status=400)
-    return await _let_in(request, token, None)
+    return await _redeem_and_respond(request, token, None)
 
 
-Page = Callable[[HttpRequest], HttpResponse]
-"""Makes the answer for somebody who has just logged in. It must pass the CSRF token on to the page."""
+# Builds the response to a successful sign-in. It must pass the CSRF token to the page.
+SuccessResponder = Callable[[HttpRequest], HttpResponse]
 
 
-def _whole(request: HttpRequest) -> HttpResponse:
+def _redirect_to_dashboard(request: HttpRequest) -> HttpResponse:
     return csrf.signed_in(request, reverse("cluster"))
 
 
-async def by_link(
-    request: HttpRequest, token: str, role: Role, page: Page = _whole, at: str = "cluster"
+async def handle_link(
+    request: HttpRequest,
+    token: str,
+    role: Role,
+    on_success: SuccessResponder = _redirect_to_dashboard,
+    redirect_route: str = "cluster",
 ) -> HttpResponse:
-    """Let somebody in by a link. ``at`` is the name of the page's route, for people who are logged in already."""
+    """Handle a request for a link URL. Users who are already signed in are sent to ``redirect_route``."""
     if request.method == "HEAD":
         response = HttpResponse()
-    elif _is_ahead_of_time(request):
-        response = HttpResponse(status=503)  # not shown: the browser asks again when the link is really opened
+    elif _is_prefetch(request):
+        response = HttpResponse(status=503)  # The browser discards this and retries when the user opens the link.
     else:
-        response = await _let_in(request, token, role, page, at)
+        response = await _redeem_and_respond(request, token, role, on_success, redirect_route)
     response["Referrer-Policy"] = "no-referrer"
     return response
 
 
-async def _let_in(
-    request: HttpRequest, token: str, role: Role | None, page: Page = _whole, at: str = "cluster"
+async def _redeem_and_respond(
+    request: HttpRequest,
+    token: str,
+    role: Role | None,
+    on_success: SuccessResponder = _redirect_to_dashboard,
+    redirect_route: str = "cluster",
 ) -> HttpResponse:
     if role is not Role.OPERATOR and (await request.auser()).is_authenticated:
-        return HttpResponseRedirect(reverse(at), status=303)
+        return HttpResponseRedirect(reverse(redirect_route), status=303)
     try:
-        before = request.session.session_key
+        old_session_key = request.session.session_key
         await _sign_in(request, token, role)
-        open_sockets.ended(request, before)
-    except BadLink as refused:
-        logger.info("Rejected a login or invite link (%s) from %s", refused.why, request.META.get("REMOTE_ADDR"))
-        status = 404 if refused.why == "no-such-link" else 410
-        joined = (await request.auser()).is_authenticated
-        return errors.door(request, "link.html", {"why": refused.why, "role": role, "joined": joined}, status=status)
-    return page(request)
+        open_sockets.close_session_sockets(request, old_session_key)
+    except InvalidLinkError as error:
+        logger.info("Rejected a login or invite link (%s) from %s", error.reason, request.META.get("REMOTE_ADDR"))
+        status = 404 if error.reason == "no-such-link" else 410
+        is_signed_in = (await request.auser()).is_authenticated
+        return errors.door(
+            request, "link.html", {"why": error.reason, "role": role, "joined": is_signed_in}, status=status
+        )
+    return on_success(request)
 
 
 @sync_to_async
 def _sign_in(request: HttpRequest, token: str, role: Role | None) -> None:
-    link = spend(token, role)
+    link = redeem(token, role)
     if link.role == Role.VIEWER:
         name = viewers.sign_in(request, link, customer(request.META.get("REMOTE_ADDR") or ""))
     else:
-        login(request, operator(), backend=BACKEND)
-        request.session[LINK] = link.pk
-        name = OPERATOR
+        login(request, get_operator_user(), backend=MODEL_BACKEND)
+        request.session[LINK_SESSION_KEY] = link.pk
+        name = OPERATOR_USERNAME
     logger.info("%s signed in with a link from %s", name, request.META.get("REMOTE_ADDR"))
 
 
-def _is_ahead_of_time(request: HttpRequest) -> bool:
-    """Whether a browser only fetches what a person may open next."""
+def _is_prefetch(request: HttpRequest) -> bool:
+    """Return whether this is a speculative request, which must not use up a login link."""
     purposes = (request.headers.get(name, "") for name in ("Sec-Purpose", "Purpose", "X-Purpose", "X-Moz"))
     return any("prefetch" in purpose or "preview" in purpose or "prerender" in purpose for purpose in purposes)

@@ -1,4 +1,4 @@
-"""Login with a name and a password, and logging out."""
+"""Sign in with a username and password, and sign out."""
 
 from __future__ import annotations
 
@@ -18,33 +18,37 @@ from django.utils.http import url_has_allowed_host_and_scheme
 from django.views.decorators.http import require_http_methods, require_POST
 
 from dashboard.accounts import open_sockets, rate_limit, sign_on
-from dashboard.accounts.invitations import BACKEND
+from dashboard.accounts.invitations import MODEL_BACKEND
 from dashboard.core import csrf, devices, errors
 from dashboard.core.addresses import customer
 from dashboard.core.sharing import Full, Person, Turns
 
-turns = Turns(4, 400)
-"""Limits how many passwords are checked at a time, and how many wait. Each needs a part of a second of one core."""
+# Limits concurrent and queued password checks, each of which takes a CPU core for a fraction of a second.
+password_check_slots = Turns(4, 400)
 
-LONGEST_NAME, LONGEST = 150, 4_096
+MAX_USERNAME_LENGTH = 150
+MAX_PASSWORD_LENGTH = 4_096
 
 
-async def whose(name: str, password: str, address: str = "") -> AbstractUser | None:
-    """Whose name and password they are. A name that there is not takes as long as one that there is.
+async def verify_credentials(name: str, password: str, address: str = "") -> AbstractUser | None:
+    """Return the active user with these credentials, or None.
 
-    The user who has both and is active, None for anything else; raise `dashboard.core.sharing.Full` where too
-    many wait.
+    An unknown username takes as long as a known one. Hashing runs in a separate thread so that it does not block
+    Django's single database thread.
 
-    The comparison takes a thread of its own: Django's one thread for the database must not wait for it.
+    Raises:
+        Full: Too many password checks are queued.
     """
-    sound = 0 < len(name) <= LONGEST_NAME and name.isprintable() and len(password) <= LONGEST
-    async with turns.take(Person(name if sound else "", customer(address))):
-        user = await get_user_model().objects.filter(username=name).afirst() if sound else None
+    is_well_formed = (
+        0 < len(name) <= MAX_USERNAME_LENGTH and name.isprintable() and len(password) <= MAX_PASSWORD_LENGTH
+    )
+    async with password_check_slots.take(Person(name if is_well_formed else "", customer(address))):
+        user = await get_user_model().objects.filter(username=name).afirst() if is_well_formed else None
         encoded = user.password if user is not None else UNUSABLE_PASSWORD_PREFIX
-        right, outdated = await asyncio.to_thread(verify_password, password if sound else "", encoded)
-        if user is None or not right or not user.is_active:
+        is_correct, needs_rehash = await asyncio.to_thread(verify_password, password if is_well_formed else "", encoded)
+        if user is None or not is_correct or not user.is_active:
             return None
-        if outdated:
+        if needs_rehash:
             await asyncio.to_thread(user.set_password, password)
             await user.asave(update_fields=["password"])
         return user
@@ -54,65 +58,68 @@ logger = logging.getLogger(__name__)
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-async def page(request: HttpRequest) -> HttpResponse:
-    """The login form, and its answer. A wrong name and a wrong password get the same answer."""
+async def login_view(request: HttpRequest) -> HttpResponse:
+    """Show and process the login form. An unknown username and a wrong password get the same response."""
     if request.method != "POST":
-        return await form(request, onward(request.GET.get("next", "")))
-    name, leads = request.POST.get("name", "").strip(), onward(request.POST.get("next", ""))
+        return await render_form(request, safe_next_url(request.GET.get("next", "")))
+    name = request.POST.get("name", "").strip()
+    next_url = safe_next_url(request.POST.get("next", ""))
     address = request.META.get("REMOTE_ADDR") or ""
-    guess = rate_limit.of_password(name, address, devices.of(request, name))
-    wait = await rate_limit.take(guess)
-    if wait:
+    buckets = rate_limit.password_buckets(name, address, devices.of(request, name))
+    wait_seconds = await rate_limit.count_attempt(buckets)
+    if wait_seconds:
         logger.warning("Rate limiting sign-in attempts from %s", address)
-        response = await form(request, leads, "slow", wait=math.ceil(wait), status=429)
-        response["Retry-After"] = str(math.ceil(wait))
+        response = await render_form(request, next_url, "slow", wait_seconds=math.ceil(wait_seconds), status=429)
+        response["Retry-After"] = str(math.ceil(wait_seconds))
         return response
     try:
-        user = await whose(name, request.POST.get("password", ""), address)
+        user = await verify_credentials(name, request.POST.get("password", ""), address)
     except Full:
-        return await form(request, leads, "busy", status=503)
+        return await render_form(request, next_url, "busy", status=503)
     if user is None:
         logger.warning("Failed sign-in attempt from %s", address)
-        return await form(request, leads, "wrong", status=401)
-    await rate_limit.forgive(guess)
-    before = request.session.session_key
-    await _let_in(request, user)
-    open_sockets.ended(request, before)
-    response = csrf.signed_in(request, leads)
+        return await render_form(request, next_url, "wrong", status=401)
+    await rate_limit.refund_attempt(buckets)
+    old_session_key = request.session.session_key
+    await _start_session(request, user)
+    open_sockets.close_session_sockets(request, old_session_key)
+    response = csrf.signed_in(request, next_url)
     devices.remember(request, response, name)
     return response
 
 
 @sync_to_async
-def _let_in(request: HttpRequest, user: AbstractUser) -> None:
-    sign_in(request, user, backend=BACKEND)
+def _start_session(request: HttpRequest, user: AbstractUser) -> None:
+    sign_in(request, user, backend=MODEL_BACKEND)
     logger.info("%s signed in from %s", user.get_username(), request.META.get("REMOTE_ADDR"))
 
 
-async def form(request: HttpRequest, leads: str, why: str = "", *, status: int = 200, wait: int = 0) -> HttpResponse:
-    """The page that asks for name and password and then continues to ``leads``. ``why``: why it asks again."""
+async def render_form(
+    request: HttpRequest, next_url: str, reason: str = "", *, status: int = 200, wait_seconds: int = 0
+) -> HttpResponse:
+    """Render the login form. ``reason`` says why the previous attempt failed."""
     user = await request.auser()
-    known = user.get_username() if user.is_authenticated else ""
-    shown = {"onward": leads, "why": why, "wait": wait, "known": known}
-    return errors.door(request, "login.html", shown, status=status)
+    current_username = user.get_username() if user.is_authenticated else ""
+    context = {"onward": next_url, "why": reason, "wait": wait_seconds, "known": current_username}
+    return errors.door(request, "login.html", context, status=status)
 
 
-def onward(wanted: str) -> str:
-    """Where to continue after the login: an address of this dashboard, or the first page."""
-    # Browsers leave out tabs and line breaks, and then see more slashes at the beginning than Django does.
-    sound = len(wanted) <= 2_000 and wanted.startswith("/") and wanted.isprintable()
-    if sound and url_has_allowed_host_and_scheme(wanted, allowed_hosts=None):
-        return wanted
+def safe_next_url(url: str) -> str:
+    """Return ``url`` if it is a local URL, and otherwise the URL of the start page."""
+    # Browsers strip tabs and line breaks, which can turn a path that Django accepts into "//host".
+    is_well_formed = len(url) <= 2_000 and url.startswith("/") and url.isprintable()
+    if is_well_formed and url_has_allowed_host_and_scheme(url, allowed_hosts=None):
+        return url
     return reverse("cluster")
 
 
 @require_POST
-async def leave(request: HttpRequest) -> HttpResponse:
-    """Log out. This ends the session of the browser, with its sockets."""
-    before = request.session.session_key
-    by_company = await request.session.aget(BACKEND_SESSION_KEY) in (sign_on.BACKEND, sign_on.BY_OPENID)
+async def logout_view(request: HttpRequest) -> HttpResponse:
+    """End the browser's session and close its WebSockets."""
+    old_session_key = request.session.session_key
+    used_sso = await request.session.aget(BACKEND_SESSION_KEY) in (sign_on.PROXY_BACKEND, sign_on.OIDC_BACKEND)
     await alogout(request)
-    open_sockets.ended(request, before)
-    if by_company:
+    open_sockets.close_session_sockets(request, old_session_key)
+    if used_sso:
         return errors.door(request, "signed_out.html", {"sign_out": settings.SIGN_OUT}, status=200)
     return HttpResponseRedirect(reverse("cluster"), status=303)

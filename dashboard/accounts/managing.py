@@ -1,7 +1,8 @@
-"""What people with the permission ``users.manage`` can do for others, on the page /users and with the API.
+"""User administration through the /users page and the API, for users with the ``users.manage`` permission.
 
-At the shell, everything is possible. Here, nobody can give or take away more than they have, because they could give it
-to themselves: also by taking a role away, setting a password, and waiting until the role comes back.
+Unlike the command line, this module prevents privilege escalation: an administrator can grant or revoke only
+permissions that they have. Revoking is restricted too, because an administrator could otherwise remove a user's role,
+set their password, and wait for the role to be restored.
 """
 
 from __future__ import annotations
@@ -18,113 +19,127 @@ from django.db.models import Q
 from django.utils import timezone
 
 from dashboard.accounts import api_tokens, invitations, permissions, users
-from dashboard.accounts.audit_log import By
+from dashboard.accounts.audit_log import Actor
 from dashboard.accounts.permissions import User
-from dashboard.accounts.users import ROLES, CannotChange
+from dashboard.accounts.users import ROLES, UserChangeError
 from dashboard.core.errors import Refused, problem
 from dashboard.models import ApiToken, SsoGroupMembership
 
-MANAGE = "users.manage"
+MANAGE_USERS = "users.manage"
 
-ACTS = ("add", "role", "grant", "revoke", "password", "activate", "deactivate", "revoke-link", "revoke-token")
-"""The methods of `Manager` that change something. They are called as in ``zooscope users``."""
-
-
-class NobodyLeft(CannotChange):
-    """Raised if nobody could manage people after this change. The person can want it all the same."""
+# Each action is a method of `UserAdministration`, named like the `zooscope users` subcommand.
+ACTIONS = ("add", "role", "grant", "revoke", "password", "activate", "deactivate", "revoke-link", "revoke-token")
 
 
-class Manager:
-    """``user``, who sent a request from ``address``. Raise `Refused` without the permission. All of this uses the
-    database."""
+class LastAdministratorError(UserChangeError):
+    """Raised if a change would leave no administrator. The change can be forced."""
+
+
+class UserAdministration:
+    """Manage users on behalf of ``user``. All methods access the database synchronously.
+
+    Raises:
+        Refused: ``user`` does not have ``users.manage`` on all clusters.
+    """
 
     def __init__(self, user: User, address: str) -> None:
-        self.held = permissions.holdings(user)
-        if not self.held.covers(MANAGE, "/", ""):
-            text = f"You need the {MANAGE} permission on all clusters."
-            raise Refused(permissions.beyond(user, MANAGE) or problem("not-permitted", text, "Ask an administrator."))
-        self._by = By(user.get_username(), address, permissions.via(user))
+        self.grant_set = permissions.load_user_grants(user)
+        if not self.grant_set.covers(MANAGE_USERS, "/", ""):
+            message = f"You need the {MANAGE_USERS} permission on all clusters."
+            raise Refused(
+                permissions.missing_scope_problem(user, MANAGE_USERS)
+                or problem("not-permitted", message, "Ask an administrator.")
+            )
+        self._actor = Actor(user.get_username(), address, permissions.get_token_label(user))
 
-    def carry_out(self, act: str, given: dict[str, Any], force: bool = False) -> None:
-        """Do one of `ACTS` with these parameters, or nothing at all. Raise `CannotChange`; `NobodyLeft` only without
-        ``force``."""
-        method = getattr(self, act.replace("-", "_"))
+    def perform(self, action: str, parameters: dict[str, Any], force: bool = False) -> None:
+        """Perform one of `ACTIONS` atomically.
+
+        Raises:
+            UserChangeError: The change is invalid or not permitted.
+            LastAdministratorError: The change removes the last administrator, and ``force`` is false.
+        """
+        method = getattr(self, action.replace("-", "_"))
         try:
-            inspect.signature(method).bind(**given)
+            inspect.signature(method).bind(**parameters)
         except TypeError:
-            takes = ", ".join(inspect.signature(method).parameters)
-            raise CannotChange(f"Invalid parameters for {act!r}. It accepts: {takes}.") from None
-        if any("\0" in value for value in given.values() if isinstance(value, str)):
-            raise CannotChange("Values cannot contain the character U+0000.")  # which PostgreSQL does not accept
+            accepted = ", ".join(inspect.signature(method).parameters)
+            raise UserChangeError(f"Invalid parameters for {action!r}. It accepts: {accepted}.") from None
+        if any("\0" in value for value in parameters.values() if isinstance(value, str)):
+            raise UserChangeError("Values cannot contain the character U+0000.")  # PostgreSQL rejects it.
         with transaction.atomic():
-            list(Group.objects.select_for_update())  # so that not two of the last ones go at once
-            managed = force or someone_manages()
-            method(**given)
-            if managed and not force and not someone_manages():
-                raise NobodyLeft(
+            # The lock prevents two concurrent changes from each removing one of the last two administrators.
+            list(Group.objects.select_for_update())
+            had_administrator = force or has_administrator()
+            method(**parameters)
+            if had_administrator and not force and not has_administrator():
+                raise LastAdministratorError(
                     "This change removes the last administrator. Users could then be managed only from the command "
                     "line."
                 )
 
     def add(self, name: str, password: str, role: str) -> None:
-        self._may_give(self._of_role(role))
-        self._may_be(name)
-        users.add(name, password, role, self._by)
+        self._check_can_grant(self._get_role_grants(role))
+        self._check_can_access_account(name)
+        users.add(name, password, role, self._actor)
 
     def role(self, name: str, role: str) -> None:
-        before = users.role_of(users.named(name).groups.all())
-        self._may_give([*self._of_role(role), *(self._of_role(before) if before else ())])
-        users.set_role(name, role, self._by)
+        old_role = users.get_highest_role(users.get_user(name).groups.all())
+        self._check_can_grant([*self._get_role_grants(role), *(self._get_role_grants(old_role) if old_role else ())])
+        users.set_role(name, role, self._actor)
 
     def grant(self, name: str, permission: str, prefix: str = "/", cluster: str = "", group: bool = False) -> None:
-        self._may_look_at(cluster)
-        self._may_give([(permission, prefix, cluster)])
-        users.grant(_whom(name, group), permission, prefix, cluster, self._by)
+        self._check_cluster(cluster)
+        self._check_can_grant([(permission, prefix, cluster)])
+        users.grant(_get_grantee(name, group), permission, prefix, cluster, self._actor)
 
     def revoke(self, name: str, permission: str, prefix: str = "/", cluster: str = "", group: bool = False) -> None:
-        self._may_look_at(cluster)
-        self._may_give([(permission, prefix, cluster)])
-        users.withdraw(_whom(name, group), permission, prefix, cluster, self._by)
+        self._check_cluster(cluster)
+        self._check_can_grant([(permission, prefix, cluster)])
+        users.revoke(_get_grantee(name, group), permission, prefix, cluster, self._actor)
 
     def password(self, name: str, password: str) -> None:
-        self._may_be(name)
-        users.set_password(name, password, self._by)
+        self._check_can_access_account(name)
+        users.set_password(name, password, self._actor)
 
     def activate(self, name: str) -> None:
-        self._may_be(name)
-        users.set_active(name, True, self._by)
+        self._check_can_access_account(name)
+        users.set_active(name, True, self._actor)
 
     def deactivate(self, name: str) -> None:
-        users.set_active(name, False, self._by)
+        users.set_active(name, False, self._actor)
 
     def revoke_link(self, link: int) -> None:
-        invitations.revoke_one(link, self._by)
+        invitations.revoke_link(link, self._actor)
 
     def revoke_token(self, token: int) -> None:
-        for found in ApiToken.objects.select_related("user").filter(pk=token):
-            api_tokens.revoke(found.user, token, self._by)
+        for api_token in ApiToken.objects.select_related("user").filter(pk=token):
+            api_tokens.revoke(api_token.user, token, self._actor)
 
-    def everything(self) -> dict[str, Any]:
-        """Who may come in, and what each of them may do: `dashboard.api.users.UserDirectory`."""
-        company = {one.user_id: one.group.name for one in SsoGroupMembership.objects.select_related("group")}
+    def get_directory(self) -> dict[str, Any]:
+        """Return the users, groups, links and tokens in the format of `dashboard.api.users.UserDirectory`."""
+        sso_groups = {
+            membership.user_id: membership.group.name
+            for membership in SsoGroupMembership.objects.select_related("group")
+        }
         tokens = ApiToken.objects.select_related("user").filter(revoked_at=None, expires_at__gt=timezone.now())
         return {
             "users": [
                 {
                     "name": user.get_username(),
-                    "role": users.role_of(user.groups.all()),
-                    "role_from_sso": user.pk in company,
+                    "role": users.get_highest_role(user.groups.all()),
+                    "role_from_sso": user.pk in sso_groups,
                     "active": user.is_active,
-                    "auth_method": "password" if user.has_usable_password() else "sso" if by_company(user) else "",
+                    "auth_method": "password" if user.has_usable_password() else "sso" if is_sso_only(user) else "",
                     "created_at": user.date_joined,
                     "last_seen_at": user.last_login,
-                    "grants": self._grants(user),
+                    "grants": self._serialize_grants(user),
                 }
-                for user in users.everybody()
-                if not users.OF_LINKS.fullmatch(user.get_username())
+                for user in users.list_users()
+                if not users.LINK_USERNAME_PATTERN.fullmatch(user.get_username())
             ],
             "groups": [
-                {"name": group.name, "grants": self._grants(group)}
+                {"name": group.name, "grants": self._serialize_grants(group)}
                 for group in Group.objects.order_by("name").prefetch_related("grants")
             ],
             "links": [
@@ -134,9 +149,9 @@ class Manager:
                     "created_at": link.created_at,
                     "last_used_at": link.last_used_at,
                     "expires_at": link.expires_at,
-                    "signed_in": inside,
+                    "signed_in": is_signed_in,
                 }
-                for link, inside in invitations.open_links()
+                for link, is_signed_in in invitations.list_active_links()
             ],
             "tokens": [
                 {
@@ -144,7 +159,7 @@ class Manager:
                     "name": token.name,
                     "user": token.user.get_username(),
                     "prefix": token.prefix,
-                    "scopes": api_tokens.scopes(token),
+                    "scopes": api_tokens.get_scopes(token),
                     "created_at": token.created_at,
                     "last_used_at": token.last_used_at,
                     "expires_at": token.expires_at,
@@ -153,60 +168,70 @@ class Manager:
             ],
         }
 
-    def _grants(self, whose: AbstractUser | Group) -> list[dict[str, str]]:
+    def _serialize_grants(self, owner: AbstractUser | Group) -> list[dict[str, str]]:
         return [
-            {"permission": one.permission, "prefix": one.prefix, "cluster": one.cluster}
-            for one in whose.grants.all()  # type: ignore[union-attr]
-            if self.shows(one.cluster)
+            {"permission": grant.permission, "prefix": grant.prefix, "cluster": grant.cluster}
+            for grant in owner.grants.all()  # type: ignore[union-attr]
+            if self.can_view_cluster(grant.cluster)
         ]
 
-    def shows(self, cluster: str) -> bool:
-        """Whether the manager may know of this cluster."""
-        known = [one for one in settings.CLUSTERS if one.name == cluster]
-        return len(self.held.visible(known)) == len(known)
+    def can_view_cluster(self, cluster: str) -> bool:
+        matching = [candidate for candidate in settings.CLUSTERS if candidate.name == cluster]
+        return len(self.grant_set.visible(matching)) == len(matching)
 
-    def _of_role(self, role: str) -> Iterable[tuple[str, str, str]]:
+    def _get_role_grants(self, role: str) -> Iterable[tuple[str, str, str]]:
         if role not in ROLES:
-            raise CannotChange(f"Unknown role {role[:40]!r}. Available roles: {', '.join(ROLES)}.")
-        return permissions.holdings_of_group(users.group(ROLES[role])).grants
+            raise UserChangeError(f"Unknown role {role[:40]!r}. Available roles: {', '.join(ROLES)}.")
+        return permissions.load_group_grants(users.get_group(ROLES[role])).grants
 
-    def _may_look_at(self, cluster: str) -> None:
-        names = [one.name for one in settings.CLUSTERS if self.shows(one.name)]
+    def _check_cluster(self, cluster: str) -> None:
+        names = [candidate.name for candidate in settings.CLUSTERS if self.can_view_cluster(candidate.name)]
         if cluster and cluster not in names:
-            raise CannotChange(
+            raise UserChangeError(
                 f"Unknown or inaccessible cluster {cluster[:60]!r}. Available clusters: {', '.join(names)}."
             )
 
-    def _may_give(self, wanted: Iterable[tuple[str, str, str]]) -> None:
-        lacks = [one for one in wanted if not self.held.covers(*one)]
-        if lacks:
-            names = ", ".join(sorted({name for name, _, _ in lacks})[:5])
-            raise CannotChange(f"You can grant or revoke only permissions that you have. You are missing: {names}.")
+    def _check_can_grant(self, grants: Iterable[tuple[str, str, str]]) -> None:
+        missing = [grant for grant in grants if not self.grant_set.covers(*grant)]
+        if missing:
+            names = ", ".join(sorted({name for name, _, _ in missing})[:5])
+            raise UserChangeError(f"You can grant or revoke only permissions that you have. You are missing: {names}.")
 
-    def _may_be(self, name: str) -> None:
-        """Whoever sets a password can log in with it, also after single sign-on has given a role to this name."""
+    def _check_can_access_account(self, name: str) -> None:
+        """Require every permission that the account has or could later get through single sign-on.
+
+        An administrator who sets an account's password can sign in to that account.
+        """
         user = get_user_model().objects.filter(username=name).first()
-        theirs = permissions.holdings(user).grants if user is not None else ()
-        provided = [one for role in set(settings.ROLES.values()) for one in self._of_role(role)]
-        if not all(self.held.covers(*one) for one in (*theirs, *provided)):
-            more = "has permissions that you lack" + (", or could get them through SSO" if provided else "")
-            raise CannotChange(f"{name} {more}, so you cannot set up access to this account.")
+        account_grants = permissions.load_user_grants(user).grants if user is not None else ()
+        sso_grants = [grant for role in set(settings.ROLES.values()) for grant in self._get_role_grants(role)]
+        if not all(self.grant_set.covers(*grant) for grant in (*account_grants, *sso_grants)):
+            reason = "has permissions that you lack" + (", or could get them through SSO" if sso_grants else "")
+            raise UserChangeError(f"{name} {reason}, so you cannot set up access to this account.")
 
 
-def someone_manages() -> bool:
-    """Whether somebody who can log in may manage people."""
-    holds = Q(is_superuser=True) | Q(user_permissions__codename=MANAGE) | Q(groups__permissions__codename=MANAGE)
-    holds |= Q(grants__permission=MANAGE, grants__cluster="")
-    holds |= Q(groups__grants__permission=MANAGE, groups__grants__cluster="")
-    found = get_user_model().objects.filter(holds, is_active=True).distinct()
-    return any(user.has_usable_password() or by_company(user) for user in found)
+def has_administrator() -> bool:
+    """Return whether any user who can sign in has ``users.manage``."""
+    is_administrator = (
+        Q(is_superuser=True)
+        | Q(user_permissions__codename=MANAGE_USERS)
+        | Q(groups__permissions__codename=MANAGE_USERS)
+    )
+    is_administrator |= Q(grants__permission=MANAGE_USERS, grants__cluster="")
+    is_administrator |= Q(groups__grants__permission=MANAGE_USERS, groups__grants__cluster="")
+    administrators = get_user_model().objects.filter(is_administrator, is_active=True).distinct()
+    return any(user.has_usable_password() or is_sso_only(user) for user in administrators)
 
 
-def by_company(user: AbstractUser) -> bool:
-    """Whether the person can log in only with single sign-on."""
-    on = settings.REMOTE_USER or settings.OIDC
-    return bool(on) and not user.has_usable_password() and not users.OF_LINKS.fullmatch(user.get_username())
+def is_sso_only(user: AbstractUser) -> bool:
+    """Return whether single sign-on is the user's only way to sign in."""
+    is_sso_enabled = settings.REMOTE_USER or settings.OIDC
+    return (
+        bool(is_sso_enabled)
+        and not user.has_usable_password()
+        and not users.LINK_USERNAME_PATTERN.fullmatch(user.get_username())
+    )
 
 
-def _whom(name: str, group: bool) -> AbstractUser | Group:
-    return users.group(name) if group else users.named(name)
+def _get_grantee(name: str, group: bool) -> AbstractUser | Group:
+    return users.get_group(name) if group else users.get_user(name)

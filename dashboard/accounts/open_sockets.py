@@ -1,5 +1,8 @@
-"""The open sockets of this process. They end with their session, and are told when somebody's rights have changed. The
-users who have one are marked in the database as seen, all at once."""
+"""Track the open WebSockets of this process.
+
+The registry closes sockets when their session ends, wakes them when permissions change, and updates the last-seen time
+of their users in batches.
+"""
 
 import asyncio
 import logging
@@ -12,79 +15,81 @@ from django.utils import timezone
 
 from dashboard.accounts import revision
 
-LOOK = 0.5
-"""Seconds between two checks whether rights have changed, for all sockets together."""
+POLL_INTERVAL_SECONDS = 0.5
 
-End = Callable[[], None]
+CloseCallback = Callable[[], None]
 
 logger = logging.getLogger(__name__)
 
 
-class Sockets:
-    """There is one in each web process. ``end`` must not wait."""
+class SocketRegistry:
+    """The open WebSockets of one web process, by session. Close callbacks must not block."""
 
     def __init__(self) -> None:
-        self._by_session: dict[str, set[End]] = {}
-        self._looking: asyncio.Task[None] | None = None
-        self._here: set[str] = set()
-        """Names of users who are to be marked as seen now."""
-        self.checks = asyncio.Semaphore(4)
-        """Of those whose rights are read after a change: hundreds at once would keep every request waiting."""
-        self.number = -1
-        """The revision that was seen last: what was read after it was seen is as new."""
+        self._by_session: dict[str, set[CloseCallback]] = {}
+        self._poll_task: asyncio.Task[None] | None = None
+        self._active_usernames: set[str] = set()
+        # Limits concurrent permission reads after a change. Hundreds at once would delay every request.
+        self.recheck_slots = asyncio.Semaphore(4)
+        # The last revision polled. Permissions read afterwards are at least this recent.
+        self.last_revision = -1
 
-    def add(self, session: str, end: End) -> None:
-        self._by_session.setdefault(session, set()).add(end)
+    def add(self, session_key: str, close: CloseCallback) -> None:
+        self._by_session.setdefault(session_key, set()).add(close)
 
-    def discard(self, session: str, end: End) -> None:
-        of_session = self._by_session.get(session, set())
-        of_session.discard(end)
-        if not of_session:
-            self._by_session.pop(session, None)
+    def discard(self, session_key: str, close: CloseCallback) -> None:
+        callbacks = self._by_session.get(session_key, set())
+        callbacks.discard(close)
+        if not callbacks:
+            self._by_session.pop(session_key, None)
 
-    async def changed(self, who: str, number: int, patience: float) -> None:
-        """Wait until the revision is no longer ``number``, or for ``patience`` seconds. The user ``who`` is marked as
-        seen."""
-        if number != self.number:
+    async def wait_for_revision_change(self, username: str, known_revision: int, timeout_seconds: float) -> None:
+        """Wait until the revision differs from ``known_revision`` or the timeout expires. Mark the user as seen."""
+        if known_revision != self.last_revision:
             return
-        self._here.add(who)
-        if self._looking is None or self._looking.done():
-            self._looking = asyncio.create_task(self._look())
-        await asyncio.wait([self._looking], timeout=patience)
+        self._active_usernames.add(username)
+        if self._poll_task is None or self._poll_task.done():
+            self._poll_task = asyncio.create_task(self._poll_revision())
+        await asyncio.wait([self._poll_task], timeout=timeout_seconds)
 
-    async def _look(self) -> None:
-        """Until the revision is another one, or nobody has a socket."""
-        while self._by_session or self._here:
-            await asyncio.sleep(LOOK)
-            here, self._here = self._here, set()
+    async def _poll_revision(self) -> None:
+        """Poll on behalf of all sockets until the revision changes or no socket is left."""
+        while self._by_session or self._active_usernames:
+            await asyncio.sleep(POLL_INTERVAL_SECONDS)
+            usernames = self._active_usernames
+            self._active_usernames = set()
             try:
-                number = await revision.latest()
-                if here and number == self.number:
-                    await seen(here)
+                current_revision = await revision.aget_current()
+                if usernames and current_revision == self.last_revision:
+                    await update_last_seen(usernames)
             except Exception:
                 logger.exception("Could not check for permission changes or update last-seen times")
                 continue
-            if number != self.number:
-                self.number = number
+            if current_revision != self.last_revision:
+                self.last_revision = current_revision
                 return
 
-    def end(self, session: str) -> None:
-        """The session has ended, so end its sockets."""
-        for end in list(self._by_session.get(session, ())):
-            end()
+    def close_session(self, session_key: str) -> None:
+        """Close all sockets of a session."""
+        for close in list(self._by_session.get(session_key, ())):
+            close()
 
 
-async def seen(names: Collection[str]) -> None:
-    """Remember to the minute that these users are here now. Django's ``last_login`` has it, which stays empty for
-    people who never logged in."""
+async def update_last_seen(usernames: Collection[str]) -> None:
+    """Store the current time in these users' ``last_login``, at most once a minute.
+
+    The field stays null for users who have never signed in.
+    """
     now = timezone.now()
-    users = get_user_model().objects.filter(username__in=names, last_login__lte=now - timedelta(minutes=1))
+    users = get_user_model().objects.filter(username__in=usernames, last_login__lte=now - timedelta(minutes=1))
     await users.aupdate(last_login=now)
 
 
-def ended(request: HttpRequest, session: str | None) -> None:
-    """``session`` has ended, or was replaced by another, because of ``request``. Other processes notice this within a
-    second."""
-    found: Sockets | None = getattr(request, "scope", {}).get("sockets")
-    if found is not None and session and session != request.session.session_key:
-        found.end(session)
+def close_session_sockets(request: HttpRequest, session_key: str | None) -> None:
+    """Close the sockets of a session if ``request`` has ended or replaced it.
+
+    Other web processes notice the change within a second.
+    """
+    registry: SocketRegistry | None = getattr(request, "scope", {}).get("sockets")
+    if registry is not None and session_key and session_key != request.session.session_key:
+        registry.close_session(session_key)

@@ -1,7 +1,7 @@
-"""Login with OpenID Connect. django-allauth talks to the identity provider, and stores which user belongs to which of
-its people. Only the two addresses below are served, and none of allauth's own pages.
+"""Sign in with OpenID Connect.
 
-Import this only if ZOOSCOPE_OIDC_ISSUER is set.
+django-allauth talks to the identity provider and maps its subjects to users. Only the login and callback URLs are
+served, and none of allauth's own pages. Import this module only if ZOOSCOPE_OIDC_ISSUER is set.
 """
 
 from __future__ import annotations
@@ -35,114 +35,126 @@ from dashboard.core.errors import Refused, problem
 from dashboard.core.sharing import Full, Person, Turns
 from dashboard.models import SsoAccount
 
-turns = Turns(16, 400)
-"""Limits how many logins ask the provider at a time, and how many wait. A whole company can have one address."""
+# Limits concurrent and queued requests to the provider. The limits are high because a whole organization can share
+# one IP address.
+provider_request_slots = Turns(16, 400)
 
 logger = logging.getLogger(__name__)
 
 
 class Adapter(DefaultSocialAccountAdapter):  # type: ignore[misc]
-    """Ends each login here. Otherwise allauth would continue with its own pages."""
+    """Complete each sign-in in the adapter, so that allauth never continues to its own pages."""
 
     def pre_social_login(self, request: HttpRequest, sociallogin: SocialLogin) -> None:
-        """The provider has said who somebody is."""
+        """Sign in the user that the provider has authenticated."""
         try:
-            response = _let_in(request, sociallogin)
-        except Refused as refused:
-            name = str(_claims(sociallogin).get("preferred_username", ""))
-            logger.warning("OIDC sign-in refused for %.150r: %s", name, refused.problem.message)
-            response = errors.answer(request, refused.problem)
+            response = _sign_in_user(request, sociallogin)
+        except Refused as error:
+            name = str(_get_claims(sociallogin).get("preferred_username", ""))
+            logger.warning("OIDC sign-in refused for %.150r: %s", name, error.problem.message)
+            response = errors.answer(request, error.problem)
         raise ImmediateHttpResponse(response)
 
     def on_authentication_error(
         self, request: HttpRequest, provider: Any, error: Any = None, exception: Any = None, extra_context: Any = None
     ) -> None:
-        """The provider has refused somebody, or its answer is not valid."""
-        raise ImmediateHttpResponse(_explain(request, exception, unknown="state" not in extra_context))
+        """Report that the provider denied the sign-in or sent an invalid response."""
+        raise ImmediateHttpResponse(_render_failure(request, exception, is_unknown_state="state" not in extra_context))
 
 
-def _let_in(request: HttpRequest, found: SocialLogin) -> HttpResponse:
-    """Log somebody in. Raise `Refused`."""
-    account = found.account
-    claims = _claims(found)
+def _sign_in_user(request: HttpRequest, social_login: SocialLogin) -> HttpResponse:
+    """Sign in the user and update their roles, or raise `Refused`."""
+    account = social_login.account
+    claims = _get_claims(social_login)
     with transaction.atomic():
-        user = found.user if found.is_existing else _user(str(claims.get("preferred_username", "")))
+        user = (
+            social_login.user
+            if social_login.is_existing
+            else _claim_new_account(str(claims.get("preferred_username", "")))
+        )
         if not user.is_active:
             raise Refused(problem("not-permitted", "Your account is deactivated.", "Ask a Zooscope administrator."))
-        account.user, account.extra_data = user, {}  # these data are not needed again
+        account.user = user
+        account.extra_data = {}  # The claims are not needed later, so they are not stored.
         account.save()
-        sent = claims.get(settings.OIDC_GROUPS)
-        groups = [str(group) for group in sent] if isinstance(sent, list) else []
-        sign_on.give_roles(user, groups)
-        sign_on.tell_groups(user, groups, f"from {request.META.get('REMOTE_ADDR')} with OIDC")
-    sign_in(request, user, backend=sign_on.BY_OPENID)
-    # A fixed time. Otherwise each change of the session would put it off, even for somebody who has left the company.
+        groups_claim = claims.get(settings.OIDC_GROUPS)
+        groups = [str(group) for group in groups_claim] if isinstance(groups_claim, list) else []
+        sign_on.sync_roles(user, groups)
+        sign_on.log_sign_in(user, groups, f"from {request.META.get('REMOTE_ADDR')} with OIDC")
+    sign_in(request, user, backend=sign_on.OIDC_BACKEND)
+    # A relative expiry would be extended by each session write, even after the user has left the organization.
     request.session.set_expiry(timezone.now() + timedelta(seconds=settings.SESSION_COOKIE_AGE))
-    return csrf.signed_in(request, login.onward(found.state.get("next") or ""))
+    return csrf.signed_in(request, login.safe_next_url(social_login.state.get("next") or ""))
 
 
-def _claims(found: SocialLogin) -> dict[str, Any]:
-    """What the provider says of somebody who logs in."""
-    data = found.account.extra_data
+def _get_claims(social_login: SocialLogin) -> dict[str, Any]:
+    data = social_login.account.extra_data
     return {**data.get("id_token", {}), **data.get("userinfo", {})}
 
 
-def _user(name: str) -> AbstractUser:
-    """The user of somebody who comes for the first time. Raise `Refused` if it belongs to another person. At many
-    providers, people can choose their names."""
-    if not sign_on.is_sound(name):
-        words = "Your identity provider did not send a valid username."
-        raise Refused(problem("not-permitted", words, "Zooscope reads it from the preferred_username claim."))
+def _claim_new_account(name: str) -> AbstractUser:
+    """Return the account for a first-time sign-in, or raise `Refused` if the name belongs to another user.
+
+    Many providers let users choose their own names, so a matching name does not prove ownership.
+    """
+    if not sign_on.is_valid_username(name):
+        message = "Your identity provider did not send a valid username."
+        raise Refused(problem("not-permitted", message, "Zooscope reads it from the preferred_username claim."))
     user = sign_on.claim_account(name, SsoAccount.Owner.OIDC)
     if SocialAccount.objects.filter(user=user).exists():  # It is linked to another subject at the provider.
         raise Refused(sign_on.NAME_CONFLICT)
     return user
 
 
-def _explain(request: HttpRequest, error: Exception | None, *, unknown: bool = False) -> HttpResponse:
-    """Say why a login has failed. ``unknown``: whether this browser has started no such login."""
+def _render_failure(request: HttpRequest, error: Exception | None, *, is_unknown_state: bool = False) -> HttpResponse:
+    """Log a failed sign-in and render the reason.
+
+    Args:
+        is_unknown_state: The callback does not match a sign-in that this browser started.
+    """
     cause = getattr(error, "__cause__", None)
     logger.warning("OIDC sign-in failed: %r, caused by %r", error, cause)
     hint = "Sign in again."
     if isinstance(error, RequestException):
-        words, hint = "The identity provider is unreachable.", "Try again later, or use an invite link."
+        message, hint = "The identity provider is unreachable.", "Try again later, or use an invite link."
     elif isinstance(cause, InvalidIssuerError):
-        words = "The ID token has an unexpected issuer."
+        message = "The ID token has an unexpected issuer."
         hint = "Ask an administrator to check that ZOOSCOPE_OIDC_ISSUER matches the provider's issuer."
     elif error is not None:
-        words = "The identity provider did not confirm the sign-in. It may have timed out."
-    elif unknown:
-        words = "The sign-in expired or was not started in this browser."
+        message = "The identity provider did not confirm the sign-in. It may have timed out."
+    elif is_unknown_state:
+        message = "The sign-in expired or was not started in this browser."
     else:
-        words = "The identity provider denied the sign-in."
-    return errors.answer(request, problem("not-authenticated", words, hint))
+        message = "The identity provider denied the sign-in."
+    return errors.answer(request, problem("not-authenticated", message, hint))
 
 
-def _served(view: Callable[..., HttpResponse]) -> Any:
-    """A view of allauth, in a thread."""
+def _wrap_allauth_view(view: Callable[..., HttpResponse]) -> Any:
+    """Wrap a synchronous allauth view with a concurrency limit and error handling."""
 
     @require_GET
-    async def served(request: HttpRequest, provider_id: str) -> HttpResponse:
-        # A proxy may have changed the host. The provider must send people back to the address that they know.
-        address = urlsplit(settings.URL)
-        request.META["HTTP_HOST"], request.scope["scheme"] = address.netloc, address.scheme
-        before = request.session.session_key
+    async def wrapper(request: HttpRequest, provider_id: str) -> HttpResponse:
+        # A proxy may have rewritten the Host header, but the provider must redirect to the public URL.
+        public_url = urlsplit(settings.URL)
+        request.META["HTTP_HOST"] = public_url.netloc
+        request.scope["scheme"] = public_url.scheme
+        old_session_key = request.session.session_key
         try:
-            async with turns.take(Person("", customer(request.META.get("REMOTE_ADDR") or ""))):
+            async with provider_request_slots.take(Person("", customer(request.META.get("REMOTE_ADDR") or ""))):
                 response = await sync_to_async(view)(request, provider_id)
         except RequestException as error:
-            response = await sync_to_async(_explain)(request, error)
+            response = await sync_to_async(_render_failure)(request, error)
         except Full:
-            words = "Too many sign-ins are in progress."
-            return errors.answer(request, problem("too-many", words, "Try again in a few seconds."))
-        open_sockets.ended(request, before)
+            message = "Too many sign-ins are in progress."
+            return errors.answer(request, problem("too-many", message, "Try again in a few seconds."))
+        open_sockets.close_session_sockets(request, old_session_key)
         return response
 
-    return served
+    return wrapper
 
 
 class ProviderConverter:
-    """The provider's id in addresses."""
+    """Map the fixed URL segment "oidc" to the configured provider ID."""
 
     regex = "oidc"
 
@@ -155,6 +167,6 @@ class ProviderConverter:
 
 register_converter(ProviderConverter, ProviderConverter.regex)
 urlpatterns = [
-    path("login/<oidc:provider_id>", _served(views.login), name="openid_connect_login"),
-    path("login/<oidc:provider_id>/callback", _served(views.callback), name="openid_connect_callback"),
+    path("login/<oidc:provider_id>", _wrap_allauth_view(views.login), name="openid_connect_login"),
+    path("login/<oidc:provider_id>/callback", _wrap_allauth_view(views.callback), name="openid_connect_callback"),
 ]

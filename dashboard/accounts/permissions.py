@@ -1,17 +1,18 @@
-"""Who a person is, and what the person may do where.
+"""Decide what a user is allowed to do, on which cluster and at which path.
 
-The answer is always that of the database: what was read counts only until anybody's rights change
-(`dashboard.accounts.revision`). Long work calls `recheck` before each step.
+The database is the source of truth: cached permissions are valid only until the revision changes
+(`dashboard.accounts.revision`). Long-running operations call `recheck` before each step.
 
-Looking at a cluster needs the permission ``cluster.view``, and each kind of action needs its own. Permissions for
-everything are Django's own, of a user or a group. A `dashboard.models.Grant` gives a permission on one cluster, or at
-and below a path. The group ``admins`` has all permissions, ``operators`` have all except managing people and members,
-and ``viewers`` can look.
+Viewing a cluster requires ``cluster.view``, and each kind of action has its own permission. Unrestricted permissions
+are ordinary Django user and group permissions. A `dashboard.models.Grant` limits a permission to one cluster or to a
+subtree. The ``admins`` group has all permissions, ``operators`` has all except managing users and ensemble members, and
+``viewers`` has read access.
 
-Two rules apply to everybody: a cluster is changed only if its configuration allows changes, and protected paths are
-never changed.
+Two rules apply to all users: a cluster is modified only if its configuration allows changes, and protected paths are
+never modified.
 
-The user object has the current cluster and the script's token (`on_cluster`), so that no caller can forget them.
+The current cluster and the API token's scopes are attached to the user object (`bind_cluster`), so that no caller can
+forget to pass them.
 """
 
 import logging
@@ -41,215 +42,232 @@ from zkbridge.protocol.topics import InvalidTopicError, check_path
 
 logger = logging.getLogger(__name__)
 
-SYSTEM = "/zookeeper"
-"""Belongs to ZooKeeper, and is protected on every cluster."""
+# ZooKeeper's own subtree, which is protected on every cluster.
+SYSTEM_PATH = "/zookeeper"
 
 User = AbstractBaseUser | AnonymousUser
 U = TypeVar("U", bound=User)
 Role = Literal["", "viewer", "operator", "admin"]
-ADMINS, OPERATORS = "admins", "operators"
+ADMINS = "admins"
+OPERATORS = "operators"
 
-TREE = frozenset({*CHANGES, *LONG})
-"""Permissions to change the tree."""
+TREE_WRITE_PERMISSIONS = frozenset({*CHANGES, *LONG})
 
-CHANGE = TREE | ALLOWED
-"""Permissions to change a cluster that Zooscope did not start. If changes are not allowed, bridges refuse them too."""
+# These apply only to clusters that allow changes. The bridge enforces this too.
+WRITE_PERMISSIONS = TREE_WRITE_PERMISSIONS | ALLOWED
 
-LOOKING = frozenset({"subtree.export", "watches.read", "identity.use", "metrics.read", "audit.read"})
-"""Permissions to see more. Somebody with only these changes nothing."""
+# These reveal more than cluster.view, but modify nothing.
+READ_PERMISSIONS = frozenset({"subtree.export", "watches.read", "identity.use", "metrics.read", "audit.read"})
 
-ON_PATHS = TREE | {"subtree.export"}
-"""Permissions that can be granted below a path. All others are for a whole cluster."""
+# These can be limited to a subtree. All others apply to a whole cluster.
+PATH_SCOPED_PERMISSIONS = TREE_WRITE_PERMISSIONS | {"subtree.export"}
 
 
 @dataclass(frozen=True)
-class Rights:
-    """What a person may do on this cluster: everywhere, and below which paths."""
+class ClusterPermissions:
+    """A user's effective permissions on one cluster.
 
-    everywhere: frozenset[str] = frozenset()
-    below: dict[str, tuple[str, ...]] = field(default_factory=dict)
-    looks: bool = False
-    """Whether the person may look at the cluster. Otherwise nothing is allowed."""
+    Attributes:
+        cluster_wide: The permissions that apply at every path.
+        path_prefixes: The other permissions, each with the subtrees where it applies.
+        can_view: Whether the user has access to the cluster. If not, nothing is allowed.
+    """
+
+    cluster_wide: frozenset[str] = frozenset()
+    path_prefixes: dict[str, tuple[str, ...]] = field(default_factory=dict)
+    can_view: bool = False
 
     @property
     def names(self) -> list[str]:
-        """All permissions that the person has somewhere, in the order of `PERMISSIONS`."""
-        return [name for name in PERMISSIONS if name in self.everywhere or name in self.below]
+        """The permissions that apply to at least one path, in the order of `PERMISSIONS`."""
+        return [name for name in PERMISSIONS if name in self.cluster_wide or name in self.path_prefixes]
 
     def allows(self, name: str, path: str) -> bool:
-        return name in self.everywhere or prefixes.is_covered(self.below.get(name, ()), path)
+        return name in self.cluster_wide or prefixes.is_covered(self.path_prefixes.get(name, ()), path)
 
-    def within(self, names: Iterable[str]) -> "Rights":
-        """These rights, limited to ``names``."""
-        kept = frozenset(names)
-        below = {name: where for name, where in self.below.items() if name in kept}
-        return replace(self, everywhere=self.everywhere & kept, below=below)
+    def limited_to(self, names: Iterable[str]) -> "ClusterPermissions":
+        allowed = frozenset(names)
+        path_prefixes = {name: paths for name, paths in self.path_prefixes.items() if name in allowed}
+        return replace(self, cluster_wide=self.cluster_wide & allowed, path_prefixes=path_prefixes)
 
     @property
     def grants(self) -> list[tuple[str, str]]:
-        """All pairs of (permission, prefix); '/' means everywhere."""
+        """All (permission, prefix) pairs. The prefix "/" means the whole cluster."""
         return [
             (name, prefix)
             for name in self.names
-            for prefix in (("/",) if name in self.everywhere else self.below[name])
+            for prefix in (("/",) if name in self.cluster_wide else self.path_prefixes[name])
         ]
 
 
 @sync_to_async
-def user_of(session_key: str | None) -> User:
-    """The user of this session now. Anonymous if it was ended or has expired, or if the user was deactivated."""
-    return _user_of(SessionStore(session_key))
+def get_session_user(session_key: str | None) -> User:
+    """Load the session's user, who is anonymous if the session has ended or the account is deactivated."""
+    return _load_session_user(SessionStore(session_key))
 
 
-def _user_of(session: SessionBase) -> User:
+def _load_session_user(session: SessionBase) -> User:
     return get_user(SimpleNamespace(session=session))  # type: ignore[arg-type]
 
 
 @sync_to_async
-def of_session(
-    session: SessionBase, cluster: Cluster, known: Iterable[Cluster] = ()
-) -> tuple[User, Rights, frozenset[str]]:
-    """The user of this session now, the `rights` on ``cluster``, and the names of the ``known`` clusters that are
-    `visible`.
+def load_session_access(
+    session: SessionBase, cluster: Cluster, all_clusters: Iterable[Cluster] = ()
+) -> tuple[User, ClusterPermissions, frozenset[str]]:
+    """Load the session's user, their permissions on ``cluster``, and the names of the clusters that they can view.
 
-    Hundreds can open a page at once, and entering the thread of the database costs as much as a query. So this enters
-    it only once.
+    Hundreds of users can connect at once, and switching to the database thread costs as much as a query, so this does
+    all three in one switch.
     """
-    number = revision.present()
-    user = on_cluster(_user_of(session), cluster)
-    ground(user, partial(user_of, session.session_key), number)
-    held = _held(user, number)
-    return user, _on_current_cluster(user, held), held.visible(known)
+    revision_number = revision.get_current()
+    user = bind_cluster(_load_session_user(session), cluster)
+    track_authorization(user, partial(get_session_user, session.session_key), revision_number)
+    grant_set = _get_grants(user, revision_number)
+    return user, _resolve_for_current_cluster(user, grant_set), grant_set.visible(all_clusters)
 
 
-async def rights(user: User) -> Rights:
-    """What ``user`` may do on the current cluster. This considers whether the cluster allows changes, and the script's
-    token."""
-    ground = _access(user).ground  # has the user as `recheck` has read it last
-    return _on_current_cluster(user, await sync_to_async(_held)(user if ground is None else ground.user))
+async def get_permissions(user: User) -> ClusterPermissions:
+    """Return the user's permissions on the current cluster, limited by read-only mode and the API token's scopes."""
+    authorization = _get_context(user).authorization
+    latest_user = user if authorization is None else authorization.user  # `recheck` may have reloaded the user.
+    return _resolve_for_current_cluster(user, await sync_to_async(_get_grants)(latest_user))
 
 
-def _on_current_cluster(user: User, held: "Held") -> Rights:
-    access = _access(user)
-    found = held.on(access.cluster)
-    if not access.cluster.allow_changes:
-        found = found.within(frozenset(PERMISSIONS) - CHANGE)
-    return found if access.scopes is None else found.within(access.scopes)
+def _resolve_for_current_cluster(user: User, grant_set: "GrantSet") -> ClusterPermissions:
+    context = _get_context(user)
+    permissions = grant_set.for_cluster(context.cluster)
+    if not context.cluster.allow_changes:
+        permissions = permissions.limited_to(frozenset(PERMISSIONS) - WRITE_PERMISSIONS)
+    return permissions if context.scopes is None else permissions.limited_to(context.scopes)
 
 
-async def visible(user: User, clusters: Iterable[Cluster]) -> frozenset[str]:
-    """The names of the ``clusters`` that ``user`` may look at."""
-    return (await sync_to_async(_held)(user)).visible(clusters)
+async def get_visible_clusters(user: User, clusters: Iterable[Cluster]) -> frozenset[str]:
+    """Return the names of the ``clusters`` that ``user`` can view."""
+    return (await sync_to_async(_get_grants)(user)).visible(clusters)
 
 
 async def require_view(user: User) -> None:
-    """Raise `Refused` unless ``user`` may look at the current cluster."""
-    access = _access(user)
-    if not await visible(user, [access.cluster]):
-        raise Refused(not_visible(access.cluster))
+    """Raise `Refused` unless ``user`` can view the current cluster."""
+    context = _get_context(user)
+    if not await get_visible_clusters(user, [context.cluster]):
+        raise Refused(no_access_problem(context.cluster))
 
 
-async def check(user: User, name: str, path: str, *, below: bool = False) -> None:
-    """Raise `Refused` unless ``user`` may do this at ``path``, or with ``below`` also to everything below it. ``path``
-    must be in its normal form, so that another spelling cannot get past a prefix."""
-    _sound(path)
-    _judge(user, await rights(user), name, path, below)
-    _rests_on(user, name, path, below)
+async def check(user: User, name: str, path: str, *, recursive: bool = False) -> None:
+    """Raise `Refused` unless ``user`` has the permission ``name`` at ``path``.
+
+    Args:
+        path: Must be canonical, so that an alternative spelling cannot bypass a prefix.
+        recursive: Whether the operation also affects the descendants of ``path``.
+    """
+    _validate_path(path)
+    _enforce(user, await get_permissions(user), name, path, recursive)
+    _record_requirement(user, name, path, recursive)
 
 
-def _judge(user: User, held: Rights, name: str, path: str, below: bool) -> None:
-    cluster = _access(user).cluster
-    _allowed(cluster, name)
-    if not held.allows(name, path):
-        raise Refused(lacking(user, name, held.below.get(name, ())))
-    if name in TREE:
-        where = protected(cluster)
-        if name == "subtree.import" and path == "/":  # it leaves out what is ZooKeeper's own
-            where = tuple(prefix for prefix in where if prefix != SYSTEM)
-        _not_protected(where, path, below)
-    _not_hidden(cluster, name, path, below)
+def _enforce(user: User, permissions: ClusterPermissions, name: str, path: str, recursive: bool) -> None:
+    cluster = _get_context(user).cluster
+    _check_writable(cluster, name)
+    if not permissions.allows(name, path):
+        raise Refused(missing_permission_problem(user, name, permissions.path_prefixes.get(name, ())))
+    if name in TREE_WRITE_PERMISSIONS:
+        paths = get_protected_paths(cluster)
+        if name == "subtree.import" and path == "/":  # An import skips /zookeeper.
+            paths = tuple(prefix for prefix in paths if prefix != SYSTEM_PATH)
+        _check_not_protected(paths, path, recursive)
+    _check_not_hidden(cluster, name, path, recursive)
 
 
-async def somewhere(user: User, name: str) -> None:
-    """Raise `Refused` unless ``user`` may do this at some path, which is still to be checked."""
-    _allowed(_access(user).cluster, name)
-    if name not in (await rights(user)).names:
-        raise Refused(lacking(user, name))
+async def require_anywhere(user: User, name: str) -> None:
+    """Raise `Refused` unless ``user`` has the permission for some path. The caller must still check the path."""
+    _check_writable(_get_context(user).cluster, name)
+    if name not in (await get_permissions(user)).names:
+        raise Refused(missing_permission_problem(user, name))
 
 
 async def require(user: User, name: str) -> None:
-    """Raise `Refused` unless ``user`` has this permission at all paths of the current cluster."""
+    """Raise `Refused` unless ``user`` has the permission on the whole current cluster."""
     if not await allows(user, name):
         logger.info("Denied %s to %s", name, user.get_username())
-        _allowed(_access(user).cluster, name)
-        raise Refused(lacking(user, name))
+        _check_writable(_get_context(user).cluster, name)
+        raise Refused(missing_permission_problem(user, name))
 
 
 async def allows(user: User, name: str, path: str = "/") -> bool:
-    """Whether ``user`` has this permission at ``path`` and below. The answer is kept for the request, which `recheck`
-    ends if it is no longer true."""
-    known = _access(user).ground
-    if known is not None and (name, path, False) in known.needs:
+    """Return whether ``user`` has the permission at ``path``.
+
+    A positive answer is remembered for the request, and `recheck` fails if the permission is later revoked.
+    """
+    authorization = _get_context(user).authorization
+    if authorization is not None and (name, path, False) in authorization.required:
         return True
-    found = (await rights(user)).allows(name, path)
-    if found:
-        _rests_on(user, name, path)
-    return found
+    is_allowed = (await get_permissions(user)).allows(name, path)
+    if is_allowed:
+        _record_requirement(user, name, path)
+    return is_allowed
 
 
-EXPIRY = 5.0
-"""Seconds after which everything is read again, even if no rights have changed, because sessions and tokens expire."""
+# `recheck` reloads the user this often even if the revision is unchanged, because sessions and tokens expire.
+RECHECK_INTERVAL_SECONDS = 5.0
 
 
 @dataclass
-class Ground:
-    """How the user of a request was found, so that `recheck` can find out whether this is still true.
+class Authorization:
+    """What `recheck` needs to verify that a request is still authorized.
 
-    ``user`` was read after revision ``number`` of all rights. ``again`` reads the user of the same cookie or token
-    again.
+    Attributes:
+        user: The user, loaded after ``revision_number`` was read.
+        reload_user: Authenticates the same session cookie or API token again.
+        required: The permissions that the request relies on, as (name, path, recursive).
     """
 
     user: User
-    again: Callable[[], Awaitable[User]]
-    number: int
-    at: float = field(default_factory=time.monotonic)
-    needs: set[tuple[str, str, bool]] = field(default_factory=set)
-    """The permissions that the request was given: name, path, and whether with everything below."""
+    reload_user: Callable[[], Awaitable[User]]
+    revision_number: int
+    checked_at: float = field(default_factory=time.monotonic)
+    required: set[tuple[str, str, bool]] = field(default_factory=set)
 
 
-def ground(user: User, again: Callable[[], Awaitable[User]], number: int) -> None:
-    """Remember for `recheck` how ``user`` was found. The rights were read after revision ``number``."""
-    user.zooscope_access = replace(_access(user), ground=Ground(user, again, number))  # type: ignore[union-attr]
+def track_authorization(user: User, reload_user: Callable[[], Awaitable[User]], revision_number: int) -> None:
+    """Enable `recheck` for ``user``, who was loaded after ``revision_number`` was read."""
+    user.zooscope_access = replace(_get_context(user), authorization=Authorization(user, reload_user, revision_number))  # type: ignore[union-attr]
 
 
 async def recheck(user: User) -> None:
-    """Raise `Refused` unless the person is still logged in and still has all necessary permissions. Call this before
-    each change and each page. While nobody's rights change, it only compares a number."""
-    access = _access(user)
-    known = access.ground
-    assert known is not None, "long-running requests require a session or an API token"
-    number, at = await revision.latest(), time.monotonic()
-    if number == known.number and at - known.at < EXPIRY:
+    """Raise `Refused` unless the user is still signed in and has every permission that the request relies on.
+
+    Call this before each write and each page of results. While the revision is unchanged, it costs one query.
+    """
+    context = _get_context(user)
+    authorization = context.authorization
+    assert authorization is not None, "long-running requests require a session or an API token"
+    revision_number = await revision.aget_current()
+    now = time.monotonic()
+    if revision_number == authorization.revision_number and now - authorization.checked_at < RECHECK_INTERVAL_SECONDS:
         return
-    present = await known.again()
-    if not present.is_authenticated or present.get_username() != user.get_username():
-        raise Refused(_ENDED)
-    held = await rights(on_cluster(present, access.cluster, access.scopes, access.via))
-    if not held.looks:
-        raise Refused(not_visible(access.cluster))
-    for name, path, below in known.needs:
-        _judge(present, held, name, path, below)
-    known.user, known.number, known.at = present, number, at
+    current_user = await authorization.reload_user()
+    if not current_user.is_authenticated or current_user.get_username() != user.get_username():
+        raise Refused(_CREDENTIALS_EXPIRED)
+    permissions = await get_permissions(
+        bind_cluster(current_user, context.cluster, context.scopes, context.token_label)
+    )
+    if not permissions.can_view:
+        raise Refused(no_access_problem(context.cluster))
+    for name, path, recursive in authorization.required:
+        _enforce(current_user, permissions, name, path, recursive)
+    authorization.user = current_user
+    authorization.revision_number = revision_number
+    authorization.checked_at = now
 
 
-def _rests_on(user: User, name: str, path: str, below: bool = False) -> None:
-    known = _access(user).ground
-    if known is not None:
-        known.needs.add((name, path, below))
+def _record_requirement(user: User, name: str, path: str, recursive: bool = False) -> None:
+    authorization = _get_context(user).authorization
+    if authorization is not None:
+        authorization.required.add((name, path, recursive))
 
 
-def not_visible(cluster: Cluster) -> Problem:
-    """The problem of somebody who may not look at ``cluster``."""
+def no_access_problem(cluster: Cluster) -> Problem:
+    """Build the problem for a user who cannot view ``cluster``."""
     groups = [group for group in settings.ROLES if group != "*"]
     if cluster.private or not groups:
         return problem(
@@ -265,194 +283,203 @@ def not_visible(cluster: Cluster) -> Problem:
     )
 
 
-_ENDED = problem(
+_CREDENTIALS_EXPIRED = problem(
     "not-authenticated",
     "Your session or API token is no longer valid, or your account was deactivated.",
     "Sign in again or create a new token, then check how much of the operation completed.",
 )
 
 
-def lacking(user: User, name: str, below: tuple[str, ...] = ()) -> Problem:
-    """The problem of ``user``, who does not have the permission ``name``, or has it only ``below`` these paths."""
-    found = beyond(user, name)
-    if found is not None:
-        return found
-    if below:
-        words = f"You do not have the {name} permission for this path."
-        return problem("not-permitted", words, f"You have it under {_listed(below)}.")
+def missing_permission_problem(user: User, name: str, granted_paths: tuple[str, ...] = ()) -> Problem:
+    """Build the problem for a user who lacks the permission ``name``, or has it only under ``granted_paths``."""
+    scope_problem = missing_scope_problem(user, name)
+    if scope_problem is not None:
+        return scope_problem
+    if granted_paths:
+        message = f"You do not have the {name} permission for this path."
+        return problem("not-permitted", message, f"You have it under {_format_paths(granted_paths)}.")
     return problem("not-permitted", f"You do not have the {name} permission.", "Ask an administrator.")
 
 
-def beyond(user: User, name: str) -> Problem | None:
-    """The problem if the token does not have a permission, whatever its user may do."""
-    scopes = _access(user).scopes
+def missing_scope_problem(user: User, name: str) -> Problem | None:
+    """Return a problem if the request uses an API token without the scope ``name``."""
+    scopes = _get_context(user).scopes
     if scopes is None or name in scopes:
         return None
-    words = f"This API token does not have the {name} scope."
-    return problem("not-permitted", words, "Create a token with this scope. Its user also needs the permission.")
+    message = f"This API token does not have the {name} scope."
+    return problem("not-permitted", message, "Create a token with this scope. Its user also needs the permission.")
 
 
-def on_cluster(user: U, cluster: Cluster, scopes: Iterable[str] | None = None, via: str = "") -> U:
-    """``user``, with the current ``cluster``. If the token ``via`` was used, the rights are limited to ``scopes``."""
-    kept = None if scopes is None else frozenset(scopes)
-    user.zooscope_access = _Access(cluster, kept, via)  # type: ignore[union-attr]
+def bind_cluster(user: U, cluster: Cluster, scopes: Iterable[str] | None = None, token_label: str = "") -> U:
+    """Attach the current cluster to ``user``, with the scopes and label of the API token if one was used."""
+    allowed = None if scopes is None else frozenset(scopes)
+    user.zooscope_access = _AccessContext(cluster, allowed, token_label)  # type: ignore[union-attr]
     return user
 
 
-def on_other_cluster(user: U, cluster: Cluster) -> U:
-    """The same person with the same login or token on another cluster, as an object of its own."""
-    access = _access(user)
-    other = on_cluster(copy(user), cluster, access.scopes, access.via)
-    if access.ground is not None:
-        ground(other, access.ground.again, access.ground.number)
+def copy_for_cluster(user: U, cluster: Cluster) -> U:
+    """Return a copy of ``user`` that has the same credentials but is bound to another cluster."""
+    context = _get_context(user)
+    other = bind_cluster(copy(user), cluster, context.scopes, context.token_label)
+    if context.authorization is not None:
+        track_authorization(other, context.authorization.reload_user, context.authorization.revision_number)
     return other
 
 
-def is_script(user: User) -> bool:
-    """Whether a token was used instead of a session."""
-    return _access(user).scopes is not None
+def uses_api_token(user: User) -> bool:
+    return _get_context(user).scopes is not None
 
 
-def cluster_of(user: User) -> Cluster:
-    """The current cluster of ``user``."""
-    return _access(user).cluster
+def get_cluster(user: User) -> Cluster:
+    """Return the cluster that ``user`` is bound to."""
+    return _get_context(user).cluster
 
 
-def via(user: User) -> str:
-    """The name of the token that was used, or ''."""
-    return _access(user).via
+def get_token_label(user: User) -> str:
+    """Return the label of the request's API token, or "" for a browser session."""
+    return _get_context(user).token_label
 
 
-def protected(cluster: Cluster) -> tuple[str, ...]:
-    """The paths that nobody can change on ``cluster``, without hidden ones."""
-    every = dict.fromkeys((SYSTEM, *cluster.protected))
-    return tuple(prefix for prefix in every if not prefixes.is_covered(cluster.hidden, prefix))
+def get_protected_paths(cluster: Cluster) -> tuple[str, ...]:
+    """Return the protected paths of ``cluster``, except those that are hidden."""
+    paths = dict.fromkeys((SYSTEM_PATH, *cluster.protected))
+    return tuple(prefix for prefix in paths if not prefixes.is_covered(cluster.hidden, prefix))
 
 
-def role(user: User, held: Rights) -> Role:
-    """What pages call a person. An operator can change something, and an admin can also manage people. Everybody else
-    is a viewer, even with grants for some paths."""
+def get_role(user: User, permissions: ClusterPermissions) -> Role:
+    """Return the role to display for a user.
+
+    An operator has a cluster-wide permission to modify something, and an admin can also manage users. All other users
+    are viewers, even if they have path-scoped grants.
+    """
     if not (user.is_authenticated and user.is_active):
         return ""
-    if "users.manage" in held.everywhere:
+    if "users.manage" in permissions.cluster_wide:
         return "admin"
-    return "viewer" if held.everywhere <= LOOKING else "operator"
+    return "viewer" if permissions.cluster_wide <= READ_PERMISSIONS else "operator"
 
 
 @dataclass(frozen=True)
-class _Access:
+class _AccessContext:
     cluster: Cluster
     scopes: frozenset[str] | None = None
-    via: str = ""
-    ground: Ground | None = None
+    token_label: str = ""
+    authorization: Authorization | None = None
 
 
-def _access(user: User) -> _Access:
-    return getattr(user, "zooscope_access", None) or _Access(settings.CLUSTERS[0])
+def _get_context(user: User) -> _AccessContext:
+    return getattr(user, "zooscope_access", None) or _AccessContext(settings.CLUSTERS[0])
 
 
 @dataclass(frozen=True)
-class Held:
-    """What somebody may do on all clusters, before a cluster's own rules."""
+class GrantSet:
+    """A user's or group's grants on all clusters, before each cluster's own restrictions apply."""
 
+    # Each is (permission, prefix, cluster). An empty cluster name means all clusters.
     grants: tuple[tuple[str, str, str], ...] = ()
-    """Each with its permission, its prefix, and its cluster, which is '' for all. Django's own are for everything."""
 
     def visible(self, clusters: Iterable[Cluster]) -> frozenset[str]:
         granted = {cluster for name, _, cluster in self.grants if name == VIEW}
-        return frozenset(one.name for one in clusters if one.name in granted or ("" in granted and not one.private))
-
-    def covers(self, name: str, prefix: str, cluster: str) -> bool:
-        """Whether this includes the permission ``name`` at ``prefix`` and below, on ``cluster``, or with '' on all."""
-        known = [one for one in settings.CLUSTERS if one.name == cluster]
-        if len(self.visible(known)) < len(known):
-            return False  # who may not look at a cluster can do nothing there
-        if name == VIEW and known:
-            return True
-        return any(
-            own == name and where in ("", cluster) and prefixes.covers(at, prefix) for own, at, where in self.grants
+        return frozenset(
+            cluster.name for cluster in clusters if cluster.name in granted or ("" in granted and not cluster.private)
         )
 
-    def within(self, names: Iterable[str]) -> "Held":
-        """The same, limited to ``names``."""
-        kept = frozenset(names)
-        return Held(tuple(one for one in self.grants if one[0] in kept))
+    def covers(self, name: str, prefix: str, cluster: str) -> bool:
+        """Return whether the grants include the permission ``name`` at ``prefix`` on ``cluster`` ("" for all)."""
+        matching = [candidate for candidate in settings.CLUSTERS if candidate.name == cluster]
+        if len(self.visible(matching)) < len(matching):
+            return False  # No permission applies on a cluster that the user cannot view.
+        if name == VIEW and matching:
+            return True
+        return any(
+            grant_name == name and grant_cluster in ("", cluster) and prefixes.covers(grant_prefix, prefix)
+            for grant_name, grant_prefix, grant_cluster in self.grants
+        )
 
-    def on(self, cluster: Cluster) -> Rights:
+    def limited_to(self, names: Iterable[str]) -> "GrantSet":
+        allowed = frozenset(names)
+        return GrantSet(tuple(grant for grant in self.grants if grant[0] in allowed))
+
+    def for_cluster(self, cluster: Cluster) -> ClusterPermissions:
         if not self.visible([cluster]):
-            return Rights()
-        everywhere: set[str] = set()
-        below: dict[str, list[str]] = {}
-        for name, prefix, where in self.grants:
-            if name not in PERMISSIONS or where not in ("", cluster.name):
+            return ClusterPermissions()
+        cluster_wide: set[str] = set()
+        path_prefixes: dict[str, list[str]] = {}
+        for name, prefix, grant_cluster in self.grants:
+            if name not in PERMISSIONS or grant_cluster not in ("", cluster.name):
                 continue
             if prefix == "/":
-                everywhere.add(name)
-            elif name in ON_PATHS:
-                below.setdefault(name, []).append(prefix)
-        only_below = {name: tuple(paths) for name, paths in below.items() if name not in everywhere}
-        return Rights(frozenset(everywhere), only_below, looks=True)
+                cluster_wide.add(name)
+            elif name in PATH_SCOPED_PERMISSIONS:
+                path_prefixes.setdefault(name, []).append(prefix)
+        path_scoped = {name: tuple(paths) for name, paths in path_prefixes.items() if name not in cluster_wide}
+        return ClusterPermissions(frozenset(cluster_wide), path_scoped, can_view=True)
 
 
-def _held(user: User, number: int | None = None) -> Held:
-    """``number``: the present revision, if it was just read."""
+def _get_grants(user: User, revision_number: int | None = None) -> GrantSet:
+    """Return the user's grants from the cache. Pass ``revision_number`` if it was just read, to save a query."""
     if not user.is_active:
-        return Held()
-    return _at_revision(user.pk, revision.present() if number is None else number)
+        return GrantSet()
+    return _get_cached_grants(user.pk, revision.get_current() if revision_number is None else revision_number)
 
 
 @lru_cache(maxsize=4_000)
-def _at_revision(person: int, number: int) -> Held:
-    return _read(person)
+def _get_cached_grants(user_id: int, revision_number: int) -> GrantSet:
+    return _query_grants(user_id)
 
 
-def _read(person: int) -> Held:
-    """``person``: the number of a user, or 0 for all viewers, who may do the same. Nothing else of a user object is
-    used, because it may have been read before somebody's change."""
+def _query_grants(user_id: int) -> GrantSet:
+    """Query the grants of a user. The ID 0 stands for all invited viewers, who have the same grants.
+
+    This takes an ID because a user object may be stale.
+    """
     with connection.cursor() as cursor:
-        cursor.execute(_ALL_GRANTS, {"person": person, "viewers": VIEWERS})
-        return Held(tuple(sorted(cursor.fetchall())))
+        cursor.execute(_GRANTS_SQL, {"user_id": user_id, "viewers": VIEWERS})
+        return GrantSet(tuple(sorted(cursor.fetchall())))
 
 
-_ALL_GRANTS = """
+# The ORM would need four queries and take ten times as long to build them, which is noticeable when hundreds of users
+# connect at once.
+_GRANTS_SQL = """
     WITH own_group AS (
-        SELECT group_id FROM auth_user_groups WHERE user_id = %(person)s
-        UNION SELECT id FROM auth_group WHERE name = %(viewers)s AND %(person)s = 0
+        SELECT group_id FROM auth_user_groups WHERE user_id = %(user_id)s
+        UNION SELECT id FROM auth_group WHERE name = %(viewers)s AND %(user_id)s = 0
     )
     SELECT codename, '/', '' FROM auth_permission
         WHERE id IN (SELECT permission_id FROM auth_group_permissions JOIN own_group USING (group_id))
-        OR id IN (SELECT permission_id FROM auth_user_user_permissions WHERE user_id = %(person)s)
-        OR EXISTS (SELECT 1 FROM auth_user WHERE id = %(person)s AND is_superuser)
+        OR id IN (SELECT permission_id FROM auth_user_user_permissions WHERE user_id = %(user_id)s)
+        OR EXISTS (SELECT 1 FROM auth_user WHERE id = %(user_id)s AND is_superuser)
     UNION SELECT permission, prefix, cluster FROM dashboard_grant
-        WHERE user_id = %(person)s OR group_id IN (SELECT group_id FROM own_group)
+        WHERE user_id = %(user_id)s OR group_id IN (SELECT group_id FROM own_group)
 """
-"""Django would need four queries, and ten times as long to build them, which hundreds of people would feel who come at
-once."""
 
 
-def holdings(user: User) -> Held:
-    """What ``user`` may do on all clusters if active, with the script's token. It is read from the database, also in
-    the middle of a transaction."""
-    found, scopes = _read(user.pk), _access(user).scopes
-    return found if scopes is None else found.within({*scopes, VIEW})
+def load_user_grants(user: User) -> GrantSet:
+    """Load the user's grants on all clusters, limited to the API token's scopes.
+
+    This bypasses the cache, so it sees changes made in the current transaction. It ignores ``is_active``.
+    """
+    grant_set = _query_grants(user.pk)
+    scopes = _get_context(user).scopes
+    return grant_set if scopes is None else grant_set.limited_to({*scopes, VIEW})
 
 
-def holdings_of_group(group: Group) -> Held:
-    """What a group gives to its members."""
+def load_group_grants(group: Group) -> GrantSet:
+    """Load the grants that a group gives to its members."""
     names = group.permissions.filter(content_type__app_label="dashboard").values_list("codename", flat=True)
     grants = group.grants.values_list("permission", "prefix", "cluster")
-    return Held((*((name, "/", "") for name in names), *grants))
+    return GrantSet((*((name, "/", "") for name in names), *grants))
 
 
-def _sound(path: str) -> None:
+def _validate_path(path: str) -> None:
     try:
         check_path(path)
-    except InvalidTopicError as bad:
-        raise Refused(problem("bad-path", bad.problem.message, "Use an absolute path, such as /a/b.")) from None
+    except InvalidTopicError as error:
+        raise Refused(problem("bad-path", error.problem.message, "Use an absolute path, such as /a/b.")) from None
 
 
-def _allowed(cluster: Cluster, name: str) -> None:
-    if name in CHANGE and not cluster.allow_changes:
+def _check_writable(cluster: Cluster, name: str) -> None:
+    if name in WRITE_PERMISSIONS and not cluster.allow_changes:
         raise Refused(
             problem(
                 "not-permitted",
@@ -462,33 +489,38 @@ def _allowed(cluster: Cluster, name: str) -> None:
         )
 
 
-def _not_protected(where: tuple[str, ...], path: str, below: bool) -> None:
-    for prefix in where:
+def _check_not_protected(paths: tuple[str, ...], path: str, recursive: bool) -> None:
+    for prefix in paths:
         covered = prefixes.covers(prefix, path)
-        if covered or below and prefixes.covers(path, prefix):
-            what = f"{prefix} is" if covered else f"This subtree contains {prefix}, which is"
-            words = f"{what} protected and cannot be modified through Zooscope."
-            raise Refused(problem("protected", words, "Use zkCli.sh or another ZooKeeper client."))
+        if covered or recursive and prefixes.covers(path, prefix):
+            subject = f"{prefix} is" if covered else f"This subtree contains {prefix}, which is"
+            message = f"{subject} protected and cannot be modified through Zooscope."
+            raise Refused(problem("protected", message, "Use zkCli.sh or another ZooKeeper client."))
 
 
-def _not_hidden(cluster: Cluster, name: str, path: str, below: bool) -> None:
-    """Refuse actions on a subtree if a part of it is hidden. Copies are not refused, because they leave this part out.
-    For paths that are hidden themselves, the bridge answers that they do not exist."""
+def _check_not_hidden(cluster: Cluster, name: str, path: str, recursive: bool) -> None:
+    """Reject recursive writes to a subtree that contains hidden znodes, and moves of redacted data.
+
+    Copies are allowed because they skip the hidden znodes. If ``path`` itself is hidden, the bridge reports that it
+    does not exist.
+    """
     if prefixes.is_covered(cluster.hidden, path):
         return
-    if below and name in TREE and prefixes.get_prefixes_under(cluster.hidden, path):
-        words = "This subtree contains hidden znodes, so it cannot be modified recursively."
-        raise Refused(problem("not-permitted", words, _ELSEWHERE))
+    if recursive and name in TREE_WRITE_PERMISSIONS and prefixes.get_prefixes_under(cluster.hidden, path):
+        message = "This subtree contains hidden znodes, so it cannot be modified recursively."
+        raise Refused(problem("not-permitted", message, _RESTRICTED_CLUSTER_HINT))
     if name == "subtree.move" and (
         prefixes.is_covered(cluster.redacted, path) or prefixes.get_prefixes_under(cluster.redacted, path)
     ):
-        words = "This subtree contains redacted data, so it cannot be moved."
-        raise Refused(problem("not-permitted", words, _ELSEWHERE))
+        message = "This subtree contains redacted data, so it cannot be moved."
+        raise Refused(problem("not-permitted", message, _RESTRICTED_CLUSTER_HINT))
 
 
-_ELSEWHERE = "Another cluster entry for the same ensemble may have fewer restrictions. See docs/operations/clusters.md."
+_RESTRICTED_CLUSTER_HINT = (
+    "Another cluster entry for the same ensemble may have fewer restrictions. See docs/operations/clusters.md."
+)
 
 
-def _listed(where: tuple[str, ...]) -> str:
-    shown = ", ".join(where[:3])
-    return f"{shown} and {len(where) - 3} more" if len(where) > 3 else shown
+def _format_paths(paths: tuple[str, ...]) -> str:
+    shown = ", ".join(paths[:3])
+    return f"{shown} and {len(paths) - 3} more" if len(paths) > 3 else shown

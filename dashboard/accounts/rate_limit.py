@@ -1,12 +1,12 @@
-"""Slows down attempts to guess passwords or tokens. All web processes share the counts, in the database.
+"""Rate-limit password and token guessing, with counters that all web processes share in the database.
 
-Each `Limit` is a bucket that leaks: some wrong guesses are possible at once, and then one at a time. Nobody is ever
-locked out, and nobody can lock out somebody else. A browser in which an account has logged in recently has its own
-bucket (`dashboard.core.devices`), and any other address has a few attempts for the account.
+Each `Limit` is a leaky bucket. Accounts are never locked, and an attacker cannot lock out another user: a browser that
+recently signed in to an account has its own bucket (`dashboard.core.devices`), and every other address has a few
+attempts reserved for the account.
 
-A guess is counted before it is checked, so that many at once are all counted. If it was right, it is given back.
+An attempt is counted before it is checked, so that concurrent attempts all count, and is refunded if it succeeds.
 
-Existing packages lock accounts, need synchronous views, or count in one process only, so this is our own table.
+Existing packages lock accounts, require synchronous views, or count in only one process.
 """
 
 import hashlib
@@ -24,68 +24,78 @@ from dashboard.models import RateLimitBucket
 
 @dataclass(frozen=True)
 class Limit:
-    """``most`` wrong guesses at once, and then one every ``every`` seconds."""
+    """Allow ``burst`` failed attempts at once, and then one every ``interval_seconds``."""
 
-    most: int
-    every: float
+    burst: int
+    interval_seconds: float
 
 
-ADDRESS = Limit(30, 10)
-"""From one address."""
+# Per address, across all accounts.
+ADDRESS_LIMIT = Limit(30, 10)
 
-PAIR = Limit(5, 15)
-"""For one account, from one address or from one browser in which it has logged in."""
+# Per account and address, or per account and known browser.
+ACCOUNT_CLIENT_LIMIT = Limit(5, 15)
 
-OWN = Limit(3, 3_600)
-"""For one account, from one address, before `ACCOUNT` counts."""
+# Attempts per account and address that are exempt from ACCOUNT_LIMIT.
+RESERVED_LIMIT = Limit(3, 3_600)
 
-ACCOUNT = Limit(50, 60)
-"""For one account, from all addresses that have used up `OWN`."""
+# Per account, across all addresses that have used up their reserved attempts.
+ACCOUNT_LIMIT = Limit(50, 60)
 
-TOKENS = Limit(30, 10)
-"""For wrong tokens from one address."""
+# Invalid API tokens per address.
+TOKEN_LIMIT = Limit(30, 10)
 
-FORGOTTEN = timedelta(days=1)
-"""After this time every bucket is empty."""
+# Every bucket has drained after this long.
+BUCKET_RETENTION = timedelta(days=1)
 
 Bucket = tuple[str, Limit]
 
 
-def of_password(name: str, address: str, device: str = "") -> list[Bucket]:
-    """The buckets that a guess at the password of ``name`` goes into: `ACCOUNT` only where `OWN` is full.
+def password_buckets(name: str, address: str, device: str = "") -> list[Bucket]:
+    """Return the buckets for an attempt at the password of the account ``name``.
 
-    From a ``device`` that the account was signed in with it is its own and no other. A guesser has none.
+    A ``device`` that has signed in to the account before uses only its own bucket, which an attacker cannot fill.
     """
-    who, where = _digest(name), customer(address)
+    account = _digest(name)
+    network = customer(address)
     if device:
-        return [(f"device {who} {device}", PAIR)]
-    # A site of IPv6 has 65,536 networks: each would bring guesses of its own.
-    own = f"own {who} {customer(address, 48)}"
-    return [(f"address {where}", ADDRESS), (f"pair {who} {where}", PAIR), (own, OWN), (f"account {who}", ACCOUNT)]
+        return [(f"device {account} {device}", ACCOUNT_CLIENT_LIMIT)]
+    # An IPv6 /48 has 65,536 networks, which must not each get their own reserved attempts.
+    reserved_subject = f"own {account} {customer(address, 48)}"
+    return [
+        (f"address {network}", ADDRESS_LIMIT),
+        (f"pair {account} {network}", ACCOUNT_CLIENT_LIMIT),
+        (reserved_subject, RESERVED_LIMIT),
+        (f"account {account}", ACCOUNT_LIMIT),
+    ]
 
 
-def of_token(address: str) -> list[Bucket]:
-    return [(f"tokens {customer(address)}", TOKENS)]
+def token_buckets(address: str) -> list[Bucket]:
+    return [(f"tokens {customer(address)}", TOKEN_LIMIT)]
 
 
-def of_identity(who: str, address: str, user: str) -> list[Bucket]:
-    """For a password of ``user`` in an ensemble, which ``who`` tries. ZooKeeper does not say whether it is right."""
-    mine = f"{_digest(who)} {customer(address)}"
-    return [(f"identity {mine}", PAIR), (f"identity of {_digest(user)}", ACCOUNT)]
+def identity_buckets(username: str, address: str, zookeeper_user: str) -> list[Bucket]:
+    """Return the buckets for an attempt at a ZooKeeper password. ZooKeeper does not report whether it was correct."""
+    client = f"{_digest(username)} {customer(address)}"
+    return [(f"identity {client}", ACCOUNT_CLIENT_LIMIT), (f"identity of {_digest(zookeeper_user)}", ACCOUNT_LIMIT)]
 
 
 @sync_to_async
-def take(buckets: Iterable[Bucket], now: datetime | None = None) -> float:
-    """Count a guess. Returns 0 if it may be checked, and otherwise the seconds to wait. Then it is not counted."""
+def count_attempt(buckets: Iterable[Bucket], now: datetime | None = None) -> float:
+    """Count an attempt if the limits allow it.
+
+    Returns:
+        0 if the attempt can proceed, and otherwise the number of seconds to wait.
+    """
     now = now or timezone.now()
     with transaction.atomic():
-        _forget(now)
-        rows = [(_row(subject, now), limit) for subject, limit in _due(buckets, now)]
-        levels = [_left(row, limit, now) for row, limit in rows]
+        _delete_expired(now)
+        rows = [(_lock_row(subject, now), limit) for subject, limit in _select_buckets(buckets, now)]
+        levels = [_current_level(row, limit, now) for row, limit in rows]
         waits = [
-            (level + 1 - limit.most) * limit.every
+            (level + 1 - limit.burst) * limit.interval_seconds
             for level, (_, limit) in zip(levels, rows, strict=True)
-            if level + 1 > limit.most
+            if level + 1 > limit.burst
         ]
         if waits:
             return max(waits)
@@ -96,8 +106,8 @@ def take(buckets: Iterable[Bucket], now: datetime | None = None) -> float:
 
 
 @sync_to_async
-def forgive(buckets: Iterable[Bucket]) -> None:
-    """The guess was right, so it does not count."""
+def refund_attempt(buckets: Iterable[Bucket]) -> None:
+    """Refund an attempt that succeeded."""
     with transaction.atomic():
         for subject, _ in buckets:
             for row in RateLimitBucket.objects.select_for_update().filter(subject=subject, level__gt=0):
@@ -105,30 +115,34 @@ def forgive(buckets: Iterable[Bucket]) -> None:
                 row.save(update_fields=["level"])
 
 
-def _due(buckets: Iterable[Bucket], now: datetime) -> list[Bucket]:
-    """Those that count: one of `OWN` and `ACCOUNT`."""
-    wanted = list(buckets)
-    own = next((subject for subject, limit in wanted if limit is OWN), None)
-    if own is None:
-        return wanted
-    spared = ACCOUNT if _left(_row(own, now), OWN, now) + 1 <= OWN.most else OWN
-    return [(subject, limit) for subject, limit in wanted if limit is not spared]
+def _select_buckets(buckets: Iterable[Bucket], now: datetime) -> list[Bucket]:
+    """Return the buckets to charge: the reserved bucket while it has capacity, and otherwise the account's."""
+    candidates = list(buckets)
+    reserved_subject = next((subject for subject, limit in candidates if limit is RESERVED_LIMIT), None)
+    if reserved_subject is None:
+        return candidates
+    skipped_limit = (
+        ACCOUNT_LIMIT
+        if _current_level(_lock_row(reserved_subject, now), RESERVED_LIMIT, now) + 1 <= RESERVED_LIMIT.burst
+        else RESERVED_LIMIT
+    )
+    return [(subject, limit) for subject, limit in candidates if limit is not skipped_limit]
 
 
-def _row(subject: str, now: datetime) -> RateLimitBucket:
+def _lock_row(subject: str, now: datetime) -> RateLimitBucket:
     RateLimitBucket.objects.get_or_create(subject=subject, defaults={"at": now})
     return RateLimitBucket.objects.select_for_update().get(subject=subject)
 
 
-def _left(row: RateLimitBucket, limit: Limit, now: datetime) -> float:
-    leaked = max(0.0, (now - row.at).total_seconds()) / limit.every  # the clock may have been set back
+def _current_level(row: RateLimitBucket, limit: Limit, now: datetime) -> float:
+    leaked = max(0.0, (now - row.at).total_seconds()) / limit.interval_seconds  # The clock may have moved backward.
     return max(0.0, row.level - leaked)
 
 
-def _forget(now: datetime) -> None:
-    RateLimitBucket.objects.filter(at__lt=now - FORGOTTEN).delete()
+def _delete_expired(now: datetime) -> None:
+    RateLimitBucket.objects.filter(at__lt=now - BUCKET_RETENTION).delete()
 
 
 def _digest(name: str) -> str:
-    """Of a name that may be long, or somebody's password in the wrong field."""
+    """Hash a username, which may be very long, or a password that was typed into the wrong field."""
     return hashlib.sha256(name.encode("utf-8", "surrogatepass")).hexdigest()[:32]

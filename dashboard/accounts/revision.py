@@ -1,7 +1,7 @@
-"""A number that the database raises whenever anybody's rights may have changed, whichever program changed them.
+"""A counter that database triggers increment whenever permissions may have changed, by any process.
 
-Whoever knows somebody's rights as of one number knows them until it is another one, and so need not read them again.
-Time alone does not raise it: sessions and tokens also end by the clock.
+Cached permissions are valid for as long as the revision stays the same. The expiry of a session or token does not
+change the revision, so callers must check for that separately.
 """
 
 from __future__ import annotations
@@ -11,7 +11,9 @@ from typing import Any
 from asgiref.sync import sync_to_async
 from django.db import connection
 
-WATCHED = {
+# The changes that can affect access, by table. Changes that happen at every sign-in are left out, because each new
+# revision rechecks all open WebSockets.
+TRIGGER_EVENTS = {
     "auth_user": "UPDATE OF password, is_active, is_superuser OR DELETE",
     "auth_user_groups": "INSERT OR UPDATE OR DELETE",
     "auth_user_user_permissions": "INSERT OR UPDATE OR DELETE",
@@ -21,61 +23,60 @@ WATCHED = {
     "dashboard_accesslink": "UPDATE OF revoked_at OR DELETE",
     "django_session": "DELETE",
 }
-"""Tables that say who may do what, and which changes of them count. Those that are made whenever somebody joins do not:
-all open pages are looked at after each."""
 
 TABLE = "dashboard_revision"
 
-_RAISE = (
-    f"INSERT INTO {TABLE} (id, number) VALUES (1, 1) "  # noqa: S608 - a name of our own
+_INCREMENT_SQL = (
+    f"INSERT INTO {TABLE} (id, number) VALUES (1, 1) "  # noqa: S608 - TABLE is a constant
     f"ON CONFLICT (id) DO UPDATE SET number = {TABLE}.number + 1"
 )
 
 
-def present() -> int:
-    """The current number. Read it before you read the rights.
+def get_current() -> int:
+    """Return the current revision. Read it before reading the permissions that it covers.
 
-    Each request reads it, and Django would need several times as long to build this query."""
+    This runs for every request, and building the query with the ORM would take several times as long.
+    """
     with connection.cursor() as cursor:
-        cursor.execute(f"SELECT number FROM {TABLE}")  # noqa: S608 - a name of our own
-        found = cursor.fetchone()
-    return int(found[0]) if found else 0
+        cursor.execute(f"SELECT number FROM {TABLE}")  # noqa: S608 - TABLE is a constant
+        row = cursor.fetchone()
+    return int(row[0]) if row else 0
 
 
-latest = sync_to_async(present)
+aget_current = sync_to_async(get_current)
 
 
-def watch(database: Any) -> None:
-    """Create the triggers, and replace old ones."""
+def install_triggers(database: Any) -> None:
+    """Create the triggers, replacing any existing ones."""
     with database.cursor() as cursor:
-        for statement in _sqlite() if database.vendor == "sqlite" else _postgresql():
+        for statement in _sqlite_triggers() if database.vendor == "sqlite" else _postgresql_triggers():
             cursor.execute(statement)
 
 
-def _sqlite() -> list[str]:
-    """A trigger of SQLite has one kind of change."""
-    found = []
-    for table, changes in WATCHED.items():
-        for change in changes.split(" OR "):
-            name = f"rights_{table}_{change.split()[0].lower()}"
-            found += [
+def _sqlite_triggers() -> list[str]:
+    """Build one trigger per event, because an SQLite trigger handles only one."""
+    statements = []
+    for table, events in TRIGGER_EVENTS.items():
+        for event in events.split(" OR "):
+            name = f"rights_{table}_{event.split()[0].lower()}"
+            statements += [
                 f"DROP TRIGGER IF EXISTS {name}",
-                f"CREATE TRIGGER {name} AFTER {change} ON {table} BEGIN {_RAISE}; END",
+                f"CREATE TRIGGER {name} AFTER {event} ON {table} BEGIN {_INCREMENT_SQL}; END",
             ]
-    return found
+    return statements
 
 
-def _postgresql() -> list[str]:
-    """Deferred to the end of each transaction: two that change people at once would else wait for each other."""
-    found = [
+def _postgresql_triggers() -> list[str]:
+    """Build triggers that are deferred until commit, so that concurrent permission changes do not block each other."""
+    statements = [
         "CREATE OR REPLACE FUNCTION rights_changed() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN "
-        f"{_RAISE}; RETURN NULL; END $$"
+        f"{_INCREMENT_SQL}; RETURN NULL; END $$"
     ]
-    for table, changes in WATCHED.items():
+    for table, events in TRIGGER_EVENTS.items():
         name = f"rights_{table}"
-        found += [
+        statements += [
             f"DROP TRIGGER IF EXISTS {name} ON {table}",
-            f"CREATE CONSTRAINT TRIGGER {name} AFTER {changes} ON {table} DEFERRABLE INITIALLY DEFERRED "
+            f"CREATE CONSTRAINT TRIGGER {name} AFTER {events} ON {table} DEFERRABLE INITIALLY DEFERRED "
             "FOR EACH ROW EXECUTE FUNCTION rights_changed()",
         ]
-    return found
+    return statements

@@ -1,7 +1,7 @@
-"""Single sign-on: an identity provider of the company says who somebody is, and in which groups.
+"""Single sign-on: accounts and roles that come from an identity provider or an authenticating proxy.
 
-ZOOSCOPE_GROUP_ROLES maps groups to roles. The role is stored as a group of Django, as if an administrator had given
-it. So open pages, jobs and tokens follow it like every other right.
+ZOOSCOPE_GROUP_ROLES maps the provider's groups to roles. A role is stored as a Django group membership, like one that
+an administrator assigns, so open WebSockets, jobs and API tokens follow it like any other permission.
 """
 
 from __future__ import annotations
@@ -21,15 +21,15 @@ from django.db import transaction
 from django.http import HttpRequest
 
 from dashboard.accounts import audit_log
-from dashboard.accounts.users import OF_LINKS, ROLES, fold_username, resembles_other_username
+from dashboard.accounts.users import LINK_USERNAME_PATTERN, ROLES, fold_username, resembles_other_username
 from dashboard.core.errors import Refused, problem
 from dashboard.models import AuditEntry, SsoAccount, SsoGroupMembership
 
-BY = "single sign-on"
-"""Who gives these roles, in the audit log."""
+# The name under which role changes appear in the audit log.
+SSO_ACTOR = "single sign-on"
 
-ANYBODY = "*"
-"""In ZOOSCOPE_GROUP_ROLES: everybody whom the provider knows, whatever their groups."""
+# In ZOOSCOPE_GROUP_ROLES, this matches every user that the provider authenticates.
+WILDCARD_GROUP = "*"
 
 NAME_CONFLICT = problem(
     "not-permitted",
@@ -40,20 +40,22 @@ NAME_CONFLICT = problem(
 logger = logging.getLogger(__name__)
 
 
-def named(scope: Mapping[str, Any]) -> tuple[str, frozenset[str]]:
-    """The person whom a proxy names in the headers of a request or socket, and the person's groups. The name is '' if
-    there is none. `dashboard.asgi.headers` has removed these headers if no listed proxy sent them."""
+def read_proxy_identity(scope: Mapping[str, Any]) -> tuple[str, frozenset[str]]:
+    """Return the username ("" if there is none) and the groups from a proxy's identity headers.
+
+    `dashboard.asgi` has already removed these headers unless a trusted proxy sent them.
+    """
     headers = dict(scope.get("headers", ()))
     name = headers.get(settings.REMOTE_USER.lower().encode(), b"").decode("utf-8", "replace")
     groups = headers.get(settings.REMOTE_GROUPS.lower().encode(), b"").decode("utf-8", "replace")
     return name, frozenset(group.strip() for group in groups.split(","))
 
 
-class Backend(RemoteUserBackend):
+class ProxyBackend(RemoteUserBackend):
     """Authenticate the user in a proxy's identity header, creating the account at the first sign-in."""
 
     def authenticate(self, request: HttpRequest, remote_user: str) -> AbstractUser | None:
-        if not is_sound(remote_user):
+        if not is_valid_username(remote_user):
             logger.warning("Rejected a proxy identity header: the username is invalid or reserved")
             return None
         user = claim_account(remote_user, SsoAccount.Owner.PROXY)
@@ -62,24 +64,26 @@ class Backend(RemoteUserBackend):
     def get_user(self, user_id: int) -> AbstractUser | None:
         user: Any = super().get_user(user_id)
         if user is not None:
-            user.named_by_proxy = True
+            user.authenticated_by_proxy = True
         return user
 
 
-BACKEND = f"{__name__}.{Backend.__name__}"
+PROXY_BACKEND = f"{__name__}.{ProxyBackend.__name__}"
 
 
-class ByOpenId(ModelBackend):
-    """Marks the sessions of people who logged in with OpenID Connect."""
+class OidcBackend(ModelBackend):
+    """Mark the sessions that were created with OpenID Connect."""
 
 
-BY_OPENID = f"{__name__}.{ByOpenId.__name__}"
+OIDC_BACKEND = f"{__name__}.{OidcBackend.__name__}"
 
 
-def is_sound(name: str) -> bool:
-    """Whether somebody can have this name. The names of people who came by a link are taken. A name with a U+FFFD was
-    not in UTF-8, and other names look the same."""
-    is_reserved = OF_LINKS.fullmatch(fold_username(name))
+def is_valid_username(name: str) -> bool:
+    """Return whether single sign-on can use this username.
+
+    The names of link users are reserved. U+FFFD indicates invalid UTF-8, where different names decode to the same text.
+    """
+    is_reserved = LINK_USERNAME_PATTERN.fullmatch(fold_username(name))
     return 0 < len(name) <= 150 and name.isprintable() and "\ufffd" not in name and not is_reserved
 
 
@@ -98,7 +102,7 @@ def claim_account(name: str, owner: SsoAccount.Owner) -> AbstractUser:
         if resembles_other_username(name):
             raise Refused(NAME_CONFLICT)
         SsoAccount.objects.create(user=user, owner=owner)
-        audit_log.note(BY, "user.create", name, {})
+        audit_log.record(SSO_ACTOR, "user.create", name, {})
         return user
     claimable = SsoAccount.objects.filter(user=user, owner__in=(owner, SsoAccount.Owner.UNCLAIMED))
     if user.has_usable_password() or not claimable.update(owner=owner):
@@ -106,12 +110,16 @@ def claim_account(name: str, owner: SsoAccount.Owner) -> AbstractUser:
     return user
 
 
-def follow_proxy(request: HttpRequest) -> None:
-    """Log in whom the proxy names, with the roles of the groups that it names now, and log out whom it no longer names.
-    Raise `PermissionDenied` or `Refused` if the user is not allowed to sign in."""
-    if request.session.get(BACKEND_SESSION_KEY, BACKEND) != BACKEND:
-        return  # somebody who came by a link or with a password
-    name, groups = named(getattr(request, "scope", {}))
+def sync_proxy_session(request: HttpRequest) -> None:
+    """Sign the user in or out and update their roles to match the proxy's identity headers.
+
+    Raises:
+        PermissionDenied: The username is invalid or the account is deactivated.
+        Refused: The account belongs to another sign-in method.
+    """
+    if request.session.get(BACKEND_SESSION_KEY, PROXY_BACKEND) != PROXY_BACKEND:
+        return  # The user signed in with a link or a password.
+    name, groups = read_proxy_identity(getattr(request, "scope", {}))
     user = get_user(request)
     if user.get_username() != name:
         if user.is_authenticated:
@@ -122,47 +130,52 @@ def follow_proxy(request: HttpRequest) -> None:
         if user is None:
             raise PermissionDenied
         login(request, user)
-        request.session.save()  # not only with the answer: `permissions.recheck` may read it before
-        tell_groups(user, groups, f"through a proxy from {request.META.get('REMOTE_ADDR')}")
+        request.session.save()  # `permissions.recheck` may load the session before the response saves it.
+        log_sign_in(user, groups, f"through a proxy from {request.META.get('REMOTE_ADDR')}")
     if name:
-        give_roles(user, groups)
+        sync_roles(user, groups)
 
 
-def is_named(user: Any, scope: Mapping[str, Any]) -> bool:
-    """False if the session was made by a proxy, and this socket does not come through one that names the same user."""
-    return not getattr(user, "named_by_proxy", False) or user.get_username() == named(scope)[0]
+def matches_proxy_identity(user: Any, scope: Mapping[str, Any]) -> bool:
+    """Return False if a proxy created the session, but this connection's headers do not name the same user."""
+    return not getattr(user, "authenticated_by_proxy", False) or user.get_username() == read_proxy_identity(scope)[0]
 
 
-def tell_groups(user: AbstractUser, groups: Collection[str], how: str) -> None:
-    """Log who has come, and with which groups of the provider. If none of them gives a role, the audit log has them
-    too, once: admins can read it, and see what is missing in ZOOSCOPE_GROUP_ROLES."""
-    name, listed = user.get_username(), ", ".join(sorted(filter(None, groups)))[:1_000] or "none"
-    logger.info("%s signed in %s. Groups from the identity provider: %r", name, how, listed)
-    if not settings.ROLES.keys() & {ANYBODY, *groups}:
-        sent = {"role": "", "groups": listed}
-        last = AuditEntry.objects.filter(user=BY, action="user.role", target=name).first()
-        if last is None or json.loads(last.parameters) != sent:
-            audit_log.note(BY, "user.role", name, sent)
+def log_sign_in(user: AbstractUser, groups: Collection[str], method: str) -> None:
+    """Log a sign-in with the groups that the provider sent.
+
+    If no group maps to a role, also record the groups in the audit log, once, so that administrators can see what is
+    missing from ZOOSCOPE_GROUP_ROLES.
+    """
+    name = user.get_username()
+    group_list = ", ".join(sorted(filter(None, groups)))[:1_000] or "none"
+    logger.info("%s signed in %s. Groups from the identity provider: %r", name, method, group_list)
+    if not settings.ROLES.keys() & {WILDCARD_GROUP, *groups}:
+        parameters = {"role": "", "groups": group_list}
+        last_entry = AuditEntry.objects.filter(user=SSO_ACTOR, action="user.role", target=name).first()
+        if last_entry is None or json.loads(last_entry.parameters) != parameters:
+            audit_log.record(SSO_ACTOR, "user.role", name, parameters)
 
 
-def give_roles(user: AbstractUser, groups: Collection[str]) -> None:
-    """Give ``user`` the roles of these groups of the provider, and end those of its other groups. Roles that an
-    administrator has given stay."""
-    wanted = {ROLES[role] for group, role in settings.ROLES.items() if group == ANYBODY or group in groups}
-    provided = SsoGroupMembership.objects.filter(user=user)
-    names = provided.values_list("group__name", flat=True)
-    if set(names.all()) == wanted:
+def sync_roles(user: AbstractUser, groups: Collection[str]) -> None:
+    """Update the user's roles to match the provider's ``groups``. Roles that an administrator assigned are kept."""
+    expected_groups = {
+        ROLES[role] for group, role in settings.ROLES.items() if group == WILDCARD_GROUP or group in groups
+    }
+    memberships = SsoGroupMembership.objects.filter(user=user)
+    current_groups = memberships.values_list("group__name", flat=True)
+    if set(current_groups.all()) == expected_groups:
         return
     with transaction.atomic():
         get_user_model().objects.select_for_update().get(pk=user.pk)
-        if set(names.all()) == wanted:
-            return  # a page sends several requests at once, and another one has done it
-        for old in provided.exclude(group__name__in=wanted).select_related("group"):
-            if not old.assigned_manually:
-                user.groups.remove(old.group)
-            old.delete()
-        for group in Group.objects.filter(name__in=wanted).exclude(pk__in=provided.values("group")):
+        if set(current_groups.all()) == expected_groups:
+            return  # A concurrent request has already updated the roles.
+        for stale in memberships.exclude(group__name__in=expected_groups).select_related("group"):
+            if not stale.assigned_manually:
+                user.groups.remove(stale.group)
+            stale.delete()
+        for group in Group.objects.filter(name__in=expected_groups).exclude(pk__in=memberships.values("group")):
             assigned_manually = user.groups.contains(group)
             SsoGroupMembership.objects.create(user=user, group=group, assigned_manually=assigned_manually)
             user.groups.add(group)
-        audit_log.note(BY, "user.role", user.get_username(), {"role": ", ".join(sorted(wanted))})
+        audit_log.record(SSO_ACTOR, "user.role", user.get_username(), {"role": ", ".join(sorted(expected_groups))})

@@ -1,4 +1,4 @@
-"""Scripts: who shows a token, and what it allows. The session's cookie is not looked at: there is nothing to forge."""
+"""Authenticate API requests with bearer tokens. The session cookie is ignored, so no CSRF check is needed."""
 
 import logging
 import math
@@ -14,37 +14,43 @@ from dashboard.core.errors import Refused
 logger = logging.getLogger(__name__)
 
 
-def token_of(request: HttpRequest) -> str | None:
-    """What stands after ``Bearer`` in the request; None where it shows no token."""
-    scheme, _, text = request.headers.get("Authorization", "").strip().partition(" ")
-    return text.strip() if scheme.lower() == "bearer" else None
+def get_bearer_token(request: HttpRequest) -> str | None:
+    """Return the bearer token in the Authorization header, or None."""
+    scheme, _, secret = request.headers.get("Authorization", "").strip().partition(" ")
+    return secret.strip() if scheme.lower() == "bearer" else None
 
 
-async def user_of(request: HttpRequest, text: str) -> AbstractBaseUser:
-    """The user whose token ``text`` is, with no more than its scopes; raise `Refused` for what is none that works.
+async def authenticate(request: HttpRequest, secret: str) -> AbstractBaseUser:
+    """Return the token's user, limited to the token's scopes.
 
-    Wrong ones are counted, and from too many on the answer says to slow down; right ones are never kept from passing.
+    Only invalid tokens are rate-limited; a valid token is always accepted.
+
+    Raises:
+        Refused: The token is invalid.
     """
-    token = await sync_to_async(api_tokens.shown)(text)
+    token = await sync_to_async(api_tokens.authenticate)(secret)
     address = request.META.get("REMOTE_ADDR") or ""
     if token is None:
-        wait = await rate_limit.take(rate_limit.of_token(address))
+        wait_seconds = await rate_limit.count_attempt(rate_limit.token_buckets(address))
         logger.warning("Invalid API token from %s", address)
-        if wait:
-            raise Refused(errors.problem("rate-limited"), math.ceil(wait))
-        raise Refused(_NO_TOKEN)
-    return permissions.on_cluster(
-        token.user, clusters.of(request), scopes=api_tokens.scopes(token), via=api_tokens.spell(token)
+        if wait_seconds:
+            raise Refused(errors.problem("rate-limited"), math.ceil(wait_seconds))
+        raise Refused(_INVALID_TOKEN)
+    return permissions.bind_cluster(
+        token.user,
+        clusters.of(request),
+        scopes=api_tokens.get_scopes(token),
+        token_label=api_tokens.format_label(token),
     )
 
 
-async def holder(text: str) -> permissions.User:
-    """The current owner of the token ``text``; nobody if it has ended."""
-    token = await sync_to_async(api_tokens.shown)(text)
+async def get_token_user(secret: str) -> permissions.User:
+    """Return the token's user, or an anonymous user if the token is no longer valid."""
+    token = await sync_to_async(api_tokens.authenticate)(secret)
     return AnonymousUser() if token is None else token.user
 
 
-_NO_TOKEN = errors.problem(
+_INVALID_TOKEN = errors.problem(
     "not-authenticated",
     "Invalid API token. It may have expired or been revoked, or its user may be deactivated.",
     "Create a new token at /tokens.",

@@ -1,10 +1,9 @@
-"""People who came by the viewers' link.
+"""Sessions of viewers who signed in with an invite link.
 
-Their whole session is in a signed cookie, and the database has no row for it. So however often the link is opened,
-nothing fills up.
+A viewer's session is stored entirely in a signed cookie, so opening the link repeatedly cannot fill the database.
 
-Such a session ends when its link is revoked, or `AFTER` the link has expired. After a logout, a copy of the cookie
-still works; but with the link, its owner could join again anyway.
+The session ends when the link is revoked, or `SESSION_GRACE_PERIOD` after the link expires. A copy of the cookie still
+works after signing out, but its owner could sign in again with the link anyway.
 """
 
 import re
@@ -27,35 +26,33 @@ from django.utils.crypto import salted_hmac
 from dashboard.core.sharing import Person
 from dashboard.models import AccessLink
 
+# The group that gives invited viewers their permissions.
 VIEWERS = "viewers"
-"""The group that gives them their permissions."""
 
-AFTER = timedelta(days=7)
-"""How long sessions continue after the link has expired, for people who have just joined."""
+# Sessions outlive their link by this much, so that a viewer who signs in just before it expires is not cut off.
+SESSION_GRACE_PERIOD = timedelta(days=7)
 
-_LINK = "link"
-"""Where their session names the link: its seed, which is no secret."""
+# The session identifies its link by the seed, which is not secret.
+_LINK_SEED_SESSION_KEY = "link"
 
 _SALT = "dashboard.accounts.viewers"
 
-PEOPLE, SECONDS = 32, 5
-"""People who join from one address within this many seconds count as at most this many people when places are given
-out.
+# Viewers who sign in from one address in one time window are spread over a fixed number of groups, and each group
+# shares one user's quota. A client that signs in 2,000 times at once gets 32 quotas, or about 200 over half a minute.
+# In a class of 300 that signs in at once, about ten viewers share a quota, which is enough.
+QUOTA_GROUPS_PER_WINDOW = 32
+QUOTA_WINDOW_SECONDS = 5
 
-So if somebody joins 2,000 times at once, this counts as 32 people. Over half a minute, it counts as about 200 people.
-In a class of 300 who join at once, about ten share the places of one person, which is enough.
-"""
-
-NAME = re.compile(r"(viewer-[0-9a-f]{6})[0-9a-f]{6}")
-"""The first part of the name says who shares places."""
+# The captured prefix identifies the viewer's quota group.
+VIEWER_NAME_PATTERN = re.compile(r"(viewer-[0-9a-f]{6})[0-9a-f]{6}")
 
 
 class Viewer(AnonymousUser):
-    """Has a name for the audit log and for `dashboard.core.sharing`, and the permissions of the group."""
+    """A signed-in viewer, who has a generated name and the permissions of the viewers group but no database row."""
 
-    pk = 0
-    """There is no such row, so searches for it find nothing."""
-    is_active = is_authenticated = True
+    pk = 0  # No user has this ID, so queries that filter by it return nothing.
+    is_active = True
+    is_authenticated = True
     is_anonymous = False
 
     def __init__(self, name: str) -> None:
@@ -69,39 +66,44 @@ class Viewer(AnonymousUser):
         return False
 
 
-class Backend(BaseBackend):
-    """Tells Django the user of a viewer's session."""
+class ViewerBackend(BaseBackend):
+    """Load the user of a viewer session."""
 
     def get_user(self, user_id: int) -> Any:
         return Viewer(f"viewer-{user_id:012x}")
 
     async def aget_user(self, user_id: int) -> Any:
-        return self.get_user(user_id)  # Django's own would change the thread for it
+        return self.get_user(user_id)  # The default implementation would switch threads unnecessarily.
 
 
-BACKEND = f"{__name__}.{Backend.__name__}"
+VIEWER_BACKEND = f"{__name__}.{ViewerBackend.__name__}"
 
 
 class SessionStore(db.SessionStore):
-    """Django's sessions in the database, except that a viewer's session is its own signed key."""
+    """Database-backed sessions, except that a viewer's session data is signed and used as the session key."""
 
     def load(self) -> dict[str, Any]:
         key = self.session_key or ""
-        if key.isalnum():  # no signed text is: there are colons in it
+        if key.isalnum():  # Signed values always contain colons.
             return super().load()
         try:
             data: dict[str, Any] = signing.loads(key, salt=_SALT)
         except signing.BadSignature:
             data = {}
-        lately = timezone.now() - AFTER
-        if data and AccessLink.objects.filter(seed=data[_LINK], revoked_at=None, expires_at__gt=lately).exists():
+        cutoff = timezone.now() - SESSION_GRACE_PERIOD
+        if (
+            data
+            and AccessLink.objects.filter(
+                seed=data[_LINK_SEED_SESSION_KEY], revoked_at=None, expires_at__gt=cutoff
+            ).exists()
+        ):
             return data
         self._session_key = None
         return {}
 
     def save(self, must_create: bool = False) -> None:
         data = self._get_session(no_load=must_create)
-        if data.get(BACKEND_SESSION_KEY) == BACKEND:
+        if data.get(BACKEND_SESSION_KEY) == VIEWER_BACKEND:
             self._session_key = signing.dumps(data, salt=_SALT)
         else:
             super().save(must_create)
@@ -113,24 +115,26 @@ class SessionStore(db.SessionStore):
         await sync_to_async(self.save)(must_create)
 
 
-def person(name: str, address: str = "", acts: bool = False) -> Person:
-    """Who it is when places are given out. ``address`` is from `dashboard.core.addresses.customer`."""
-    by_link = NAME.fullmatch(name)
-    return Person(by_link[1] if by_link else name, address, acts, login=name)
+def get_quota_identity(name: str, address: str = "", can_act: bool = False) -> Person:
+    """Return the identity that quotas and fair scheduling charge. ``address`` is the client's network."""
+    viewer_match = VIEWER_NAME_PATTERN.fullmatch(name)
+    return Person(viewer_match[1] if viewer_match else name, address, can_act, login=name)
 
 
-def new_name(address: str, now: float) -> str:
-    """A new and unique name for somebody who joins from ``address`` at ``now``, in seconds."""
-    group = f"{address} {now // SECONDS} {secrets.randbelow(PEOPLE)}"
-    return f"viewer-{salted_hmac(_SALT, group).hexdigest()[:6]}{secrets.token_hex(3)}"
+def generate_name(address: str, now_seconds: float) -> str:
+    """Generate a unique name for a viewer who signs in from ``address``."""
+    quota_group = f"{address} {now_seconds // QUOTA_WINDOW_SECONDS} {secrets.randbelow(QUOTA_GROUPS_PER_WINDOW)}"
+    return f"viewer-{salted_hmac(_SALT, quota_group).hexdigest()[:6]}{secrets.token_hex(3)}"
 
 
 def sign_in(request: HttpRequest, link: AccessLink, address: str) -> str:
-    """Start the session of a new viewer, who came by ``link`` from ``address``. Returns the name."""
-    name = new_name(address, time.time())
-    number = int(name.removeprefix("viewer-"), 16)
+    """Start a session for a new viewer and return the viewer's name."""
+    name = generate_name(address, time.time())
+    user_id = int(name.removeprefix("viewer-"), 16)
     request.session.flush()
-    request.session.update({SESSION_KEY: str(number), BACKEND_SESSION_KEY: BACKEND, _LINK: link.seed})
-    request.session.set_expiry(link.expires_at + AFTER)
+    request.session.update(
+        {SESSION_KEY: str(user_id), BACKEND_SESSION_KEY: VIEWER_BACKEND, _LINK_SEED_SESSION_KEY: link.seed}
+    )
+    request.session.set_expiry(link.expires_at + SESSION_GRACE_PERIOD)
     rotate_token(request)
     return name

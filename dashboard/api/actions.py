@@ -93,8 +93,8 @@ async def carry_out(request: HttpRequest, command: Command, status: int = 200) -
     have checked the permission of the person who sent ``request``."""
     try:
         row = await written_down(request, command.method, command.target, command.recorded)
-    except audit_log.Repeated as repeated:
-        return await _first_answer(request, command, repeated.row)
+    except audit_log.DuplicateRequestError as repeated:
+        return await _first_answer(request, command, repeated.entry)
     # A task of its own: Django cancels a view when its client disconnects, and the row must be closed all the same.
     task = asyncio.create_task(_do(request, command, row, status))
     _under_way.add(task)
@@ -106,7 +106,7 @@ async def written_down(request: HttpRequest, method: str, target: str, recorded:
     """Write the audit row before the action. Raise as `writing` does."""
     row = audit_row(request, method, target, recorded)
     with writing(row):
-        await sync_to_async(audit_log.write)(row)
+        await sync_to_async(audit_log.open_entry)(row)
     return row
 
 
@@ -117,7 +117,7 @@ def audit_row(
     return AuditEntry(
         user=request.auth.get_username(),
         client_ip=request.META.get("REMOTE_ADDR") or "",
-        api_token=permissions.via(request.auth),
+        api_token=permissions.get_token_label(request.auth),
         action=method,
         cluster=other_cluster or clusters.of(request).name,
         target=target,
@@ -128,12 +128,12 @@ def audit_row(
 
 @contextlib.contextmanager
 def writing(row: AuditEntry) -> Iterator[None]:
-    """While ``row`` is written. Raise `audit_log.Repeated` if the same request was sent with the same key, and
+    """While ``row`` is written. Raise if the same request was sent with the same key, and
     `Refused` if the key was used for something else, or if the row cannot be written."""
     try:
         yield
-    except audit_log.Repeated as repeated:
-        if _asked(repeated.row) != _asked(row):
+    except audit_log.DuplicateRequestError as repeated:
+        if _asked(repeated.entry) != _asked(row):
             raise Refused(
                 errors.problem("bad-request", "This X-Request-Id was already used for another action.")
             ) from None
@@ -160,7 +160,7 @@ async def sending(row: AuditEntry, words: Callable[[], str]) -> AsyncIterator[No
         code = failed.problem.code
         raise
     finally:
-        await audit_log.close(row, result, {"message": words()}, code)
+        await audit_log.close_entry(row, result, {"message": words()}, code)
 
 
 def _asked(row: AuditEntry) -> tuple[object, ...]:
@@ -180,7 +180,7 @@ async def _do(request: HttpRequest, command: Command, row: AuditEntry, status: i
         logger.exception("Unexpected error in %s", row.action)
     finally:
         try:
-            await audit_log.close(row, result, {"status": status, **answer}, code)
+            await audit_log.close_entry(row, result, {"status": status, **answer}, code)
             if result == Result.UNKNOWN:
                 command.lost(hub(request).unasked, row)
         except Exception:
@@ -195,7 +195,7 @@ async def _first_answer(request: HttpRequest, command: Command, row: AuditEntry)
         if asyncio.get_running_loop().time() > give_up:
             raise Refused(_LOST)
         await asyncio.sleep(0.1)
-        row = await audit_log.read(row.pk)
+        row = await audit_log.get_entry(row.pk)
     answer = json.loads(row.response)
     return await _answer(request, command, row, answer, answer.pop("status"))
 
@@ -300,7 +300,7 @@ class ActionStatus(Schema):
 
 @router.get("/{int:audit_id}", response=ActionStatus, summary="Get the outcome of one of your actions")
 async def read(request: HttpRequest, audit_id: int) -> ActionStatus:
-    found = await audit_log.of(request.auth.get_username(), audit_id)
+    found = await audit_log.get_user_entry(request.auth.get_username(), audit_id)
     if found is None:
         raise Refused(errors.problem("no-such-action"))
     return ActionStatus(result=found.result, verdict=found.verdict, verdict_message=found.verdict_message)
@@ -345,6 +345,6 @@ async def _find_verdict(hub: Any, row: AuditEntry, question: dict[str, Any], met
                 verdict = {"verdict": "undetermined", "words": failed.problem.message}
                 break
     try:
-        await audit_log.judge(row, verdict["verdict"], verdict["words"])
+        await audit_log.record_verdict(row, verdict["verdict"], verdict["words"])
     except Exception:
         logger.exception("Could not store the verdict of audit log entry %s: %s", row.pk, verdict["verdict"])

@@ -7,7 +7,7 @@ from django.http import HttpRequest, HttpResponse, JsonResponse, StreamingHttpRe
 from ninja import Field, Query, Router, Schema
 
 from dashboard.accounts import audit_search, permissions
-from dashboard.accounts.audit_search import BadFilter, Filters, Reach
+from dashboard.accounts.audit_search import Filters, InvalidFilterError, Visibility
 from dashboard.accounts.permissions import User
 from dashboard.api.schemas import file_of
 from dashboard.core import errors
@@ -70,20 +70,20 @@ class AuditPage(Schema):
 async def list_entries(request: HttpRequest, wanted: Query[AuditPageQuery]) -> HttpResponse:
     reach = await _may(request)
     with _understood():
-        listed, following = await audit_search.page(wanted.filters(), reach, wanted.before, wanted.limit)
-    return JsonResponse({"entries": [audit_search.told(row) for row in listed], "next": following})
+        listed, following = await audit_search.get_page(wanted.filters(), reach, wanted.before, wanted.limit)
+    return JsonResponse({"entries": [audit_search.serialize_entry(row) for row in listed], "next": following})
 
 
 @router.get("/audit.csv", summary="Export the audit log as CSV", openapi_extra=file_of("text/csv"))
 async def as_csv(request: HttpRequest, wanted: Query[AuditQuery]) -> Any:
-    return await _file(request, wanted, audit_search.as_csv, "csv", "text/csv; charset=utf-8")
+    return await _file(request, wanted, audit_search.stream_csv, "csv", "text/csv; charset=utf-8")
 
 
 @router.get(
     "/audit.json", summary="Export the audit log as JSON", openapi_extra=file_of("application/json", {"type": "array"})
 )
 async def as_json(request: HttpRequest, wanted: Query[AuditQuery]) -> Any:
-    return await _file(request, wanted, audit_search.as_json, "json", "application/json")
+    return await _file(request, wanted, audit_search.stream_json, "json", "application/json")
 
 
 async def _file(
@@ -91,16 +91,16 @@ async def _file(
 ) -> StreamingHttpResponse:
     reach = await _may(request)
     with _understood():
-        audit_search.found(wanted.filters(), reach)
+        audit_search.search(wanted.filters(), reach)
     response = StreamingHttpResponse(stream(wanted.filters(), request.auth), content_type=kind)
     response["Content-Disposition"] = f'attachment; filename="audit.{ending}"'
     return response
 
 
-async def _may(request: HttpRequest) -> Reach:
+async def _may(request: HttpRequest) -> Visibility:
     """How much of the log is read; raise `Refused` for who may read none."""
     await permissions.require(request.auth, "audit.read")
-    return await audit_search.reach(request.auth)
+    return await audit_search.get_visibility(request.auth)
 
 
 class _understood:  # noqa: N801 - reads as a word
@@ -109,5 +109,5 @@ class _understood:  # noqa: N801 - reads as a word
     def __enter__(self) -> None: ...
 
     def __exit__(self, kind: object, error: object, trace: object) -> None:
-        if isinstance(error, BadFilter):
+        if isinstance(error, InvalidFilterError):
             raise Refused(errors.problem("bad-request", str(error), "See /api/docs.")) from None

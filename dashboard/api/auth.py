@@ -21,19 +21,19 @@ bodies = Turns(80, 800)
 async def joined(request: HttpRequest) -> AbstractBaseUser:
     """The user of this token or session. Without a token, every request that changes something must have the session's
     CSRF token. Only then a large body is read: JSON here, and a file later (`dashboard.api.uploads`)."""
-    token = token_auth.token_of(request)
+    token = token_auth.get_bearer_token(request)
     if token is not None:
-        number = await revision.latest()
-        user = await token_auth.user_of(request, token)
-        permissions.ground(user, partial(token_auth.holder, token), number)
+        number = await revision.aget_current()
+        user = await token_auth.authenticate(request, token)
+        permissions.track_authorization(user, partial(token_auth.get_token_user, token), number)
         await permissions.require_view(user)
     else:
         cluster = clusters.of(request)
-        user, rights, _ = await permissions.of_session(request.session, cluster)
+        user, rights, _ = await permissions.load_session_access(request.session, cluster)
         if not user.is_authenticated:
             raise Refused(errors.problem("not-authenticated"))
-        if not rights.looks:
-            raise Refused(permissions.not_visible(cluster))
+        if not rights.can_view:
+            raise Refused(permissions.no_access_problem(cluster))
     if request.method not in SAFE:
         kind = "application/x-ndjson" if request.path_info in settings.UPLOADS else "application/json"
         if request.headers.get("Content-Length", "0") not in ("", "0") and request.content_type != kind:
@@ -65,4 +65,4 @@ def asking(request: HttpRequest, *, acts: bool = False) -> Person:
 
 
 def _person(request: HttpRequest, user: AbstractBaseUser, acts: bool = False) -> Person:
-    return viewers.person(user.get_username(), customer(request.META.get("REMOTE_ADDR") or ""), acts)
+    return viewers.get_quota_identity(user.get_username(), customer(request.META.get("REMOTE_ADDR") or ""), acts)

@@ -84,7 +84,7 @@ async def answer(request: HttpRequest, body: VoteRequest) -> PhoneResponse:
 
 
 async def _do(request: HttpRequest, method: str, **parameters: str) -> PhoneResponse:
-    if permissions.is_script(request.auth):
+    if permissions.uses_api_token(request.auth):
         raise Refused(errors.problem("not-permitted", "API tokens cannot join a class.", "Open /phone in a browser."))
     try:
         return PhoneResponse(**await hub(request).call(method, parameters, request.auth.get_username()))

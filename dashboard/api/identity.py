@@ -93,7 +93,7 @@ async def use(request: HttpRequest, body: IdentityRequest) -> HttpResponse:
     who, cluster = request.auth.get_username(), clusters.of(request).name
     mark = salted_hmac(_SALT, f"{who}\0{cluster}\0{body.user}:{body.password}").hexdigest()
     if not _is_valid(body.ticket, mark):
-        await guesses.count(request, body.user)
+        await guesses.count_attempt(request, body.user)
     look = Look(IDENTITY, body.path, {"path": body.path, "user": body.user, "password": body.password})
     response = await carry_out(request, look)
     if not look.found:

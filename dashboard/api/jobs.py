@@ -200,7 +200,7 @@ class DiffRequest(Schema):
 @router.post("/delete", response=BEGUN, summary="Delete a subtree recursively")
 async def delete(request: HttpRequest, body: DeleteRequest) -> HttpResponse:
     _confirmed(body.path, body.confirm)
-    await permissions.check(request.auth, "subtree.delete", _not_root(body.path), below=True)
+    await permissions.check(request.auth, "subtree.delete", _not_root(body.path), recursive=True)
     cap = body.max_znodes or body.znodes
     parameters = {"path": body.path, "znodes": body.znodes, "max_znodes": cap}
     return await begin(
@@ -217,7 +217,7 @@ async def copy(request: HttpRequest, body: CopyRequest) -> HttpResponse:
         sound(body.path)
         there = await _other_cluster(request, body.cluster, body.to)
     user = request.auth if there is None else there.user
-    await permissions.check(user, "subtree.copy", _not_root(body.to), below=True)
+    await permissions.check(user, "subtree.copy", _not_root(body.to), recursive=True)
     parameters = {**_recorded(body), "dry_run": body.dry_run}
     if there is not None:
         parameters["cluster"] = _told(there.cluster)
@@ -237,7 +237,7 @@ async def move(request: HttpRequest, body: MoveRequest) -> HttpResponse:
     _confirmed(body.path, body.confirm)
     _apart(body.path, body.to)
     for path in (body.path, body.to):
-        await permissions.check(request.auth, "subtree.move", _not_root(path), below=True)
+        await permissions.check(request.auth, "subtree.move", _not_root(path), recursive=True)
     parameters = {**_recorded(body), **({"dry_run": True} if body.dry_run else {})}
     above = await _highest(request.auth, "subtree.move", body.to, body.parents)
 
@@ -253,9 +253,9 @@ async def move(request: HttpRequest, body: MoveRequest) -> HttpResponse:
 @router.post("/acl", response=BEGUN, summary="Set ACLs recursively")
 async def change_acl(request: HttpRequest, body: RecursiveAclRequest) -> HttpResponse:
     _confirmed(body.path, body.confirm)
-    await permissions.check(request.auth, "subtree.acl", sound(body.path), below=True)
+    await permissions.check(request.auth, "subtree.acl", sound(body.path), recursive=True)
     entries = written(body.acl)
-    await guesses.count_written(request, body.path, entries)  # the job says how many znodes had them already
+    await guesses.count_acl_attempts(request, body.path, entries)  # the job says how many znodes had them already
     if any(map(acl.is_masked, entries)):
         entries = await _unmasked(request, body.path, entries)
     told = [{**msgspec.to_builtins(ace), "id": acl.masked(ace).id} for ace in entries]
@@ -284,14 +284,14 @@ async def import_(
 ) -> HttpResponse:
     """Without ``path``, znodes are imported at their original paths. See docs/reference/export-format.md."""
     if path is None:
-        await permissions.somewhere(request.auth, "subtree.import")
+        await permissions.require_anywhere(request.auth, "subtree.import")
     else:
-        await permissions.check(request.auth, "subtree.import", sound(path), below=True)
+        await permissions.check(request.auth, "subtree.import", sound(path), recursive=True)
     upload = await imported.receive(request)
     source = Export(upload.file, acl=acl)
     if path is None:
         path = await _origin(source)
-        await permissions.check(request.auth, "subtree.import", sound(path), below=True)
+        await permissions.check(request.auth, "subtree.import", sound(path), recursive=True)
     rules = Rules(existing, ephemerals, acl)
     parameters = {
         "path": path,
@@ -323,7 +323,7 @@ async def _origin(source: Export) -> str:
 async def bring_back(request: HttpRequest, body: RestoreRequest) -> HttpResponse:
     """Equivalent to importing the result of `GET /api/export?before=`."""
     await permissions.check(request.auth, "subtree.export", sound(body.path))
-    await permissions.check(request.auth, "subtree.import", body.path, below=True)
+    await permissions.check(request.auth, "subtree.import", body.path, recursive=True)
 
     def make(context: JobContext) -> Transfer:
         source = Past(context.asking, body.path, body.before, acl=body.acl)
@@ -413,8 +413,8 @@ class OtherCluster:
 async def _other_cluster(request: HttpRequest, name: str, path: str) -> OtherCluster:
     """Raise `Refused` with the same answer if there is no such cluster, and if the person may not look at it."""
     for cluster, hub in clusters.others(request):
-        if cluster.name == name and await permissions.visible(request.auth, [cluster]):
-            return OtherCluster(cluster, path, permissions.on_other_cluster(request.auth, cluster), hub)
+        if cluster.name == name and await permissions.get_visible_clusters(request.auth, [cluster]):
+            return OtherCluster(cluster, path, permissions.copy_for_cluster(request.auth, cluster), hub)
     words = "The destination cluster does not exist, or you do not have access to it."
     raise Refused(errors.problem("bad-request", words, "GET /api/me lists the clusters that you can copy to."))
 
@@ -532,8 +532,8 @@ async def begin(
     # A task of its own: Django cancels a view when its client disconnects, which must not leave half a job behind.
     try:
         return await asyncio.shield(asyncio.create_task(_begin(request, kind, path, parameters, make, audited, there)))
-    except audit_log.Repeated as repeated:
-        return await _first(repeated.row)
+    except audit_log.DuplicateRequestError as repeated:
+        return await _first(repeated.entry)
 
 
 async def _begin(
@@ -617,7 +617,7 @@ async def _first(row: audit_log.AuditEntry) -> HttpResponse:
 
 async def _refused(job: models.Job, problem: Problem) -> Refused:
     """The rows in the audit log say why there is no job."""
-    for row in job.rows:
-        await audit_log.close(row, audit_log.Result.FAILED, {"problem": actions.as_dict(problem)}, problem.code)
+    for row in job.audit_entries:
+        await audit_log.close_entry(row, audit_log.Result.FAILED, {"problem": actions.as_dict(problem)}, problem.code)
     await job.adelete()
     return Refused(problem)

@@ -40,23 +40,26 @@ class Me(Schema):
 @router.get("", response=Me, summary="Get the current user and their permissions")
 async def me(request: HttpRequest) -> Me:
     cluster = clusters.of(request)
-    rights = await permissions.rights(request.auth)
-    role = permissions.role(request.auth, rights)
-    passes_on = role in ("operator", "admin") and not permissions.is_script(request.auth)
+    rights = await permissions.get_permissions(request.auth)
+    role = permissions.get_role(request.auth, rights)
+    passes_on = role in ("operator", "admin") and not permissions.uses_api_token(request.auth)
     return Me(
         user=request.auth.get_username(),
         role=role,
         permissions=rights.names,
         grants=[Granted(permission=permission, prefix=prefix) for permission, prefix in rights.grants],
-        protected=permissions.protected(cluster),
+        protected=permissions.get_protected_paths(cluster),
         read_only=not cluster.allow_changes,
         has_zookeeper_auth=cluster.has_credentials,
         copy_targets=[
             other.name
             for other, _ in clusters.others(request)
-            if "subtree.copy" in (await permissions.rights(permissions.on_other_cluster(request.auth, other))).names
+            if "subtree.copy"
+            in (await permissions.get_permissions(permissions.copy_for_cluster(request.auth, other))).names
         ],
-        invite_url=f"{_base(request)}/invite/{await sync_to_async(invitations.viewers_token)()}" if passes_on else "",
+        invite_url=f"{_base(request)}/invite/{await sync_to_async(invitations.get_invite_token)()}"
+        if passes_on
+        else "",
     )
 
 

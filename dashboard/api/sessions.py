@@ -67,7 +67,7 @@ async def expire(request: HttpRequest, id: str, body: ExpireSessionRequest | Non
         parameters["owned"] = body.owned
     if body is not None and body.mark:
         parameters["mark"] = body.mark
-    spared = permissions.protected(permissions.cluster_of(request.auth))
+    spared = permissions.get_protected_paths(permissions.get_cluster(request.auth))
     return await carry_out(request, End("session.expire", id, parameters, spared))
 
 

@@ -9,7 +9,7 @@ from ninja import Field, Router, Schema, Status
 from pydantic import ConfigDict
 
 from dashboard.accounts import api_tokens, permissions
-from dashboard.accounts.invitations import LINK
+from dashboard.accounts.invitations import LINK_SESSION_KEY
 from dashboard.core import errors
 from dashboard.core.errors import Refused
 from dashboard.models import ApiToken
@@ -44,10 +44,10 @@ _SCOPES: dict[str, Any] = {"items": {"type": "string", "enum": list(PERMISSIONS)
 class TokenRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
-    name: Annotated[str, Field(max_length=api_tokens.LONGEST_NAME, json_schema_extra={"minLength": 1})]
+    name: Annotated[str, Field(max_length=api_tokens.MAX_NAME_LENGTH, json_schema_extra={"minLength": 1})]
     scopes: Annotated[list[str], Field(max_length=100, json_schema_extra=_SCOPES)] = []
     """The permissions of the token. It never has more than its owner. Without any, it can only look."""
-    days: Annotated[int | None, Field(json_schema_extra={"minimum": 1, "maximum": api_tokens.MOST_DAYS})] = None
+    days: Annotated[int | None, Field(json_schema_extra={"minimum": 1, "maximum": api_tokens.MAX_LIFETIME_DAYS})] = None
     """30 by default. Tokens of people who came by a link last one day."""
 
 
@@ -57,17 +57,17 @@ class TokenRevoked(Schema):
 
 @router.get("", response=list[Token], summary="List your API tokens")
 async def list_tokens(request: HttpRequest) -> list[Token]:
-    return [_told(token) for token in await sync_to_async(api_tokens.listed)(_at_a_page(request))]
+    return [_told(token) for token in await sync_to_async(api_tokens.list_tokens)(_at_a_page(request))]
 
 
 @router.post("", response={201: CreatedToken}, summary="Create an API token")
 async def create(request: HttpRequest, body: TokenRequest) -> Status[CreatedToken]:
-    user, link = _at_a_page(request), await request.session.aget(LINK)
+    user, link = _at_a_page(request), await request.session.aget(LINK_SESSION_KEY)
     try:
-        token, text = await sync_to_async(api_tokens.make)(
+        token, text = await sync_to_async(api_tokens.create)(
             user, body.name, body.scopes, body.days, user.get_username(), link
         )
-    except api_tokens.BadToken as refused:
+    except api_tokens.TokenCreationError as refused:
         raise Refused(errors.problem("bad-request", str(refused), "See /api/docs.")) from None
     return Status(201, CreatedToken(**_told(token).model_dump(), token=text))
 
@@ -82,7 +82,7 @@ async def revoke(request: HttpRequest, id: int) -> TokenRevoked:
 
 def _at_a_page(request: HttpRequest):  # type: ignore[no-untyped-def]
     """Who asks, where they do so themselves: a token must not make others that outlive it."""
-    if permissions.is_script(request.auth):
+    if permissions.uses_api_token(request.auth):
         raise Refused(
             errors.problem(
                 "not-permitted", "API tokens cannot be used to manage API tokens.", "Sign in and open /tokens."
@@ -96,8 +96,8 @@ def _told(token: ApiToken) -> Token:
         id=token.pk,
         name=token.name,
         prefix=token.prefix,
-        scopes=api_tokens.scopes(token),
-        state=api_tokens.state(token),
+        scopes=api_tokens.get_scopes(token),
+        state=api_tokens.get_state(token),
         created_at=token.created_at,
         expires_at=token.expires_at,
         last_used_at=token.last_used_at,

@@ -10,8 +10,8 @@ from ninja import Field, Router, Schema
 from pydantic import ConfigDict
 
 from dashboard.accounts import managing
-from dashboard.accounts.managing import Manager, NobodyLeft
-from dashboard.accounts.users import CannotChange
+from dashboard.accounts.managing import LastAdministratorError, UserAdministration
+from dashboard.accounts.users import UserChangeError
 from dashboard.core import errors
 from dashboard.core.errors import Refused
 
@@ -102,25 +102,25 @@ class UserActionResult(Schema):
 
 @router.get("", response=UserDirectory, summary="List users, groups, links and API tokens")
 async def list_users(request: HttpRequest) -> dict[str, Any]:
-    return await sync_to_async(lambda: _manager(request).everything())()
+    return await sync_to_async(lambda: _manager(request).get_directory())()
 
 
 @router.post("/{action}", response=UserActionResult, summary="Create a user, or change or revoke access")
 async def change(request: HttpRequest, action: str, body: UserActionRequest) -> UserActionResult:
-    if action not in managing.ACTS:
-        text = f"Available actions: {', '.join(managing.ACTS)}."
+    if action not in managing.ACTIONS:
+        text = f"Available actions: {', '.join(managing.ACTIONS)}."
         raise Refused(errors.problem("no-such-method", "Unknown user management action.", text))
     given = body.model_dump(exclude_unset=True, exclude={"force"})
     try:
-        await sync_to_async(lambda: _manager(request).carry_out(action, given, body.force))()
-    except NobodyLeft as alone:
+        await sync_to_async(lambda: _manager(request).perform(action, given, body.force))()
+    except LastAdministratorError as alone:
         raise Refused(
             errors.problem("last-administrator", str(alone), "Set 'force' to true to proceed anyway.")
         ) from None
-    except CannotChange as refused:
+    except UserChangeError as refused:
         raise Refused(errors.problem("bad-request", str(refused), "Nothing was changed.")) from None
     return UserActionResult()
 
 
-def _manager(request: HttpRequest) -> Manager:
-    return Manager(request.auth, request.META.get("REMOTE_ADDR") or "")
+def _manager(request: HttpRequest) -> UserAdministration:
+    return UserAdministration(request.auth, request.META.get("REMOTE_ADDR") or "")

@@ -172,7 +172,7 @@ async def edit_acl(request: HttpRequest, path: ZnodePath, body: AclRequest) -> H
     entries = written(body.acl)
     if kept := {ace.id for ace in entries if acl.is_masked(ace)}:
         # ZooKeeper leaves out what is there twice.
-        await guesses.count_written(request, path, [ace for ace in entries if acl.masked(ace).id in kept])
+        await guesses.count_acl_attempts(request, path, [ace for ace in entries if acl.masked(ace).id in kept])
         found = await existing(request, path)
         if found.acl_problem:
             raise Refused(found.acl_problem)

@@ -122,16 +122,18 @@ def remote_user(get_response: Next) -> Next:
     async def middleware(request: HttpRequest) -> HttpResponseBase:
         before = request.session.session_key
         try:
-            await sync_to_async(sign_on.follow_proxy)(request)
+            await sync_to_async(sign_on.sync_proxy_session)(request)
         except errors.Refused as refusal:
             logger.warning(
-                "Rejected the proxy identity %.150r: %s", sign_on.named(request.scope)[0], refusal.problem.message
+                "Rejected the proxy identity %.150r: %s",
+                sign_on.read_proxy_identity(request.scope)[0],
+                refusal.problem.message,
             )
             # The owner of a local account must still be able to reach the password form through the proxy.
             if request.path_info not in SIGN_IN:
                 return errors.answer(request, refusal.problem)
         finally:
-            open_sockets.ended(request, before)
+            open_sockets.close_session_sockets(request, before)
         return await get_response(request)
 
     return middleware

@@ -39,8 +39,8 @@ ABANDONED = Problem(
 def opened(job: Job) -> None:
     """Write a new job together with its new rows in the audit log. Raise `audit_log.Repeated`."""
     with transaction.atomic():
-        for row in job.rows:
-            audit_log.write(row)
+        for row in job.audit_entries:
+            audit_log.open_entry(row)
         job.save()
 
 
@@ -81,9 +81,9 @@ async def find_abandoned() -> None:
     """Mark jobs whose process has ended: their result is not known."""
     for job in await _abandon():
         answer = {"job": str(job.pk), "message": job.message, "problem": msgspec.to_builtins(ABANDONED)}
-        for row in job.rows:
-            with contextlib.suppress(audit_log.Immutable):  # its worker had come as far as that
-                await audit_log.close(row, audit_log.Result.UNKNOWN, answer, ABANDONED.code)
+        for row in job.audit_entries:
+            with contextlib.suppress(audit_log.ImmutableEntryError):  # its worker had come as far as that
+                await audit_log.close_entry(row, audit_log.Result.UNKNOWN, answer, ABANDONED.code)
 
 
 @sync_to_async

@@ -61,7 +61,7 @@ async def _carry_out(job: Job, context: JobContext, make: Callable[[JobContext],
         pacing.cancel()
         task.close()
     try:
-        for row in job.rows:  # first, so that whoever sees the end of the job finds its rows closed
+        for row in job.audit_entries:  # first, so that whoever sees the end of the job finds its rows closed
             await _close(row, job, outcome)
         await ended(job.pk, outcome, context.done, context.total)
     except Exception:
@@ -121,4 +121,4 @@ async def _pace(job: Job, context: JobContext, turn: Turn) -> None:
 async def _close(row: AuditEntry, job: Job, outcome: Outcome) -> None:
     result = {"done": Result.OK, "unknown": Result.UNKNOWN}.get(outcome.state, Result.FAILED)
     code = outcome.problem.code if outcome.problem is not None else outcome.state if outcome.state != "done" else ""
-    await audit_log.close(row, result, {"job": str(job.pk), "message": outcome.words}, code)
+    await audit_log.close_entry(row, result, {"job": str(job.pk), "message": outcome.words}, code)

@@ -97,7 +97,7 @@ class PageConsumer(AsyncWebsocketConsumer):  # type: ignore[misc]
             await self.turn_away(problem, NOT_JOINED)
             return
         if not self.sees(page):
-            await self.turn_away(permissions.not_visible(clusters.of_scope(self.scope)), NOT_HERE)
+            await self.turn_away(permissions.no_access_problem(clusters.of_scope(self.scope)), NOT_HERE)
             return
         page.address = addresses.customer(self.address())
         try:
@@ -169,8 +169,8 @@ class PageConsumer(AsyncWebsocketConsumer):  # type: ignore[misc]
 
     async def keep_checking(self, page: OpenPage) -> None:
         while page.close_code is None:
-            await self.scope["sockets"].changed(page.user, self.number, CHECK)
-            async with self.scope["sockets"].checks:
+            await self.scope["sockets"].wait_for_revision_change(page.user, self.number, CHECK)
+            async with self.scope["sockets"].recheck_slots:
                 await self.check(page)
 
     async def check(self, page: OpenPage) -> None:
@@ -187,7 +187,7 @@ class PageConsumer(AsyncWebsocketConsumer):  # type: ignore[misc]
         if not joined:
             self.signed_out()
         elif not self.sees(page):
-            self.hub.tell(page, permissions.not_visible(clusters.of_scope(self.scope)))
+            self.hub.tell(page, permissions.no_access_problem(clusters.of_scope(self.scope)))
             self.end(page, NOT_HERE, "access to this cluster was revoked")
         elif before != (page.role, page.user, page.may, page.clusters):
             self.hub.greet(page)
@@ -210,12 +210,12 @@ class PageConsumer(AsyncWebsocketConsumer):  # type: ignore[misc]
 
     async def identify(self, page: OpenPage) -> bool:
         """Read the current user of the page; False if there is none."""
-        self.number = self.scope["sockets"].number
+        self.number = self.scope["sockets"].last_revision
         cluster, known = clusters.of_scope(self.scope), [known for known, _ in self.scope["hubs"]]
-        user, rights, visible = await permissions.of_session(SessionStore(self.session()), cluster, known)
-        if not sign_on.is_named(user, self.scope):
+        user, rights, visible = await permissions.load_session_access(SessionStore(self.session()), cluster, known)
+        if not sign_on.matches_proxy_identity(user, self.scope):
             return False
-        role = permissions.role(user, rights)
+        role = permissions.get_role(user, rights)
         if role:
             page.role, page.user, page.may = role, user.get_username(), tuple(rights.names)
             page.clusters, page.read_only = visible, not cluster.allow_changes

@@ -182,7 +182,9 @@ class Hub:
         await self._connection.until_known()
         with self.counters.called(method):
             try:
-                async with self._calls.take(viewers.person(by, acts=method in ALLOWED or method not in READS)):
+                async with self._calls.take(
+                    viewers.get_quota_identity(by, can_act=method in ALLOWED or method not in READS)
+                ):
                     if before is not None:
                         await before()
                     return await self._connection.call(method, params, by)

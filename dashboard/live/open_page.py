@@ -91,7 +91,9 @@ class OpenPage:
 
     @property
     def person(self) -> Person:
-        return viewers.person(self.user, self.address, acts=not permissions.LOOKING.issuperset(self.may))
+        return viewers.get_quota_identity(
+            self.user, self.address, can_act=not permissions.READ_PERMISSIONS.issuperset(self.may)
+        )
 
     def push(self, text: str, now: float) -> None:
         """Write a frame, or queue it, whatever the page has acknowledged."""

@@ -9,7 +9,7 @@ from django.http import HttpRequest, HttpResponse
 from django.shortcuts import render
 from django.views.decorators.http import require_safe
 
-from dashboard.accounts.permissions import Rights, User
+from dashboard.accounts.permissions import ClusterPermissions, User
 from dashboard.core import errors
 from dashboard.core.assets import NotBuilt, load_assets
 from dashboard.pages.views import for_people
@@ -17,7 +17,7 @@ from dashboard.pages.views import for_people
 
 @require_safe
 @for_people()
-async def page(request: HttpRequest, user: User, rights: Rights) -> HttpResponse:
+async def page(request: HttpRequest, user: User, rights: ClusterPermissions) -> HttpResponse:
     try:
         assets = load_assets(settings.STATIC_ROOT, "api_docs")
     except NotBuilt as error:

@@ -8,8 +8,8 @@ from django.http import HttpRequest, HttpResponse
 from django.views.decorators.http import require_safe
 
 from dashboard.accounts import audit_search
-from dashboard.accounts.audit_search import METHODS, RESULTS, BadFilter, Filters
-from dashboard.accounts.permissions import Rights, User
+from dashboard.accounts.audit_search import ACTIONS, RESULTS, Filters, InvalidFilterError
+from dashboard.accounts.permissions import ClusterPermissions, User
 from dashboard.models import AuditEntry
 from dashboard.pages.views import for_people, show
 
@@ -25,21 +25,21 @@ _VERDICTS = {
 
 @require_safe
 @for_people("audit.read")
-async def page(request: HttpRequest, user: User, rights: Rights) -> HttpResponse:
+async def page(request: HttpRequest, user: User, rights: ClusterPermissions) -> HttpResponse:
     asked = {name: request.GET.get(name, "") for name in Filters.__dataclass_fields__}
     filters, why, rows, following = Filters(**asked), "", [], None
     before = request.GET.get("before", "")
     try:
         start = int(before) if before.isascii() and before.isdigit() and len(before) < 19 else None
-        rows, following = await audit_search.page(filters, await audit_search.reach(user), start, ROWS)
-    except BadFilter as bad:
+        rows, following = await audit_search.get_page(filters, await audit_search.get_visibility(user), start, ROWS)
+    except InvalidFilterError as bad:
         why = str(bad)
     kept = {name: value for name, value in asked.items() if value}
     shown = {
         "rows": [_told(row) for row in rows],
         "filters": asked,
         "filtered": bool(kept),
-        "methods": METHODS,
+        "methods": ACTIONS,
         "results": RESULTS,
         "why": why,
         "query": urlencode(kept),

@@ -60,7 +60,7 @@ def families(hubs: Hubs) -> Iterator[Metric]:
     yield from (pages, up, addresses, frames, sent, behind, closed, calls)
     words = "Audit log entries written by this process."
     rows = CounterMetricFamily("zooscope_audit_entries", words, labels=["action"])
-    for method, count in sorted(audit_log.written.items()):
+    for method, count in sorted(audit_log.entries_written.items()):
         rows.add_metric([method], count)
     yield rows
 
@@ -111,10 +111,10 @@ async def _glance(hub: Any) -> dict[str, Any]:
 
 
 async def _who(request: HttpRequest) -> AbstractBaseUser:
-    token = token_auth.token_of(request)
+    token = token_auth.get_bearer_token(request)
     if token is not None:
-        return await token_auth.user_of(request, token)
-    user, _, _ = await permissions.of_session(request.session, clusters.of(request))
+        return await token_auth.authenticate(request, token)
+    user, _, _ = await permissions.load_session_access(request.session, clusters.of(request))
     if not user.is_authenticated:
         raise Refused(errors.problem("not-authenticated"))
     return user
@@ -124,10 +124,10 @@ async def _permitted(user: AbstractBaseUser, hubs: Hubs) -> Hubs:
     """Those of ``hubs`` whose clusters ``user`` may read; raise `Refused` where there is none."""
     found = []
     for cluster, hub in hubs:
-        if NEEDS in (await permissions.rights(permissions.on_other_cluster(user, cluster))).everywhere:
+        if NEEDS in (await permissions.get_permissions(permissions.copy_for_cluster(user, cluster))).cluster_wide:
             found.append((cluster, hub))
     if not found:
-        raise Refused(permissions.lacking(user, NEEDS))
+        raise Refused(permissions.missing_permission_problem(user, NEEDS))
     return found
 
 

@@ -14,7 +14,7 @@ from django.urls import reverse
 from django.views.decorators.http import require_http_methods
 
 from dashboard.accounts import api_tokens, login, open_sockets, rate_limit, users
-from dashboard.accounts.permissions import Rights, User
+from dashboard.accounts.permissions import ClusterPermissions, User
 from dashboard.core import devices
 from dashboard.core.sharing import Full
 from dashboard.pages.views import for_people, show
@@ -35,8 +35,8 @@ class BadPassword(Exception):
 
 @require_http_methods(["GET", "HEAD", "POST"])
 @for_people()
-async def page(request: HttpRequest, user: User, rights: Rights) -> HttpResponse:
-    tokens = await sync_to_async(lambda: list(api_tokens.working(user).order_by("-id")))()
+async def page(request: HttpRequest, user: User, rights: ClusterPermissions) -> HttpResponse:
+    tokens = await sync_to_async(lambda: list(api_tokens.active_tokens(user).order_by("-id")))()
     keep = request.POST.get("tokens") == "keep"
     shown = {"changed": "changed" in request.GET, "tokens": tokens, "keep": keep}
     if request.method != "POST":
@@ -62,35 +62,35 @@ async def _change(request: HttpRequest, user: AbstractUser, *, keep_tokens: bool
     await _know(request, user)
     if new == request.POST["current"]:
         raise BadPassword("The new password must differ from the current one.", where="new")
-    if len(new) > login.LONGEST:
+    if len(new) > login.MAX_PASSWORD_LENGTH:
         raise BadPassword("The new password is too long.", where="new")
     try:
         await asyncio.to_thread(users.check_password, user, new)
-    except users.CannotChange as refused:
+    except users.UserChangeError as refused:
         raise BadPassword(str(refused), where="new") from None
     encoded = await asyncio.to_thread(make_password, new)
     for session in await _kept(request, user, encoded, keep_tokens=keep_tokens):
-        open_sockets.ended(request, session)
+        open_sockets.close_session_sockets(request, session)
 
 
 async def _know(request: HttpRequest, user: AbstractUser) -> None:
     """Raise `BadPassword` unless the present password came along. To guess it here is slowed as at the log-in."""
     name, address = user.get_username(), request.META.get("REMOTE_ADDR") or ""
-    guess = rate_limit.of_password(name, address, devices.of(request, name))
-    wait = math.ceil(await rate_limit.take(guess))
+    guess = rate_limit.password_buckets(name, address, devices.of(request, name))
+    wait = math.ceil(await rate_limit.count_attempt(guess))
     if wait:
         logger.warning("Rate limiting password attempts from %s", address)
         raise BadPassword(
             f"Too many failed attempts. Try again in {wait} second{'' if wait == 1 else 's'}.", 429, "current", wait
         )
     try:
-        known = await login.whose(name, request.POST.get("current", ""), address)
+        known = await login.verify_credentials(name, request.POST.get("current", ""), address)
     except Full:
         raise BadPassword("Too many sign-ins are in progress. Try again in a few seconds.", 503) from None
     if known != user:
         logger.warning("Incorrect current password for %s from %s", name, address)
         raise BadPassword("The current password is incorrect.", where="current")
-    await rate_limit.forgive(guess)
+    await rate_limit.refund_attempt(guess)
 
 
 @sync_to_async

@@ -10,9 +10,9 @@ from django.urls import reverse
 from django.views.decorators.http import require_http_methods
 
 from dashboard.accounts import managing
-from dashboard.accounts.managing import MANAGE, Manager, NobodyLeft
-from dashboard.accounts.permissions import Rights, User
-from dashboard.accounts.users import ROLES, CannotChange
+from dashboard.accounts.managing import MANAGE_USERS, LastAdministratorError, UserAdministration
+from dashboard.accounts.permissions import ClusterPermissions, User
+from dashboard.accounts.users import ROLES, UserChangeError
 from dashboard.core import errors
 from dashboard.core.errors import Refused
 from dashboard.pages.tokens import GROUPS
@@ -24,23 +24,23 @@ TEXTS, NUMBERS = ("name", "role", "password", "permission", "prefix", "cluster")
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@for_people(MANAGE)
-async def page(request: HttpRequest, user: User, rights: Rights) -> HttpResponse:
+@for_people(MANAGE_USERS)
+async def page(request: HttpRequest, user: User, rights: ClusterPermissions) -> HttpResponse:
     try:
-        manager = await sync_to_async(Manager)(user, request.META.get("REMOTE_ADDR") or "")
+        manager = await sync_to_async(UserAdministration)(user, request.META.get("REMOTE_ADDR") or "")
     except Refused as refused:
         return errors.answer(request, refused.problem)
     if request.method != "POST":
         return await _page(request, manager, user, rights, {"done": request.GET.get("done", "")})
     act, given = request.POST.get("do", ""), _given(request)
-    if act not in managing.ACTS:
+    if act not in managing.ACTIONS:
         return errors.answer(request, "bad-request")
     try:
-        await sync_to_async(manager.carry_out)(act, given, "force" in request.POST)
-    except NobodyLeft as alone:
+        await sync_to_async(manager.perform)(act, given, "force" in request.POST)
+    except LastAdministratorError as alone:
         shown = {"alone": str(alone), "act": act, "given": given}
         return await _page(request, manager, user, rights, shown, 409)
-    except CannotChange as refused:
+    except UserChangeError as refused:
         shown = {"why": str(refused), "act": act, "given": given}
         return await _page(request, manager, user, rights, shown, 400)
     about = {key: request.GET[key] for key in ("user", "group") if key in request.GET}
@@ -54,9 +54,14 @@ def _given(request: HttpRequest) -> dict[str, Any]:
 
 
 async def _page(
-    request: HttpRequest, manager: Manager, user: User, rights: Rights, context: dict[str, Any], status: int = 200
+    request: HttpRequest,
+    manager: UserAdministration,
+    user: User,
+    rights: ClusterPermissions,
+    context: dict[str, Any],
+    status: int = 200,
 ) -> HttpResponse:
-    everything = await sync_to_async(manager.everything)()
+    everything = await sync_to_async(manager.get_directory)()
     who, group = request.GET.get("user"), request.GET.get("group")
     kind, name = ("users", who) if who is not None else ("groups", group)
     one = next((one for one in everything[kind] if one["name"] == name), None)
@@ -69,7 +74,7 @@ async def _page(
         "is_group": kind == "groups",
         "roles": list(ROLES),
         "permissions": _permissions(manager),
-        "clusters": [one.name for one in settings.CLUSTERS if manager.shows(one.name)],
+        "clusters": [one.name for one in settings.CLUSTERS if manager.can_view_cluster(one.name)],
         "sign_on": settings.OIDC_NAME or ("your identity provider" if settings.REMOTE_USER else ""),
         "provided": settings.ROLES.items(),
         **everything,
@@ -78,9 +83,9 @@ async def _page(
     return await show(request, "user.html" if one else "users.html", user, rights, shown, status)
 
 
-def _permissions(manager: Manager) -> list[tuple[str, list[str]]]:
+def _permissions(manager: UserAdministration) -> list[tuple[str, list[str]]]:
     """(heading, permissions) of what the manager can give."""
-    held = {name for name, _, _ in manager.held.grants}
+    held = {name for name, _, _ in manager.grant_set.grants}
     found = [
         (heading, [name for name in (*PERMISSIONS, VIEW) if name in held and name.startswith(beginnings)])
         for heading, beginnings in GROUPS

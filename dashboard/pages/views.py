@@ -12,7 +12,7 @@ from django.shortcuts import render
 from django.views.decorators.http import require_safe
 
 from dashboard.accounts import invitations, login, permissions
-from dashboard.accounts.permissions import Rights, User
+from dashboard.accounts.permissions import ClusterPermissions, User
 from dashboard.core import clusters, csrf, errors
 from dashboard.core.assets import Assets, NotBuilt, load_assets
 from dashboard.models import AccessLink
@@ -25,7 +25,7 @@ PATIENCE = 0.5
 async def page(request: HttpRequest) -> HttpResponse:
     """The shell for people who have joined. Others learn how to join."""
     cluster, known = clusters.of(request), [one for one, _ in clusters.hubs(request)]
-    user, rights, visible = await permissions.of_session(request.session, cluster, known)
+    user, rights, visible = await permissions.load_session_access(request.session, cluster, known)
     if not user.is_authenticated:
         return errors.door(request, "join.html", status=401)
     if told := csrf.deliver_missing_token(request):
@@ -34,12 +34,12 @@ async def page(request: HttpRequest) -> HttpResponse:
         other = next((one.name for one in known if one.name in visible), "")
         if other:  # the root is the first cluster's, and they may look at another one
             return HttpResponseRedirect(clusters.place(other) + request.path_info)
-        return errors.answer(request, permissions.not_visible(cluster))
+        return errors.answer(request, permissions.no_access_problem(cluster))
     try:
         assets = load_assets(settings.STATIC_ROOT, "main")
     except NotBuilt as error:
         return errors.door(request, "unbuilt.html", {"why": str(error)}, status=503)
-    role = permissions.role(user, rights)
+    role = permissions.get_role(user, rights)
     shown = {"has_password": user.has_usable_password(), "cluster": cluster, "role": role}
     return render(request, "page.html", {"assets": assets, **shown})
 
@@ -55,7 +55,7 @@ async def phone(request: HttpRequest) -> HttpResponse:
 @require_safe
 async def take_part(request: HttpRequest, token: str) -> HttpResponse:
     """The viewers' link, for phones. The answer is already the page, because hundreds open it at once."""
-    return await invitations.by_link(
+    return await invitations.handle_link(
         request, token, AccessLink.Role.VIEWER, lambda joined: _phone(joined, csrf.begin(joined)), "phone"
     )
 
@@ -82,12 +82,12 @@ def for_people(needs: str = "") -> Callable[[View], View]:
     def decorated(view: View) -> View:
         @functools.wraps(view)
         async def entered(request: HttpRequest, **captured: Any) -> HttpResponse:
-            user, rights, _ = await permissions.of_session(request.session, clusters.of(request))
+            user, rights, _ = await permissions.load_session_access(request.session, clusters.of(request))
             if not user.is_authenticated:
-                return await login.form(request, login.onward(request.get_full_path()), status=401)
+                return await login.render_form(request, login.safe_next_url(request.get_full_path()), status=401)
             if told := csrf.deliver_missing_token(request):
                 return told
-            if needs and needs not in rights.everywhere:
+            if needs and needs not in rights.cluster_wide:
                 words = f"This page requires the {needs} permission."
                 return errors.answer(request, errors.problem("not-permitted", words, "Ask an administrator."))
             return await view(request, user, rights, **captured)
@@ -98,7 +98,12 @@ def for_people(needs: str = "") -> Callable[[View], View]:
 
 
 async def show(
-    request: HttpRequest, template: str, user: User, rights: Rights, context: dict[str, Any], status: int = 200
+    request: HttpRequest,
+    template: str,
+    user: User,
+    rights: ClusterPermissions,
+    context: dict[str, Any],
+    status: int = 200,
 ) -> HttpResponse:
     """The page in its frame, or a simple page if the front end has not been built."""
     try:
@@ -106,17 +111,17 @@ async def show(
     except NotBuilt:
         assets = Assets()
     cluster, hub = clusters.of(request), getattr(request, "scope", {}).get("hub")
-    known = await hub.glance(("status",), PATIENCE) if hub is not None and rights.looks else {}
+    known = await hub.glance(("status",), PATIENCE) if hub is not None and rights.can_view else {}
     shown = {
         "assets": assets,
-        "title": cluster.title if rights.looks else "",
+        "title": cluster.title if rights.can_view else "",
         "lab": known.get("status", {}).get("lab", False),
         "user": user.get_username(),
-        "role": permissions.role(user, rights),
+        "role": permissions.get_role(user, rights),
         "has_password": user.has_usable_password(),
-        "may_audit": "audit.read" in rights.everywhere,
-        "may_manage": "users.manage" in rights.everywhere,
-        "read_only": rights.looks and not cluster.allow_changes,
+        "may_audit": "audit.read" in rights.cluster_wide,
+        "may_manage": "users.manage" in rights.cluster_wide,
+        "read_only": rights.can_view and not cluster.allow_changes,
         **context,
     }
     return render(request, f"pages/{template}", shown, status=status)

@@ -387,7 +387,7 @@ async def test_a_database_that_fails_ends_no_socket_at_once(
         raise OSError("disk full")
 
     await opened.frame()
-    monkeypatch.setattr(consumer.permissions, "of_session", broken)
+    monkeypatch.setattr(consumer.permissions, "load_session_access", broken)
     monkeypatch.setattr(consumer, "CHECK", 0.01)
     await until("it was looked several times", lambda: len(asked) > 3)
     await opened.say('{"op":"subscribe","topic":"nonsense"}')

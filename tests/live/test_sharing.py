@@ -139,7 +139,7 @@ async def test_a_queue_that_is_full_lets_others_in_and_forgets_who_left() -> Non
 
 def joined(times: int, since: float, rate: float) -> list[Person]:
     """So many who open the viewers' link at one address, ``rate`` a second."""
-    return [viewers.person(viewers.new_name(HERE, since + n / rate), HERE) for n in range(times)]
+    return [viewers.get_quota_identity(viewers.generate_name(HERE, since + n / rate), HERE) for n in range(times)]
 
 
 def test_who_joins_two_thousand_times_leaves_room_for_a_class_at_the_same_address() -> None:

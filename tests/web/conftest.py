@@ -19,9 +19,11 @@ def changes(monkeypatch: pytest.MonkeyPatch) -> None:
 def quick(settings: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     """Use a fast password hash, and rate limits that do not change during a test."""
     settings.PASSWORD_HASHERS = ["django.contrib.auth.hashers.MD5PasswordHasher"]
-    for name in ("ADDRESS", "PAIR", "ACCOUNT"):
+    for name in ("ADDRESS_LIMIT", "ACCOUNT_CLIENT_LIMIT", "ACCOUNT_LIMIT"):
         monkeypatch.setattr(
-            rate_limit, name, replace(getattr(rate_limit, name), every=getattr(rate_limit, name).every * 60)
+            rate_limit,
+            name,
+            replace(getattr(rate_limit, name), interval_seconds=getattr(rate_limit, name).interval_seconds * 60),
         )
 
 

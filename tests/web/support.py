@@ -125,8 +125,8 @@ class Person:
     @classmethod
     async def joined(cls, hub: FakeHub, role: invitations.Role) -> Person:
         browser = Browser(hub)
-        token = await sync_to_async(invitations.issue)(role)
-        response = await browser.get(f"/{invitations.VERB[role]}/{token}")
+        token = await sync_to_async(invitations.create_link)(role)
+        response = await browser.get(f"/{invitations.URL_PREFIXES[role]}/{token}")
         person = cls(browser)
         person.csrf, _ = signed_in(response)
         return person

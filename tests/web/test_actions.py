@@ -10,7 +10,7 @@ from uuid import uuid4
 import pytest
 
 from dashboard.accounts import audit_log
-from dashboard.models import AuditEntry, Immutable
+from dashboard.models import AuditEntry, ImmutableEntryError
 from tests.web.support import SCALE, Browser, FakeHub, Person, problem
 from zkbridge.protocol.calls import LINK_ACTIONS, METHODS, NODE_ACTIONS, PROBLEM_STATUS, SERVER_ACTIONS
 
@@ -289,12 +289,12 @@ async def test_rows_are_not_changed(operator: Person) -> None:
     [row] = await rows()
     row.result = "failed"
     for attempt in (row.asave, row.adelete, AuditEntry.objects.all().adelete):
-        with pytest.raises(Immutable):
+        with pytest.raises(ImmutableEntryError):
             await attempt()
-    with pytest.raises(Immutable):
+    with pytest.raises(ImmutableEntryError):
         await AuditEntry.objects.aupdate(result="failed")
-    with pytest.raises(Immutable):
-        await audit_log.close(row, audit_log.Result.FAILED, {})
+    with pytest.raises(ImmutableEntryError):
+        await audit_log.close_entry(row, audit_log.Result.FAILED, {})
     assert [row.result for row in await rows()] == ["ok"]
 
 

@@ -16,7 +16,7 @@ from django.core.management import CommandError, call_command
 from django.db import DatabaseError, connection, models, transaction
 
 from dashboard.accounts import audit_search, audit_triggers
-from dashboard.models import AuditEntry, Immutable, Job
+from dashboard.models import AuditEntry, ImmutableEntryError, Job
 from tests.web.support import Person, problem
 
 DAY = datetime(2026, 3, 1, 12, tzinfo=UTC)
@@ -172,7 +172,7 @@ async def streamed(person: Person, address: str, **filters: str) -> str:
 async def test_files_have_what_passes_the_filters(
     some: None, operator: Person, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(audit_search, "AT_A_TIME", 2)
+    monkeypatch.setattr(audit_search, "EXPORT_BATCH_SIZE", 2)
     found = json.loads(await streamed(operator, "/api/audit.json", path="/a"))
     assert [one["target"] for one in found] == ["/a", "/a/4", "/a/3", "/a/2", "/a/1", "/a/0"]
     assert found[0]["verdict"] == "applied" and found[0]["verdict_message"] == "It has version 3."
@@ -226,9 +226,9 @@ async def test_the_pages_of_the_page(database: None, operator: Person, monkeypat
 @pytest.fixture
 def sealed(database: None) -> Iterator[None]:
     """Tests empty their tables, so their database has no triggers but here."""
-    audit_triggers.seal(connection)
+    audit_triggers.install_triggers(connection)
     yield
-    audit_triggers.unseal(connection)
+    audit_triggers.drop_triggers(connection)
 
 
 def plain() -> models.QuerySet[AuditEntry]:
@@ -288,7 +288,7 @@ def test_django_refuses_what_it_can_by_itself(database: None) -> None:
         lambda: AuditEntry._base_manager.update(user="eve"),
         lambda: AuditEntry.objects.update_or_create(pk=made.pk, defaults={"user": "eve"}),
     ):
-        with pytest.raises(Immutable):
+        with pytest.raises(ImmutableEntryError):
             attempt()
     assert AuditEntry.objects.get().user == "ann"
 

@@ -27,7 +27,7 @@ async def refusal(name: str, path: str, *, below: bool = False) -> str:
     user = await get_user_model().objects.aget(username="operator")
     await user.groups.aset([await Group.objects.aget(name="admins")])
     try:
-        await permissions.check(user, name, path, below=below)
+        await permissions.check(user, name, path, recursive=below)
     except Refused as refused:
         assert "hush" not in refused.problem.message
         return refused.problem.code

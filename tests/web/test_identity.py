@@ -60,7 +60,7 @@ async def test_each_look_is_in_the_audit_log_without_the_password(operator: Pers
 
 async def test_only_new_passwords_are_tries(operator: Person, hub: FakeHub) -> None:
     ticket = (await look(operator)).json()["ticket"]
-    for _ in range(rate_limit.PAIR.most - 1):
+    for _ in range(rate_limit.ACCOUNT_CLIENT_LIMIT.burst - 1):
         assert (await look(operator, ticket=ticket, path="/b")).status_code == 200
         assert (await look(operator, "guess", ticket=ticket)).status_code == 200
     made = len(hub.calls)
@@ -86,11 +86,11 @@ async def test_writing_an_acl_is_no_way_to_guess_passwords(operator: Person, hub
         return (await operator.post("/api/jobs/acl", body)).status_code
 
     more = [kept] if way == "znode" else []
-    assert 429 not in [await guess(*more) for _ in range(rate_limit.PAIR.most + 1)]
+    assert 429 not in [await guess(*more) for _ in range(rate_limit.ACCOUNT_CLIENT_LIMIT.burst + 1)]
     operators = await Group.objects.aget(name="operators")
     await operators.permissions.aremove(await Permission.objects.aget(codename="subtree.export"))
-    assert [await guess(*more) == 429 for _ in range(rate_limit.PAIR.most + 1)] == [False] * rate_limit.PAIR.most + [
-        True
-    ]
+    assert [await guess(*more) == 429 for _ in range(rate_limit.ACCOUNT_CLIENT_LIMIT.burst + 1)] == [
+        False
+    ] * rate_limit.ACCOUNT_CLIENT_LIMIT.burst + [True]
     if way == "znode":
         assert await guess() == 200, "the old password is gone, so nothing is compared"

@@ -21,7 +21,7 @@ from dashboard.accounts.viewers import VIEWERS
 from dashboard.models import AccessLink, Grant
 from tests.web.support import Browser, FakeHub, Person, problem, signed_in
 
-issue = sync_to_async(invitations.issue)
+issue = sync_to_async(invitations.create_link)
 
 
 def session(browser: Browser) -> str:
@@ -119,7 +119,7 @@ async def test_links_expire(stranger: Browser, role: Role, lifetime: timedelta) 
     row = await AccessLink.objects.aget()
     assert abs(row.expires_at - row.created_at - lifetime) < timedelta(minutes=1)
     await AccessLink.objects.aupdate(expires_at=timezone.now())
-    response = await stranger.get(f"/{invitations.VERB[role]}/{token}")
+    response = await stranger.get(f"/{invitations.URL_PREFIXES[role]}/{token}")
     assert response.status_code == 410 and b"has expired" in response.content
 
 
@@ -157,11 +157,11 @@ async def test_pasting(stranger: Browser, hub: FakeHub) -> None:
 async def test_leaving_ends_the_session(operator: Person, viewer: Person) -> None:
     for person in (operator, viewer):
         key = session(person.browser)
-        assert (await permissions.user_of(key)).is_authenticated
+        assert (await permissions.get_session_user(key)).is_authenticated
         assert (await person.post("/logout")).status_code == 303
         assert (await person.browser.get("/")).status_code == 401 and not session(person.browser)
         if person is operator:
-            assert not (await permissions.user_of(key)).is_authenticated
+            assert not (await permissions.get_session_user(key)).is_authenticated
 
 
 async def test_who_has_lost_the_csrf_token_leaves_this_browser_at_least(operator: Person, viewer: Person) -> None:
@@ -172,17 +172,17 @@ async def test_who_has_lost_the_csrf_token_leaves_this_browser_at_least(operator
 
 async def test_a_user_who_is_deactivated_is_nobody(operator: Person) -> None:
     await get_user_model().objects.aupdate(is_active=False)
-    user = await permissions.user_of(session(operator.browser))
-    assert permissions.role(user, await permissions.rights(user)) == ""
+    user = await permissions.get_session_user(session(operator.browser))
+    assert permissions.get_role(user, await permissions.get_permissions(user)) == ""
     assert problem(await operator.browser.get("/api/me")) == "not-authenticated"
 
 
 async def test_revoking_ends_links_and_sessions(viewer: Person, operator: Person, stranger: Browser) -> None:
     keys = [session(person.browser) for person in (viewer, operator)]
     links = [f"/login/link/{await issue(Role.OPERATOR)}", f"/invite/{await issue(Role.VIEWER)}"]
-    await sync_to_async(invitations.revoke)()
+    await sync_to_async(invitations.revoke_all)()
     for key in keys:
-        assert not (await permissions.user_of(key)).is_authenticated
+        assert not (await permissions.get_session_user(key)).is_authenticated
     for link in links:
         response = await stranger.get(link)
         assert response.status_code == 410 and b"has been revoked" in response.content
@@ -216,10 +216,10 @@ async def test_a_viewers_session_cannot_be_forged(viewer: Person) -> None:
         "é" * 32,
     )
     for text in forged:
-        assert not (await permissions.user_of(text)).is_authenticated
+        assert not (await permissions.get_session_user(text)).is_authenticated
         viewer.browser.cookies[settings.SESSION_COOKIE_NAME] = text
         assert (await viewer.browser.get("/")).status_code == 401
-    assert (await permissions.user_of(key)).is_authenticated
+    assert (await permissions.get_session_user(key)).is_authenticated
 
 
 async def test_a_viewers_session_outlasts_a_link_that_expires_by_a_week(viewer: Person) -> None:
@@ -228,7 +228,7 @@ async def test_a_viewers_session_outlasts_a_link_that_expires_by_a_week(viewer: 
     assert int(cookie["max-age"]) > timedelta(days=36).total_seconds()
     for days, status in ((6, 200), (8, 401)):
         await AccessLink.objects.aupdate(expires_at=timezone.now() - timedelta(days=days))
-        await sync_to_async(invitations.tidy)()
+        await sync_to_async(invitations.delete_expired)()
         assert (await viewer.browser.get("/")).status_code == status
 
 
@@ -251,7 +251,7 @@ async def test_tokens_stay_out_of_database_and_log(
     stranger: Browser, caplog: pytest.LogCaptureFixture, capfd: pytest.CaptureFixture[str]
 ) -> None:
     caplog.set_level(logging.DEBUG, "django")
-    found = [await issue(Role.OPERATOR), await sync_to_async(invitations.viewers_token)()]
+    found = [await issue(Role.OPERATOR), await sync_to_async(invitations.get_invite_token)()]
     kept = str([row async for row in AccessLink.objects.values()])
     for token in found:
         assert token not in kept

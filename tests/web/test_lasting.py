@@ -112,7 +112,7 @@ async def test_a_job_that_waited_for_its_turn_does_not_begin(
 async def test_the_end_of_a_token_ends_what_it_began(stranger: Browser, operator: Person, hub: Forest) -> None:
     @sync_to_async
     def token() -> str:
-        return api_tokens.make(operator_of(), "one", ["subtree.delete"], None, "ann")[1]
+        return api_tokens.create(operator_of(), "one", ["subtree.delete"], None, "ann")[1]
 
     shown = {"Authorization": f"Bearer {await token()}"}
     once(hub, 1, lambda: api_tokens.revoke_all(operator_of(), "ann") and None)
@@ -193,13 +193,13 @@ async def test_nothing_but_a_number_is_read_while_no_rights_change(operator: Per
 )
 async def test_every_change_of_rights_raises_the_revision(operator: Person, change: Callable[[Any], Any]) -> None:
     user = await sync_to_async(operator_of)()
-    await sync_to_async(api_tokens.make)(user, "one", [], None, "ann")
-    before = await revision.latest()
+    await sync_to_async(api_tokens.create)(user, "one", [], None, "ann")
+    before = await revision.aget_current()
     await get_user_model().objects.aupdate(last_login=None)
     await ApiToken.objects.aupdate(last_used_at=None)
-    assert await revision.latest() == before, "to be there changes nobody's rights"
+    assert await revision.aget_current() == before, "to be there changes nobody's rights"
     await sync_to_async(change)(user)
-    assert await revision.latest() > before
+    assert await revision.aget_current() > before
 
 
 # Who is limited to a path gets no digests from elsewhere.

@@ -90,28 +90,31 @@ async def test_a_name_that_there_is_not_takes_as_much_work(ann: Any, monkeypatch
     monkeypatch.setattr(login, "verify_password", counted)
     await get_user_model().objects.acreate(username="bob", password=ann.password, is_active=False)
     for name in ("ann", "bob", "nobody", "\0", "a" * 500):
-        await login.whose(name, "wrong")
+        await login.verify_credentials(name, "wrong")
     assert len(made) == 5 and made[0] == made[1] == ann.password and set(made[2:]) == {"!"}
 
 
 async def test_passwords_are_compared_in_turns(ann: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     """Who sends wrong ones by the dozen keeps nobody else waiting long."""
-    monkeypatch.setattr(login, "turns", Turns(1, 100))
-    many = [asyncio.create_task(login.whose("bob", "wrong", "192.0.2.1")) for _ in range(30)]
+    monkeypatch.setattr(login, "password_check_slots", Turns(1, 100))
+    many = [asyncio.create_task(login.verify_credentials("bob", "wrong", "192.0.2.1")) for _ in range(30)]
     await asyncio.sleep(0)
-    assert await login.whose("ann", PASSWORD) == ann
+    assert await login.verify_credentials("ann", PASSWORD) == ann
     found = await asyncio.gather(*many, return_exceptions=True)
     assert [type(one) for one in found] == [type(None)] * 11 + [Full] * 19
 
 
 async def test_guessing_is_slowed_for_each_account_from_one_address(ann: Any, hub: FakeHub) -> None:
-    for _ in range(rate_limit.PAIR.most):
+    for _ in range(rate_limit.ACCOUNT_CLIENT_LIMIT.burst):
         assert (await log_in(Browser(hub), password=WRONG)).status_code == 401
     slowed = await log_in(Browser(hub))
-    assert slowed.status_code == 429 and 1 <= int(slowed["Retry-After"]) <= rate_limit.PAIR.every
+    assert (
+        slowed.status_code == 429
+        and 1 <= int(slowed["Retry-After"]) <= rate_limit.ACCOUNT_CLIENT_LIMIT.interval_seconds
+    )
     assert b"Try again in" in slowed.content
     unknown = Browser(hub)
-    for _ in range(rate_limit.PAIR.most):
+    for _ in range(rate_limit.ACCOUNT_CLIENT_LIMIT.burst):
         assert (await log_in(unknown, "nobody", "wrong")).status_code == 401
     assert (await log_in(unknown, "nobody", "wrong")).status_code == 429
     assert (await log_in(Browser(hub, "10.0.0.9"))).status_code == 200
@@ -120,41 +123,46 @@ async def test_guessing_is_slowed_for_each_account_from_one_address(ann: Any, hu
 async def test_many_at_once_are_counted_one_by_one(ann: Any, hub: FakeHub) -> None:
     answers = await asyncio.gather(*(log_in(Browser(hub), password=WRONG) for _ in range(12)))
     codes = sorted(answer.status_code for answer in answers)
-    assert codes == [401] * rate_limit.PAIR.most + [429] * (12 - rate_limit.PAIR.most)
+    assert codes == [401] * rate_limit.ACCOUNT_CLIENT_LIMIT.burst + [429] * (12 - rate_limit.ACCOUNT_CLIENT_LIMIT.burst)
 
 
 async def test_right_passwords_are_not_counted(ann: Any, hub: FakeHub) -> None:
-    for _ in range(rate_limit.PAIR.most * 2):
+    for _ in range(rate_limit.ACCOUNT_CLIENT_LIMIT.burst * 2):
         assert (await log_in(Browser(hub))).status_code == 200
 
 
 async def test_an_address_is_slowed_whatever_names_it_tries(database: None) -> None:
     now = timezone.now()
-    for n in range(rate_limit.ADDRESS.most):
-        assert not await rate_limit.take(rate_limit.of_password(f"name-{n}", "10.0.0.1"), now)
-    assert await rate_limit.take(rate_limit.of_password("another", "10.0.0.1"), now) == rate_limit.ADDRESS.every
-    assert not await rate_limit.take(rate_limit.of_password("another", "10.0.0.2"), now)
+    for n in range(rate_limit.ADDRESS_LIMIT.burst):
+        assert not await rate_limit.count_attempt(rate_limit.password_buckets(f"name-{n}", "10.0.0.1"), now)
+    assert (
+        await rate_limit.count_attempt(rate_limit.password_buckets("another", "10.0.0.1"), now)
+        == rate_limit.ADDRESS_LIMIT.interval_seconds
+    )
+    assert not await rate_limit.count_attempt(rate_limit.password_buckets("another", "10.0.0.2"), now)
 
 
 async def test_nobody_is_locked_out(database: None) -> None:
     now = timezone.now()
-    buckets = rate_limit.of_password("ann", "10.0.0.1")
+    buckets = rate_limit.password_buckets("ann", "10.0.0.1")
     for _ in range(1_000):
-        await rate_limit.take(buckets, now)
-    wait = await rate_limit.take(buckets, now)
-    assert 0 < wait <= rate_limit.PAIR.every
-    assert not await rate_limit.take(buckets, now + timedelta(seconds=wait + 1))
-    assert await rate_limit.take(buckets, now + timedelta(seconds=wait + 2))
+        await rate_limit.count_attempt(buckets, now)
+    wait = await rate_limit.count_attempt(buckets, now)
+    assert 0 < wait <= rate_limit.ACCOUNT_CLIENT_LIMIT.interval_seconds
+    assert not await rate_limit.count_attempt(buckets, now + timedelta(seconds=wait + 1))
+    assert await rate_limit.count_attempt(buckets, now + timedelta(seconds=wait + 2))
 
 
 async def test_a_new_address_has_tries_of_its_own(database: None) -> None:
     now = timezone.now()
-    new = rate_limit.of_password("ann", "10.0.0.2")
+    new = rate_limit.password_buckets("ann", "10.0.0.2")
     await attack("ann", now)
-    for _ in range(rate_limit.OWN.most):
-        assert not await rate_limit.take(new, now)
-    assert await rate_limit.take(new, now) > 0
-    assert not await rate_limit.take(new, now + timedelta(seconds=rate_limit.ACCOUNT.every * 2))
+    for _ in range(rate_limit.RESERVED_LIMIT.burst):
+        assert not await rate_limit.count_attempt(new, now)
+    assert await rate_limit.count_attempt(new, now) > 0
+    assert not await rate_limit.count_attempt(
+        new, now + timedelta(seconds=rate_limit.ACCOUNT_LIMIT.interval_seconds * 2)
+    )
 
 
 @pytest.mark.parametrize("names", ["ann", "nobody-{}"])
@@ -166,7 +174,7 @@ async def test_a_guesser_at_the_same_address_slows_no_browser_that_was_signed_in
     for name in ("ann", "bob"):
         assert (await log_in(known, name)).status_code == 200
     guesser = Browser(hub)
-    for n in range(rate_limit.ADDRESS.most + 1):
+    for n in range(rate_limit.ADDRESS_LIMIT.burst + 1):
         refused = await log_in(guesser, names.format(n), WRONG)
     assert refused.status_code == 429
     assert (await log_in(known)).status_code == 200
@@ -179,8 +187,10 @@ async def test_a_browser_that_was_signed_in_guesses_as_slowly(ann: Any, hub: Fak
     known = Browser(hub)
     assert (await log_in(known)).status_code == 200
     for name in ("ann", "bob"):
-        codes = [(await log_in(known, name, WRONG)).status_code for _ in range(rate_limit.PAIR.most + 1)]
-        assert codes == [401] * rate_limit.PAIR.most + [429]
+        codes = [
+            (await log_in(known, name, WRONG)).status_code for _ in range(rate_limit.ACCOUNT_CLIENT_LIMIT.burst + 1)
+        ]
+        assert codes == [401] * rate_limit.ACCOUNT_CLIENT_LIMIT.burst + [429]
     [cookie] = [morsel for key, morsel in known.cookies.items() if "device" in key]
     forger = Browser(hub, "10.0.0.9")
     forger.cookies[cookie.key] = cookie.value[:-1] + ("A" if cookie.value[-1] != "A" else "B")
@@ -191,11 +201,13 @@ async def attack(name: str, now: datetime) -> None:
     """From so many addresses that none of them may guess any more."""
     shared = 0
     for n in range(100):
-        guesses = rate_limit.of_password(name, f"192.0.2.{n}")
-        passed = [not await rate_limit.take(guesses, now) for _ in range(rate_limit.PAIR.most)]
-        assert all(passed[: rate_limit.OWN.most])
-        shared += sum(passed[rate_limit.OWN.most :])
-    assert shared == rate_limit.ACCOUNT.most
+        guesses = rate_limit.password_buckets(name, f"192.0.2.{n}")
+        passed = [
+            not await rate_limit.count_attempt(guesses, now) for _ in range(rate_limit.ACCOUNT_CLIENT_LIMIT.burst)
+        ]
+        assert all(passed[: rate_limit.RESERVED_LIMIT.burst])
+        shared += sum(passed[rate_limit.RESERVED_LIMIT.burst :])
+    assert shared == rate_limit.ACCOUNT_LIMIT.burst
 
 
 async def test_the_owner_logs_in_from_a_new_address_during_an_attack(ann: Any, hub: FakeHub) -> None:
@@ -205,9 +217,10 @@ async def test_the_owner_logs_in_from_a_new_address_during_an_attack(ann: Any, h
 
 
 async def test_networks_of_one_site_have_no_guesses_of_their_own(database: None) -> None:
-    now, count = timezone.now(), rate_limit.OWN.most + rate_limit.ACCOUNT.most
+    now, count = timezone.now(), rate_limit.RESERVED_LIMIT.burst + rate_limit.ACCOUNT_LIMIT.burst
     passed = [
-        not await rate_limit.take(rate_limit.of_password("ann", f"2001:db8:0:{n:x}::1"), now) for n in range(count + 5)
+        not await rate_limit.count_attempt(rate_limit.password_buckets("ann", f"2001:db8:0:{n:x}::1"), now)
+        for n in range(count + 5)
     ]
     assert sum(passed) == count
 
@@ -223,13 +236,13 @@ async def test_networks_of_one_site_have_no_guesses_of_their_own(database: None)
     ],
 )
 def test_addresses_of_one_customer_are_one(one: str, other: str, same: bool) -> None:
-    assert (rate_limit.of_token(one) == rate_limit.of_token(other)) == same
+    assert (rate_limit.token_buckets(one) == rate_limit.token_buckets(other)) == same
 
 
 async def test_suspicions_are_forgotten(database: None) -> None:
     now = timezone.now()
-    await rate_limit.take(rate_limit.of_password("ann", "10.0.0.1"), now)
-    await rate_limit.take(rate_limit.of_token("10.0.0.3"), now + rate_limit.FORGOTTEN * 2)
+    await rate_limit.count_attempt(rate_limit.password_buckets("ann", "10.0.0.1"), now)
+    await rate_limit.count_attempt(rate_limit.token_buckets("10.0.0.3"), now + rate_limit.BUCKET_RETENTION * 2)
     assert [row.subject.split()[0] async for row in RateLimitBucket.objects.all()] == ["tokens"]
 
 

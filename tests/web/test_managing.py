@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from dashboard.accounts import api_tokens, invitations, permissions, sign_on, users
 from dashboard.accounts.invitations import Role
-from dashboard.accounts.users import role_of
+from dashboard.accounts.users import get_highest_role
 from dashboard.models import AccessLink, ApiToken, AuditEntry, Grant, SsoAccount
 from tests.web.support import Browser, FakeHub, Person, problem, signed_in
 
@@ -51,7 +51,7 @@ async def submit(person: Person, address: str = "/users", **given: Any) -> HttpR
 
 async def role(name: str) -> str:
     user = await get_user_model().objects.prefetch_related("groups").aget(username=name)
-    return role_of(user.groups.all())
+    return get_highest_role(user.groups.all())
 
 
 async def test_only_who_may_manage_people_sees_them(operator: Person, ann: Person) -> None:
@@ -165,7 +165,7 @@ async def test_a_private_cluster_stays_private(hub: FakeHub, ann: Person, monkey
 
 async def test_a_token_manages_people_no_further_than_it_reaches(ann: Person, hub: FakeHub) -> None:
     user = await get_user_model().objects.aget(username="ann")
-    make = sync_to_async(api_tokens.make)
+    make = sync_to_async(api_tokens.create)
     for scopes, codes in (([], (403, 403)), (["users.manage"], (200, 400))):
         _, text = await make(user, "script", scopes, None, "ann")
         for number, (role, code) in enumerate(zip(("viewer", "operator"), codes, strict=True)):
@@ -225,13 +225,13 @@ async def test_links_that_let_nobody_in_are_not_listed(ann: Person, hub: FakeHub
 async def test_a_viewers_link_in_use_is_not_tidied_away(database: None, hub: FakeHub) -> None:
     await Person.joined(hub, Role.VIEWER)
     await AccessLink.objects.aupdate(last_used_at="2020-01-01T00:00Z")
-    await sync_to_async(invitations.tidy)()
+    await sync_to_async(invitations.delete_expired)()
     assert await AccessLink.objects.aexists()
 
 
 async def test_a_token_of_somebody_else_is_revoked(ann: Person) -> None:
     bob = await add("bob", PASSWORD, "operator", "a test")
-    token, text = await sync_to_async(api_tokens.make)(bob, "backup", [], None, "bob")
+    token, text = await sync_to_async(api_tokens.create)(bob, "backup", [], None, "bob")
     page = (await ann.browser.get("/users?user=bob")).content.decode()
     assert "backup" in page and text not in page
     assert (await submit(ann, "/users?user=bob", do="revoke-token", token=token.pk)).status_code == 303
@@ -249,7 +249,7 @@ async def test_grants_of_a_group_stay_with_it(ann: Person) -> None:
 async def test_what_single_sign_on_decides_is_marked(ann: Person, settings: Any) -> None:
     settings.REMOTE_USER, settings.ROLES = "X-User", {"zk-team": "operator"}
     bob = await sync_to_async(sign_on.claim_account)("bob", SsoAccount.Owner.PROXY)
-    await sync_to_async(sign_on.give_roles)(bob, ["zk-team"])
+    await sync_to_async(sign_on.sync_roles)(bob, ["zk-team"])
     [_, found] = (await ann.browser.get("/api/users")).json()["users"]
     assert (found["role"], found["role_from_sso"], found["auth_method"]) == ("operator", True, "sso")
     assert "<code>zk-team</code> → operator" in (await ann.browser.get("/users")).text

@@ -119,7 +119,7 @@ async def test_every_changing_route_refuses_the_cookies_alone(operator: Person, 
         response = await send(addresses()[route], data=b"", content_type="", headers=headers)
         refusals = (400, 401, 405) if route in ("invite", "login") else (403, 405)  # there nobody needs to be signed in
         assert response.status_code in refusals, f"{method} {route}"
-        assert hub.calls == [] and (await permissions.user_of(session)).is_authenticated, f"{method} {route}"
+        assert hub.calls == [] and (await permissions.get_session_user(session)).is_authenticated, f"{method} {route}"
 
 
 async def test_no_page_and_no_cookie_tells_the_csrf_token(operator: Person, viewer: Person) -> None:
@@ -256,7 +256,7 @@ async def test_headers_of_errors(stranger: Browser, operator: Person, monkeypatc
 
     monkeypatch.setattr(views, "load_assets", fail)
     monkeypatch.setattr("dashboard.core.errors.load_assets", lambda *arguments: views.Assets())
-    monkeypatch.setattr(views.permissions, "rights", fail)
+    monkeypatch.setattr(views.permissions, "get_permissions", fail)
     failed = await operator.browser.get("/")
     in_api = await operator.browser.get("/api/me")
     host = await stranger.get("/", headers={"Host": "evil.example"})

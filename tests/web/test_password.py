@@ -12,7 +12,7 @@ from django.contrib.auth import get_user_model
 from django.http import HttpResponse
 
 from dashboard.accounts import api_tokens, login, rate_limit, users
-from dashboard.accounts.open_sockets import Sockets
+from dashboard.accounts.open_sockets import SocketRegistry
 from dashboard.models import AuditEntry
 from tests.web.support import Browser, FakeHub, Person, signed_in
 
@@ -66,7 +66,7 @@ async def test_a_new_one_ends_all_other_sessions_and_is_written_down(ann: Any, h
     assert key(here) != before, "the cookie that was known goes, too"
     assert (await here.get("/api/me")).json()["user"] == "ann"
     assert (await there.get("/api/me")).status_code == 401
-    assert await login.whose("ann", NEW) == ann and await login.whose("ann", OLD) is None
+    assert await login.verify_credentials("ann", NEW) == ann and await login.verify_credentials("ann", OLD) is None
     assert await noted() == [("ann", "ann", "127.0.0.1")]
 
 
@@ -76,15 +76,15 @@ async def test_a_new_one_ends_tokens_unless_their_owner_keeps_them(
 ) -> None:
     here = await logged_in(hub)
     assert b"<fieldset" not in (await here.get("/password")).content
-    _, text = await sync_to_async(api_tokens.make)(ann, "<backup>", [], 30, "ann")
+    _, text = await sync_to_async(api_tokens.create)(ann, "<backup>", [], 30, "ann")
     page = (await here.get("/password")).content.decode()
     assert f"&lt;backup&gt; (<code>{text[:8]}…" in page and 'value="revoke" checked' in page
     again = (await change(here, WRONG, **asked)).content.decode()
     chosen = asked.get("tokens", "revoke")
     assert f'value="{chosen}" checked' in again and again.count(" checked") == 1, "what was chosen stays so"
-    assert await sync_to_async(api_tokens.shown)(text), "the password is the old one, and so are the tokens"
+    assert await sync_to_async(api_tokens.authenticate)(text), "the password is the old one, and so are the tokens"
     assert (await change(here, **asked)).status_code == 303
-    works = await sync_to_async(api_tokens.shown)(text) is not None
+    works = await sync_to_async(api_tokens.authenticate)(text) is not None
     said = (await here.get("/password?changed")).content.decode()
     assert works == (chosen == "keep") == ("1 API token is still active" in said)
     assert await AuditEntry.objects.filter(action="token.revoke").acount() == (not works)
@@ -94,7 +94,7 @@ async def test_sockets_of_sessions_that_ended_end_at_once(
     ann: Any, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     here, there = await logged_in(hub), await logged_in(hub)
-    sockets, ended = Sockets(), []
+    sockets, ended = SocketRegistry(), []
     for browser in (here, there):
         sockets.add(key(browser), lambda browser=browser: ended.append(browser))
     scope = here._base_scope
@@ -123,7 +123,7 @@ async def test_it_stays_where_something_is_wrong(
     here, there = await logged_in(hub), await logged_in(hub)
     response = await change(here, present, new, again)
     assert response.status_code == 400 and why in response.content.decode()
-    assert await login.whose("ann", OLD) == ann and await noted() == []
+    assert await login.verify_credentials("ann", OLD) == ann and await noted() == []
     for browser in (here, there):
         assert (await browser.get("/api/me")).status_code == 200
 
@@ -131,17 +131,20 @@ async def test_it_stays_where_something_is_wrong(
 async def test_one_like_the_name_is_refused(database: None, hub: FakeHub) -> None:
     await sync_to_async(users.add)("annabelle.lee", OLD, "viewer", "a test")
     user = await get_user_model().objects.aget(username="annabelle.lee")
-    with pytest.raises(users.CannotChange, match="similar"):
+    with pytest.raises(users.UserChangeError, match="similar"):
         users.check_password(user, "annabelle-lee")
 
 
 async def test_guessing_the_present_one_is_slowed_as_at_the_log_in(ann: Any, hub: FakeHub) -> None:
     here = await logged_in(hub)
-    for _ in range(rate_limit.PAIR.most):
+    for _ in range(rate_limit.ACCOUNT_CLIENT_LIMIT.burst):
         assert (await change(here, WRONG)).status_code == 400
     slowed = await change(here)
-    assert slowed.status_code == 429 and 1 <= int(slowed["Retry-After"]) <= rate_limit.PAIR.every
-    assert b"Try again in" in slowed.content and await login.whose("ann", OLD) == ann
+    assert (
+        slowed.status_code == 429
+        and 1 <= int(slowed["Retry-After"]) <= rate_limit.ACCOUNT_CLIENT_LIMIT.interval_seconds
+    )
+    assert b"Try again in" in slowed.content and await login.verify_credentials("ann", OLD) == ann
     await here.get("/login")
     sent = {"name": "ann", "password": OLD, "csrfmiddlewaretoken": csrf(here)}
     assert (await here.post("/login", sent)).status_code == 429, "the guesses are counted together"
@@ -164,7 +167,7 @@ async def test_a_stranger_is_asked_to_log_in(ann: Any, stranger: Browser) -> Non
 async def test_it_needs_the_csrf_token(ann: Any, hub: FakeHub) -> None:
     here = await logged_in(hub)
     response = await here.post("/password", {"current": OLD, "new": NEW, "confirmation": NEW})
-    assert response.status_code == 403 and await login.whose("ann", OLD) == ann
+    assert response.status_code == 403 and await login.verify_credentials("ann", OLD) == ann
 
 
 async def test_no_password_reaches_the_log_or_the_page(

@@ -54,8 +54,10 @@ async def refusal(user: Any, name: str, path: str, **options: Any) -> str:
 )
 async def test_the_ready_made_roles(group: str, role: str, count: int | None) -> None:
     user = await someone("ann", group)
-    may = (await permissions.rights(user)).names
-    assert may == list(PERMISSIONS[:count]) and permissions.role(user, await permissions.rights(user)) == role
+    may = (await permissions.get_permissions(user)).names
+    assert (
+        may == list(PERMISSIONS[:count]) and permissions.get_role(user, await permissions.get_permissions(user)) == role
+    )
 
 
 async def test_a_change_of_what_viewers_may_holds_at_once(viewer: Person) -> None:
@@ -80,7 +82,7 @@ async def test_rights_are_read_again_only_after_somebodys_change() -> None:
     @sync_to_async
     def queries() -> int:
         with CaptureQueriesContext(connection) as found:
-            permissions._held(ann)
+            permissions._get_grants(ann)
         return len(found)
 
     assert [await queries() for _ in range(3)] == [2, 1, 1], "one of them reads the revision"
@@ -90,15 +92,15 @@ async def test_rights_are_read_again_only_after_somebodys_change() -> None:
 
 async def test_a_user_who_was_read_before_a_change_has_no_old_rights() -> None:
     root = await someone("root", is_superuser=True)
-    assert "users.manage" in (await permissions.rights(root)).names
+    assert "users.manage" in (await permissions.get_permissions(root)).names
     await get_user_model().objects.filter(pk=root.pk).aupdate(is_superuser=False)
-    assert root.is_superuser and (await permissions.rights(root)).names == []
+    assert root.is_superuser and (await permissions.get_permissions(root)).names == []
 
 
 async def test_who_was_given_nothing_may_only_look() -> None:
     user = await someone()
-    assert (await permissions.rights(user)).names == [] and permissions.role(
-        user, await permissions.rights(user)
+    assert (await permissions.get_permissions(user)).names == [] and permissions.get_role(
+        user, await permissions.get_permissions(user)
     ) == "viewer"
     for name in PERMISSIONS:
         assert await refusal(user, name, "/a") == "not-permitted"
@@ -110,20 +112,20 @@ async def test_who_changes_nothing_is_called_a_viewer(name: str) -> None:
     await grant(user, name, "/")
     looks = name in ("subtree.export", "watches.read", "identity.use", "metrics.read", "audit.read")
     role = "viewer" if looks else "admin" if name == "users.manage" else "operator"
-    assert permissions.role(user, await permissions.rights(user)) == role
+    assert permissions.get_role(user, await permissions.get_permissions(user)) == role
 
 
 async def test_who_changes_only_what_is_below_a_path_is_no_operator() -> None:
     user = await someone()
     await grant(user, "znode.set", "/app")
-    rights = await permissions.rights(user)
-    assert permissions.role(user, rights) == "viewer" and rights.grants == [("znode.set", "/app")]
+    rights = await permissions.get_permissions(user)
+    assert permissions.get_role(user, rights) == "viewer" and rights.grants == [("znode.set", "/app")]
 
 
 async def test_a_grant_holds_at_its_path_and_below() -> None:
     user = await someone()
     await grant(user, "znode.set", "/app/a")
-    assert (await permissions.rights(user)).names == ["znode.set"]
+    assert (await permissions.get_permissions(user)).names == ["znode.set"]
     for path in ("/app/a", "/app/a/b", "/app/a/b/c"):
         assert await refusal(user, "znode.set", path) == ""
     for path in ("/", "/app", "/app/ab", "/app/b", "/app/A", "/a"):
@@ -139,9 +141,9 @@ async def test_grants_of_groups_and_of_the_root() -> None:
     await grant(viewers, "subtree.delete", "/")
     assert await refusal(user, "znode.create", "/scratch/a") == ""
     assert await refusal(user, "subtree.delete", "/a", below=True) == ""
-    assert (await permissions.rights(user)).grants == [("znode.create", "/scratch"), ("subtree.delete", "/")]
+    assert (await permissions.get_permissions(user)).grants == [("znode.create", "/scratch"), ("subtree.delete", "/")]
     await user.groups.aclear()
-    assert (await permissions.rights(user)).names == []
+    assert (await permissions.get_permissions(user)).names == []
 
 
 async def test_a_grant_on_one_cluster_holds_there_alone(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -152,21 +154,23 @@ async def test_a_grant_on_one_cluster_holds_there_alone(monkeypatch: pytest.Monk
     assert await refusal(user, "znode.set", "/a") == ""
 
 
-@pytest.mark.parametrize("name", [name for name in PERMISSIONS if name not in permissions.ON_PATHS])
+@pytest.mark.parametrize("name", [name for name in PERMISSIONS if name not in permissions.PATH_SCOPED_PERMISSIONS])
 async def test_what_concerns_no_path_is_granted_for_all_or_not_at_all(name: str) -> None:
     user = await someone()
     await grant(user, name, "/a")
-    assert (await permissions.rights(user)).names == []
+    assert (await permissions.get_permissions(user)).names == []
     await grant(user, name)
-    assert (await permissions.rights(user)).names == [name]
+    assert (await permissions.get_permissions(user)).names == [name]
 
 
 async def test_who_may_not_look_may_do_nothing() -> None:
     user = await someone(looks=False)
     await grant(user, "znode.set")
-    assert (await permissions.rights(user)).names == [] and await refusal(user, "znode.set", "/a") == "not-permitted"
+    assert (await permissions.get_permissions(user)).names == [] and await refusal(
+        user, "znode.set", "/a"
+    ) == "not-permitted"
     await grant(user, VIEW, cluster=settings.CLUSTERS[0].name)
-    assert (await permissions.rights(user)).names == ["znode.set"]
+    assert (await permissions.get_permissions(user)).names == ["znode.set"]
 
 
 async def test_a_private_cluster_is_for_those_who_were_granted_it_by_name() -> None:
@@ -174,25 +178,27 @@ async def test_a_private_cluster_is_for_those_who_were_granted_it_by_name() -> N
     ann, bob, eve = await someone("ann", "admins"), await someone("bob", looks=False), await someone("eve", looks=False)
     await grant(await Group.objects.aget(name="viewers"), VIEW, cluster="closed")
     await grant(eve, VIEW, cluster="other")
-    assert await permissions.visible(ann, known) == {"open", "other"}
-    assert await permissions.visible(bob, known) == set()
-    assert await permissions.visible(eve, known) == {"other"}
+    assert await permissions.get_visible_clusters(ann, known) == {"open", "other"}
+    assert await permissions.get_visible_clusters(bob, known) == set()
+    assert await permissions.get_visible_clusters(eve, known) == {"other"}
     await ann.groups.aadd(await Group.objects.aget(name="viewers"))
-    assert await permissions.visible(ann, known) == {"open", "other", "closed"}
+    assert await permissions.get_visible_clusters(ann, known) == {"open", "other", "closed"}
 
 
 async def test_a_grant_of_something_unknown_is_none() -> None:
     user = await someone()
     await grant(user, "znode.explode")
-    assert (await permissions.rights(user)).names == []
+    assert (await permissions.get_permissions(user)).names == []
 
 
 async def test_who_was_deactivated_may_nothing() -> None:
     user = await someone("ann", "admins", is_active=False)
-    assert (await permissions.rights(user)).names == [] and permissions.role(user, await permissions.rights(user)) == ""
+    assert (await permissions.get_permissions(user)).names == [] and permissions.get_role(
+        user, await permissions.get_permissions(user)
+    ) == ""
 
 
-@pytest.mark.parametrize("name", sorted(permissions.TREE))
+@pytest.mark.parametrize("name", sorted(permissions.TREE_WRITE_PERMISSIONS))
 async def test_protected_prefixes_are_for_nobody(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     on_cluster(monkeypatch, protected=("/app/live",))
     user = await someone("ann", "admins")
@@ -227,8 +233,8 @@ async def test_an_installation_without_allow_changes_changes_nothing(monkeypatch
     on_cluster(monkeypatch, allow_changes=False)
     user = await someone("ann", "admins", is_superuser=True)
     await grant(user, "znode.set", "/a")
-    assert set((await permissions.rights(user)).names) == set(PERMISSIONS) - permissions.CHANGE
-    for name in permissions.CHANGE:
+    assert set((await permissions.get_permissions(user)).names) == set(PERMISSIONS) - permissions.WRITE_PERMISSIONS
+    for name in permissions.WRITE_PERMISSIONS:
         with pytest.raises(Refused) as refused:
             await permissions.check(user, name, "/a")
         assert "--allow-changes" in refused.value.problem.message and refused.value.problem.code == "not-permitted"
@@ -239,20 +245,23 @@ async def test_who_asks_about_another_cluster_is_judged_by_its_rules(monkeypatch
     user = await someone("ann", "operators")
     await grant(user, "users.manage", cluster="two")
     two = Cluster("two", protected=("/b",), allow_changes=True)
-    assert await refusal(user, "znode.set", "/b") == "" and "users.manage" not in (await permissions.rights(user)).names
-    permissions.on_cluster(user, two)
+    assert (
+        await refusal(user, "znode.set", "/b") == ""
+        and "users.manage" not in (await permissions.get_permissions(user)).names
+    )
+    permissions.bind_cluster(user, two)
     assert (
         await refusal(user, "znode.set", "/b") == "protected"
-        and "users.manage" in (await permissions.rights(user)).names
+        and "users.manage" in (await permissions.get_permissions(user)).names
     )
-    permissions.on_cluster(user, Cluster("three"))
+    permissions.bind_cluster(user, Cluster("three"))
     assert await refusal(user, "znode.set", "/a") == "not-permitted"
 
 
 async def test_a_token_carries_its_scopes_as_long_as_the_user_has_them() -> None:
     user = await someone("ann", "operators")
-    narrowed = permissions.on_cluster(user, settings.CLUSTERS[0], ["znode.set", "users.manage"])
-    assert permissions.is_script(narrowed) and (await permissions.rights(narrowed)).names == ["znode.set"]
+    narrowed = permissions.bind_cluster(user, settings.CLUSTERS[0], ["znode.set", "users.manage"])
+    assert permissions.uses_api_token(narrowed) and (await permissions.get_permissions(narrowed)).names == ["znode.set"]
     assert await refusal(narrowed, "znode.delete", "/a") == "not-permitted"
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from asgiref.sync import sync_to_async
 
-from dashboard.accounts.audit_search import METHODS
+from dashboard.accounts.audit_search import ACTIONS
 from dashboard.models import AuditEntry, Job
 from tests.web.support import HERE, FakeHub, Person, problem
 
@@ -25,7 +25,7 @@ async def test_an_operator_runs_and_cancels(operator: Person, hub: FakeHub) -> N
     assert [(row.action, row.target, row.result) for row in await rows()] == [
         (method, "kill-leader", "ok") for method in methods
     ]
-    assert set(methods) <= {*METHODS}, "the audit log can be asked for each"
+    assert set(methods) <= {*ACTIONS}, "the audit log can be asked for each"
 
 
 async def test_how_it_is_to_be_run_is_passed_on(operator: Person, hub: FakeHub) -> None:

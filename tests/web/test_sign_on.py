@@ -95,7 +95,7 @@ async def company(
     settings.REMOTE_PASSWORD = "of the:proxy"  # noqa: S105
     settings.ROLES = {ADMINS: "admin", "zk-team": "operator", STAFF: "viewer"}
     settings.MIDDLEWARE = [*settings.MIDDLEWARE, "dashboard.core.middleware.remote_user"]
-    settings.AUTHENTICATION_BACKENDS = [*settings.AUTHENTICATION_BACKENDS, "dashboard.accounts.sign_on.Backend"]
+    settings.AUTHENTICATION_BACKENDS = [*settings.AUTHENTICATION_BACKENDS, "dashboard.accounts.sign_on.ProxyBackend"]
     monkeypatch.setattr(asgi, "django", get_asgi_application())
     hub = Hub(Cluster("here", socket=str(tmp_path / "no-bridge")))
     yield Company(hub)
@@ -179,7 +179,7 @@ async def test_open_sockets_follow_the_groups(company: Company) -> None:
 async def test_a_first_request_counts_as_a_login_to_its_end(company: Company, monkeypatch: pytest.MonkeyPatch) -> None:
     """Scripts send no cookies, so each of their requests is one. If anybody's rights change, its session is read
     again."""
-    monkeypatch.setattr(permissions, "EXPIRY", 0)
+    monkeypatch.setattr(permissions, "RECHECK_INTERVAL_SECONDS", 0)
     company.named("ann", STAFF)
     status, text = await company.get("/api/subtree?path=/")
     assert msgspec.json.decode(text)["problem"]["code"] == "bridge-unavailable", (status, text)
@@ -214,7 +214,7 @@ async def test_what_an_administrator_gave_stays(company: Company) -> None:
 
 
 async def test_names_of_those_who_come_by_a_link_cannot_be_had(company: Company) -> None:
-    await sync_to_async(invitations.operator)()
+    await sync_to_async(invitations.get_operator_user)()
     for name in ("operator", "viewer-0123456789ab", "a\tb", "a" * 151):
         company.named(name, ADMINS)
         assert (await company.get())[0] == 403
@@ -228,7 +228,7 @@ async def test_two_names_that_are_not_in_utf8_are_not_one_person(company: Compan
 
 
 async def test_links_work_as_without_a_proxy(company: Company) -> None:
-    link = await sync_to_async(invitations.issue)(invitations.Role.VIEWER)
+    link = await sync_to_async(invitations.create_link)(invitations.Role.VIEWER)
     assert (await company.get(f"/invite/{link}"))[0] == 200
     assert (await company.role()).startswith("viewer-")
     company.named("ann", ADMINS)

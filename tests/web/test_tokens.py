@@ -15,7 +15,7 @@ from django.http import HttpResponse
 from django.utils import timezone
 
 from dashboard.accounts import api_tokens, invitations, rate_limit, users
-from dashboard.accounts.permissions import Rights
+from dashboard.accounts.permissions import ClusterPermissions
 from dashboard.models import ApiToken, AuditEntry, Grant
 from dashboard.pages.tokens import _groups
 from dashboard.settings import MaskTokens
@@ -27,11 +27,11 @@ PASSWORD = "correct horse battery"  # noqa: S105
 
 @sync_to_async
 def make(user: Any, *scopes: str, name: str = "backup", days: int = 30) -> str:
-    return api_tokens.make(user, name, scopes, days, user.get_username())[1]
+    return api_tokens.create(user, name, scopes, days, user.get_username())[1]
 
 
 def test_each_permission_has_a_heading_of_its_own_on_the_page() -> None:
-    rights = Rights(frozenset(PERMISSIONS))
+    rights = ClusterPermissions(frozenset(PERMISSIONS))
     assert sorted(name for _, names in _groups(rights) for name, _ in names) == sorted(PERMISSIONS)
 
 
@@ -140,8 +140,8 @@ async def test_a_token_never_borrows_the_session(operator: Person, ann: Any, hub
 
 async def test_wrong_tokens_are_slowed_and_right_ones_are_not(ann: Any, hub: FakeHub) -> None:
     wrong, right = Script(hub, "zs_" + "a" * 43), Script(hub, await make(ann))
-    for _ in range(rate_limit.TOKENS.most):
-        assert not await rate_limit.take(rate_limit.of_token("127.0.0.1"))
+    for _ in range(rate_limit.TOKEN_LIMIT.burst):
+        assert not await rate_limit.count_attempt(rate_limit.token_buckets("127.0.0.1"))
     response = await wrong.ask("get", "/api/me")
     while response.status_code == 401:  # of those that have leaked away meanwhile
         response = await wrong.ask("get", "/api/me")
@@ -166,7 +166,7 @@ async def test_making_listing_and_revoking_over_http(operator: Person, hub: Fake
     made = await operator.post("/api/tokens", body)
     assert made.status_code == 201
     told = made.json()
-    assert api_tokens._TOKEN.fullmatch(told["token"]) and told["token"].startswith(told["prefix"])
+    assert api_tokens._TOKEN_PATTERN.fullmatch(told["token"]) and told["token"].startswith(told["prefix"])
     [listed] = (await operator.browser.get("/api/tokens")).json()
     assert listed == {key: value for key, value in told.items() if key != "token"} and listed["state"] == "active"
     kept = str([row async for row in ApiToken.objects.values()]) + str(
@@ -221,14 +221,14 @@ async def test_nobody_revokes_anothers(ann: Any, operator: Person, hub: FakeHub)
     response = await operator.browser.delete(f"/api/tokens/{theirs.pk}", headers={"X-CSRFToken": operator.csrf})
     assert response.status_code == 404
     assert (await operator.browser.get("/api/tokens")).json() == []
-    assert await api_tokens.working(ann).acount() == 1
+    assert await api_tokens.active_tokens(ann).acount() == 1
 
 
 async def test_somebody_has_only_so_many(ann: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(api_tokens, "MOST", 2)
+    monkeypatch.setattr(api_tokens, "MAX_ACTIVE_TOKENS", 2)
     await make(ann)
     await make(ann)
-    with pytest.raises(api_tokens.BadToken, match="2 active tokens"):
+    with pytest.raises(api_tokens.TokenCreationError, match="2 active tokens"):
         await make(ann)
     await ApiToken.objects.aupdate(expires_at=timezone.now())
     await make(ann)
@@ -253,7 +253,7 @@ async def test_who_came_by_the_viewers_link_has_none(viewer: Person) -> None:
 async def test_revoking_links_ends_the_tokens_of_their_operator(operator: Person, ann: Any, hub: FakeHub) -> None:
     link = (await operator.post("/api/tokens", {"name": "a"})).json()["token"]
     own = await make(ann)
-    await sync_to_async(invitations.revoke)()
+    await sync_to_async(invitations.revoke_all)()
     assert (await Script(hub, link).ask("get", "/api/me")).status_code == 401
     assert (await Script(hub, own).ask("get", "/api/me")).status_code == 200
 
@@ -271,7 +271,7 @@ async def post(person: Person, address: str, **fields: Any) -> HttpResponse:
 
 async def test_the_page_makes_shows_once_and_revokes(operator: Person, hub: FakeHub) -> None:
     made = await post(operator, "/tokens", name="<b>deploy</b>", days="1", scope=["znode.set", "node.kill"])
-    text = api_tokens._TOKEN.search(made.content.decode())
+    text = api_tokens._TOKEN_PATTERN.search(made.content.decode())
     assert made.status_code == 200 and text and b"<b>deploy" not in made.content
     assert made["Cache-Control"] == "no-store"
     assert (await Script(hub, text[0]).ask("get", "/api/me")).json()["permissions"] == ["node.kill", "znode.set"]
@@ -314,6 +314,6 @@ def test_tokens_do_not_reach_the_log() -> None:
 
 
 def test_tokens_are_long_and_differ(database: None) -> None:
-    user = get_user_model().objects.create(username=invitations.OPERATOR)
-    made = {api_tokens.make(user, "a", [], 1, "ann")[1] for _ in range(20)}
+    user = get_user_model().objects.create(username=invitations.OPERATOR_USERNAME)
+    made = {api_tokens.create(user, "a", [], 1, "ann")[1] for _ in range(20)}
     assert len(made) == 20 and all(len(text) == 46 for text in made)

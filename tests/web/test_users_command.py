@@ -149,8 +149,11 @@ def test_grants_that_cannot_be(words: tuple[str, ...], why: str) -> None:
 def test_tokens_are_made_at_the_shell() -> None:
     say("add", "ann", typed=PASSWORD)
     text = say("token", "ann", "--name", "backup", "--scope", "subtree.export", "--scope", "audit.read", "--days", "7")
-    token = api_tokens.shown(text.strip())
-    assert token is not None and (token.name, api_tokens.scopes(token)) == ("backup", ["subtree.export", "audit.read"])
+    token = api_tokens.authenticate(text.strip())
+    assert token is not None and (token.name, api_tokens.get_scopes(token)) == (
+        "backup",
+        ["subtree.export", "audit.read"],
+    )
     assert "Unknown permission 'root'" in refused("token", "ann", "--scope", "root")
     assert "1 to 365 days" in refused("token", "ann", "--days", "0")
     [_, listed] = say("list").splitlines()
@@ -160,7 +163,7 @@ def test_tokens_are_made_at_the_shell() -> None:
 
 
 def test_tokens_of_who_came_by_a_link_are_listed_too() -> None:
-    invitations.operator()
+    invitations.get_operator_user()
     assert say("list") == ""
     text = say("token", "operator")
     assert say("list").startswith(f"operator  operators\n    token {text[:8]}… created with the CLI, expires ")
@@ -173,7 +176,7 @@ def test_what_shuts_somebody_out_ends_their_tokens_for_good(end: tuple[str, ...]
     anns, bobs = (say("token", name).strip() for name in ("ann", "bob"))
     assert "API tokens were revoked" in say(*end, typed=f"{PASSWORD} two")
     say("activate", "ann")
-    assert api_tokens.shown(anns) is None and api_tokens.shown(bobs) is not None
+    assert api_tokens.authenticate(anns) is None and api_tokens.authenticate(bobs) is not None
     assert say("list").count("token zs_") == 1
     assert AuditEntry.objects.get(action="token.revoke").target == f"{anns[:8]}… created with the CLI"
 
@@ -182,7 +185,9 @@ def test_a_token_that_only_looks_is_not_made_silently() -> None:
     say("add", "ann", typed=PASSWORD)
     out, err = io.StringIO(), io.StringIO()
     call_command("users", "token", "ann", stdout=out, stderr=err)
-    assert api_tokens.shown(out.getvalue().strip()) is not None, "the token alone, for whoever takes it from there"
+    assert api_tokens.authenticate(out.getvalue().strip()) is not None, (
+        "the token alone, for whoever takes it from there"
+    )
     assert "because no --scope" in err.getvalue()
     err = io.StringIO()
     call_command("users", "token", "ann", "--scope", "znode.set", stdout=out, stderr=err)
@@ -214,7 +219,7 @@ def test_those_who_came_by_a_link_come_and_go_without_them() -> None:
     say("add", "ann", typed=PASSWORD)
     say("add", "bob", "--role", "operator", typed=PASSWORD)
     get_user_model().objects.update(date_joined="2020-01-01T00:00Z")
-    invitations.tidy()
-    invitations.revoke()
+    invitations.delete_expired()
+    invitations.revoke_all()
     for name in ("ann", "bob"):
         assert get_user_model().objects.get(username=name).check_password(PASSWORD)

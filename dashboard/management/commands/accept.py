@@ -50,13 +50,13 @@ async def _accept(cluster: Cluster, who: str) -> None:
     try:
         await connection.until_known()
         row = AuditEntry(user=who, action=ACCEPT, cluster=cluster.name, parameters="{}")
-        await sync_to_async(audit_log.write)(row)
+        await sync_to_async(audit_log.open_entry)(row)
         try:
             await connection.call(ACCEPT, {}, who)
         except CallFailed as failed:
             result = audit_log.Result.UNKNOWN if failed.problem.code == "unknown" else audit_log.Result.FAILED
-            await audit_log.close(row, result, {"problem": asdict(failed.problem)}, failed.problem.code)
+            await audit_log.close_entry(row, result, {"problem": asdict(failed.problem)}, failed.problem.code)
             raise
-        await audit_log.close(row, audit_log.Result.OK, {"result": "ok"})
+        await audit_log.close_entry(row, audit_log.Result.OK, {"result": "ok"})
     finally:
         keeping.cancel()

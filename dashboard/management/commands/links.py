@@ -64,13 +64,16 @@ class Command(RunCommand):
         try:
             with transaction.atomic():
                 if revoke:
-                    invitations.revoke()
-                invitations.tidy()
+                    invitations.revoke_all()
+                invitations.delete_expired()
                 for permission in permit:
-                    users.grant(users.group(OPERATORS), permission, "/", on, get_audit_actor())
-                found = {Role.OPERATOR: invitations.issue(Role.OPERATOR), Role.VIEWER: invitations.viewers_token()}
-        except users.CannotChange as refused:
+                    users.grant(users.get_group(OPERATORS), permission, "/", on, get_audit_actor())
+                found = {
+                    Role.OPERATOR: invitations.create_link(Role.OPERATOR),
+                    Role.VIEWER: invitations.get_invite_token(),
+                }
+        except users.UserChangeError as refused:
             raise CommandError(str(refused)) from None
         run_dir.remember_origin(settings.RUN, base)
         for role, token in found.items():
-            self.stdout.write(json.dumps({str(role): f"{base}/{invitations.VERB[role]}/{token}"}))
+            self.stdout.write(json.dumps({str(role): f"{base}/{invitations.URL_PREFIXES[role]}/{token}"}))

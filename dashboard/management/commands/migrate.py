@@ -31,11 +31,11 @@ class Command(ZooscopeCommand, migrate.Command):
         run_dir.prepare(settings.RUN, settings.SECRET_KEY_FILE)
         with _turn():
             super().handle(*arguments, **options)
-            if {audit_triggers.TABLE, revision.TABLE, *revision.WATCHED}.issubset(
+            if {audit_triggers.TABLE, revision.TABLE, *revision.TRIGGER_EVENTS}.issubset(
                 connection.introspection.table_names()
             ):
-                audit_triggers.seal(connection)
-                revision.watch(connection)
+                audit_triggers.install_triggers(connection)
+                revision.install_triggers(connection)
 
 
 @contextmanager

@@ -67,7 +67,8 @@ class Command(RunCommand):
         token.add_argument(
             "--days",
             type=int,
-            help=f"days until the token expires (default: {api_tokens.DAYS}, or 1 for the login link's operator)",
+            help=f"days until the token expires (default: {api_tokens.DEFAULT_LIFETIME_DAYS}, "
+            "or 1 for the login link's operator)",
         )
         add_action("deactivate", "block sign-in, sign the user out and revoke their tokens")
         add_action("activate", "allow a deactivated user to sign in again")
@@ -75,18 +76,19 @@ class Command(RunCommand):
     def handle(self, *, action: str, **arguments: Any) -> None:
         try:
             getattr(self, f"_{action}")(**arguments)
-        except (users.CannotChange, api_tokens.BadToken) as error:
+        except (users.UserChangeError, api_tokens.TokenCreationError) as error:
             raise CommandError(str(error)) from None
 
     def _list(self, **_: Any) -> None:
-        for user in users.everybody():
+        for user in users.list_users():
             groups = ", ".join(sorted(group.name for group in user.groups.all())) or "no group"
             self.stdout.write(f"{user.get_username()}  {groups}{'' if user.is_active else '  deactivated'}")
             self._print_grants(user)
-            for token in api_tokens.working(user).order_by("id"):
-                scopes = ", ".join(api_tokens.scopes(token)) or "read-only"
+            for token in api_tokens.active_tokens(user).order_by("id"):
+                scopes = ", ".join(api_tokens.get_scopes(token)) or "read-only"
                 self.stdout.write(
-                    f"    token {api_tokens.spell(token)}, expires {token.expires_at:%Y-%m-%d %H:%M} UTC: {scopes}"
+                    f"    token {api_tokens.format_label(token)}, "
+                    f"expires {token.expires_at:%Y-%m-%d %H:%M} UTC: {scopes}"
                 )
         for group in Group.objects.filter(grants__isnull=False).distinct().order_by("name"):
             self.stdout.write(f"group {group.name}")
@@ -110,11 +112,11 @@ class Command(RunCommand):
         self.stdout.write(f"Granted to {username}: {_format_grant(permission, path, cluster)}.")
 
     def _revoke(self, *, username: str, group: bool, permission: str, path: str, cluster: str, **_: Any) -> None:
-        users.withdraw(_get_grantee(username, group), permission, path, cluster, get_audit_actor())
+        users.revoke(_get_grantee(username, group), permission, path, cluster, get_audit_actor())
         self.stdout.write(f"Revoked from {username}: {_format_grant(permission, path, cluster)}.")
 
     def _token(self, *, username: str, name: str, scope: list[str], days: int | None, **_: Any) -> None:
-        self.stdout.write(api_tokens.make(users.named(username), name, scope, days, get_audit_actor())[1])
+        self.stdout.write(api_tokens.create(users.get_user(username), name, scope, days, get_audit_actor())[1])
         if not scope:
             self.stderr.write("The token is read-only because no --scope was given.")
 
@@ -127,12 +129,12 @@ class Command(RunCommand):
         self.stdout.write(f"Activated {username}.")
 
     def _print_grants(self, grantee: AbstractUser | Group) -> None:
-        for grant in Grant.objects.filter(**users.whom(grantee)).order_by("prefix", "permission"):
+        for grant in Grant.objects.filter(**users.grantee_fields(grantee)).order_by("prefix", "permission"):
             self.stdout.write(f"    {_format_grant(grant.permission, grant.prefix, grant.cluster)}")
 
 
 def _get_grantee(name: str, is_group: bool) -> AbstractUser | Group:
-    return users.group(name) if is_group else users.named(name)
+    return users.get_group(name) if is_group else users.get_user(name)
 
 
 def _format_grant(permission: str, path: str, cluster: str) -> str:
@@ -146,10 +148,10 @@ def _read_password(file: str) -> str:
         try:
             return Path(file).read_text().removesuffix("\n")
         except (OSError, UnicodeDecodeError) as error:
-            raise users.CannotChange(f"Cannot read the password from {file}: {error}.") from None
+            raise users.UserChangeError(f"Cannot read the password from {file}: {error}.") from None
     if file or not sys.stdin.isatty():
         return sys.stdin.readline(4_097).removesuffix("\n")
     password = getpass.getpass("Password: ")
     if password != getpass.getpass("Password (again): "):
-        raise users.CannotChange("The passwords do not match.")
+        raise users.UserChangeError("The passwords do not match.")
     return password
