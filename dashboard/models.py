@@ -64,7 +64,7 @@ class Grant(models.Model):
 
 
 class SsoGroupMembership(models.Model):
-    """A group membership that comes from the identity provider. See `dashboard.accounts.sign_on`."""
+    """A group membership that comes from the identity provider. See `dashboard.accounts.sso`."""
 
     user = models.ForeignKey(settings.AUTH_USER_MODEL, models.CASCADE, related_name="sso_memberships")
     group = models.ForeignKey(Group, models.CASCADE)

@@ -119,7 +119,7 @@ if OIDC:
         "allauth.socialaccount",
         "allauth.socialaccount.providers.openid_connect",
     ]
-    SOCIALACCOUNT_ADAPTER = "dashboard.accounts.openid.Adapter"
+    SOCIALACCOUNT_ADAPTER = "dashboard.accounts.oidc.Adapter"
     SOCIALACCOUNT_LOGIN_ON_GET = True
     SOCIALACCOUNT_PROVIDERS = {"openid_connect": {"OAUTH_PKCE_ENABLED": True, "APPS": [OIDC]}}
 MIDDLEWARE = [
@@ -175,8 +175,8 @@ SESSION_ENGINE = "dashboard.accounts.viewers"
 AUTHENTICATION_BACKENDS = [
     "django.contrib.auth.backends.ModelBackend",
     "dashboard.accounts.viewers.ViewerBackend",
-    *(["dashboard.accounts.sign_on.ProxyBackend"] if REMOTE_USER else []),
-    *(["dashboard.accounts.sign_on.OidcBackend"] if OIDC else []),
+    *(["dashboard.accounts.sso.ProxyBackend"] if REMOTE_USER else []),
+    *(["dashboard.accounts.sso.OidcBackend"] if OIDC else []),
 ]
 SESSION_COOKIE_HTTPONLY = True
 SESSION_COOKIE_SAMESITE = "Lax"

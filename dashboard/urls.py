@@ -4,7 +4,7 @@ from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 from django.urls import path
 
-from dashboard.accounts import invitations, login
+from dashboard.accounts import access_links, login
 from dashboard.api import api, description
 from dashboard.pages import api_docs, audit, health, metrics, password, tokens, users, views
 
@@ -19,10 +19,10 @@ urlpatterns = [
     path("classroom", views.page, name="classroom"),
     path("phone", views.phone, name="phone"),
     path("metrics", metrics.metrics, name="metrics"),
-    path("login/link/<str:token>", invitations.login_link_view, name="login-link"),
-    path("invite/<str:token>", invitations.invite_link_view, name="invite"),
+    path("login/link/<str:token>", access_links.login_link_view, name="login-link"),
+    path("invite/<str:token>", access_links.invite_link_view, name="invite"),
     path("phone/<str:token>", views.take_part, name="take-part"),
-    path("invite", invitations.paste_link_view, name="paste"),
+    path("invite", access_links.paste_link_view, name="paste"),
     path("login", login.login_view, name="login"),
     path("audit", audit.page, name="audit"),
     path("users", users.page, name="users"),
@@ -36,9 +36,9 @@ urlpatterns = [
 ]
 
 if settings.OIDC:
-    from dashboard.accounts import openid
+    from dashboard.accounts import oidc
 
-    urlpatterns += openid.urlpatterns
+    urlpatterns += oidc.urlpatterns
 
 handler400 = "dashboard.core.errors.bad_request"
 handler403 = "dashboard.core.errors.permission_denied"

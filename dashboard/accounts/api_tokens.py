@@ -16,8 +16,8 @@ from django.db.models import Q
 from django.utils import timezone
 
 from dashboard.accounts import audit_log
+from dashboard.accounts.access_links import OPERATOR_USERNAME
 from dashboard.accounts.audit_log import Actor
-from dashboard.accounts.invitations import OPERATOR_USERNAME
 from dashboard.models import ApiToken
 from zkbridge.protocol.calls import PERMISSIONS, VIEW
 

@@ -60,7 +60,7 @@ def _unchanged_sql(columns: tuple[str, ...], is_equal: str) -> str:
 def _allowed_update_sql(is_equal: str) -> str:
     """Build the SQL condition for an update that closes a pending entry or adds a verdict to an unknown result."""
     sets_result = f"OLD.result = 'pending' AND NEW.result <> 'pending' AND {_unchanged_sql(_VERDICT_COLUMNS, is_equal)}"
-    sets_verdict = f"OLD.result = 'unknown' AND OLD.verdict = '' AND NEW.verdict <> ''"
+    sets_verdict = "OLD.result = 'unknown' AND OLD.verdict = '' AND NEW.verdict <> ''"
     sets_verdict += f" AND {_unchanged_sql(_RESULT_COLUMNS, is_equal)}"
     return f"{_unchanged_sql(_IMMUTABLE_COLUMNS, is_equal)} AND (({sets_result}) OR ({sets_verdict}))"
 

@@ -17,8 +17,8 @@ from django.urls import reverse
 from django.utils.http import url_has_allowed_host_and_scheme
 from django.views.decorators.http import require_http_methods, require_POST
 
-from dashboard.accounts import open_sockets, rate_limit, sign_on
-from dashboard.accounts.invitations import MODEL_BACKEND
+from dashboard.accounts import open_sockets, rate_limit, sso
+from dashboard.accounts.access_links import MODEL_BACKEND
 from dashboard.core import csrf, devices, errors
 from dashboard.core.addresses import customer
 from dashboard.core.sharing import Full, Person, Turns
@@ -117,7 +117,7 @@ def safe_next_url(url: str) -> str:
 async def logout_view(request: HttpRequest) -> HttpResponse:
     """End the browser's session and close its WebSockets."""
     old_session_key = request.session.session_key
-    used_sso = await request.session.aget(BACKEND_SESSION_KEY) in (sign_on.PROXY_BACKEND, sign_on.OIDC_BACKEND)
+    used_sso = await request.session.aget(BACKEND_SESSION_KEY) in (sso.PROXY_BACKEND, sso.OIDC_BACKEND)
     await alogout(request)
     open_sockets.close_session_sockets(request, old_session_key)
     if used_sso:

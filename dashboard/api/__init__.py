@@ -19,8 +19,8 @@ from dashboard.api import (
     jobs,
     links,
     me,
-    moments,
     nodes,
+    point_in_time,
     recording,
     scenarios,
     search,
@@ -80,7 +80,7 @@ api.add_router("/sessions", sessions.router)
 api.add_router("/applications", applications.router)
 api.add_router("/history", history.router)
 api.add_router("/recording", recording.router)
-api.add_router("/recording/topic", moments.router)
+api.add_router("/recording/topic", point_in_time.router)
 api.add_router("/usage", usage.router)
 api.add_router("/search", search.router)
 api.add_router("/watches", watches.router)

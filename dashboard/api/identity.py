@@ -14,7 +14,7 @@ from django.utils.crypto import constant_time_compare, salted_hmac
 from ninja import Field, Router, Schema
 from pydantic import ConfigDict
 
-from dashboard.accounts import guesses, permissions
+from dashboard.accounts import identity_rate_limit, permissions
 from dashboard.api import schemas
 from dashboard.api.actions import Command, carry_out
 from dashboard.api.schemas import ZnodePath
@@ -93,7 +93,7 @@ async def use(request: HttpRequest, body: IdentityRequest) -> HttpResponse:
     who, cluster = request.auth.get_username(), clusters.of(request).name
     mark = salted_hmac(_SALT, f"{who}\0{cluster}\0{body.user}:{body.password}").hexdigest()
     if not _is_valid(body.ticket, mark):
-        await guesses.count_attempt(request, body.user)
+        await identity_rate_limit.count_attempt(request, body.user)
     look = Look(IDENTITY, body.path, {"path": body.path, "user": body.user, "password": body.password})
     response = await carry_out(request, look)
     if not look.found:

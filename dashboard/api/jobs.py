@@ -15,7 +15,7 @@ from ninja import Query, Router, Schema
 from pydantic import ConfigDict, Field
 
 from dashboard import models
-from dashboard.accounts import audit_log, guesses, permissions
+from dashboard.accounts import audit_log, identity_rate_limit, permissions
 from dashboard.api import actions, schemas
 from dashboard.api.auth import asking
 from dashboard.api.schemas import NDJSON, ChangeId, ZnodePath, takes_file
@@ -24,7 +24,7 @@ from dashboard.api.znodes import AclEntryRequest, existing, highest, sound, writ
 from dashboard.core import acl, clusters, errors
 from dashboard.core.errors import Refused
 from dashboard.core.sharing import Full
-from dashboard.jobs import job_rows, runner
+from dashboard.jobs import runner, store
 from dashboard.jobs.acls import AclChange
 from dashboard.jobs.compare import Comparison, Moments
 from dashboard.jobs.context import Asking, JobContext, Stopped
@@ -255,7 +255,9 @@ async def change_acl(request: HttpRequest, body: RecursiveAclRequest) -> HttpRes
     _confirmed(body.path, body.confirm)
     await permissions.check(request.auth, "subtree.acl", sound(body.path), recursive=True)
     entries = written(body.acl)
-    await guesses.count_acl_attempts(request, body.path, entries)  # the job says how many znodes had them already
+    await identity_rate_limit.count_acl_attempts(
+        request, body.path, entries
+    )  # the job says how many znodes had them already
     if any(map(acl.is_masked, entries)):
         entries = await _unmasked(request, body.path, entries)
     told = [{**msgspec.to_builtins(ace), "id": acl.masked(ace).id} for ace in entries]
@@ -461,16 +463,16 @@ def _apart(path: str, to: str) -> None:
 
 @router.get("", response=Jobs, summary="List your recent jobs (all users' jobs with audit.read)")
 async def newest(request: HttpRequest) -> HttpResponse:
-    await job_rows.find_abandoned()
+    await store.find_abandoned()
     who = None if await _sees_others(request) else request.auth.get_username()
     cluster = clusters.of(request)
-    jobs = await job_rows.newest(cluster.name, who, MOST_SHOWN)
-    return JsonResponse({"jobs": [shown(job) for job in jobs if not job_rows.is_withheld(job, cluster)]})
+    jobs = await store.newest(cluster.name, who, MOST_SHOWN)
+    return JsonResponse({"jobs": [shown(job) for job in jobs if not store.is_withheld(job, cluster)]})
 
 
 @router.get("/{id}", response=JobResponse, summary="Get a job's progress or result")
 async def read(request: HttpRequest, id: JobId) -> HttpResponse:
-    await job_rows.find_abandoned()
+    await store.find_abandoned()
     return JsonResponse({"job": shown(await _visible(request, id))})
 
 
@@ -485,14 +487,14 @@ async def cancel(request: HttpRequest, id: JobId) -> HttpResponse:
                 "To cancel it, you need the permission that the job required.",
             )
         )
-    await job_rows.cancelled(job.pk)
+    await store.cancelled(job.pk)
     return JsonResponse({"job": shown(await _visible(request, id))})
 
 
 async def _visible(request: HttpRequest, id: str) -> models.Job:
     job = await _found(request, id)
     mine = job is not None and job.user == request.auth.get_username()
-    if job is None or job_rows.is_withheld(job, clusters.of(request)) or not (mine or await _sees_others(request)):
+    if job is None or store.is_withheld(job, clusters.of(request)) or not (mine or await _sees_others(request)):
         raise Refused(
             errors.problem("no-such-job", "This job does not exist, or you do not have access to it.", "See /api/jobs.")
         )
@@ -501,7 +503,7 @@ async def _visible(request: HttpRequest, id: str) -> models.Job:
 
 async def _found(request: HttpRequest, id: str) -> models.Job | None:
     try:
-        return await job_rows.read(UUID(id), clusters.of(request).name)
+        return await store.read(UUID(id), clusters.of(request).name)
     except ValueError:
         return None
 
@@ -559,9 +561,9 @@ async def _begin(
     if audited:
         job.audit_entry = actions.audit_row(request, kind, path, parameters)
         with actions.writing(job.audit_entry):
-            await job_rows.opened(job)
+            await store.opened(job)
     else:
-        await job_rows.opened(job)
+        await store.opened(job)
     try:
         hub = actions.hub(request) if there is None else actions.PersonsHub(there.hub, there.user)
         turn = runner.turns.take(asking(request, acts=audited))
@@ -603,7 +605,7 @@ def shown(job: models.Job) -> dict[str, Any]:
 
 
 async def _first(row: audit_log.AuditEntry) -> HttpResponse:
-    job = await job_rows.of_row(row)
+    job = await store.of_row(row)
     if job is None:
         raise Refused(
             errors.problem(

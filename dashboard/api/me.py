@@ -5,7 +5,7 @@ from django.conf import settings
 from django.http import HttpRequest
 from ninja import Router, Schema
 
-from dashboard.accounts import invitations, permissions
+from dashboard.accounts import access_links, permissions
 from dashboard.core import clusters
 
 router = Router(tags=["users"])
@@ -57,7 +57,7 @@ async def me(request: HttpRequest) -> Me:
             if "subtree.copy"
             in (await permissions.get_permissions(permissions.copy_for_cluster(request.auth, other))).names
         ],
-        invite_url=f"{_base(request)}/invite/{await sync_to_async(invitations.get_invite_token)()}"
+        invite_url=f"{_base(request)}/invite/{await sync_to_async(access_links.get_invite_token)()}"
         if passes_on
         else "",
     )

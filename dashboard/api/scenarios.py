@@ -10,7 +10,7 @@ from dashboard.accounts import permissions
 from dashboard.api.actions import Command, EmptyRequest, carry_out
 from dashboard.core import clusters, errors
 from dashboard.core.errors import Refused
-from dashboard.jobs import job_rows
+from dashboard.jobs import store
 
 router = Router(tags=["lab"])
 
@@ -66,8 +66,8 @@ async def _check(request: HttpRequest, name: str) -> None:
 
 async def _no_jobs(request: HttpRequest) -> None:
     """A job on a subtree fails where servers are killed beneath it."""
-    await job_rows.find_abandoned()
-    jobs = await job_rows.newest(clusters.of(request).name, None, MOST_LOOKED_AT)
+    await store.find_abandoned()
+    jobs = await store.newest(clusters.of(request).name, None, MOST_LOOKED_AT)
     if any(job.state == "running" for job in jobs):
         raise Refused(
             errors.problem(

@@ -9,7 +9,7 @@ from ninja import Field, Router, Schema, Status
 from pydantic import ConfigDict
 
 from dashboard.accounts import api_tokens, permissions
-from dashboard.accounts.invitations import LINK_SESSION_KEY
+from dashboard.accounts.access_links import LINK_SESSION_KEY
 from dashboard.core import errors
 from dashboard.core.errors import Refused
 from dashboard.models import ApiToken

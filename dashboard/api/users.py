@@ -9,8 +9,8 @@ from django.http import HttpRequest
 from ninja import Field, Router, Schema
 from pydantic import ConfigDict
 
-from dashboard.accounts import managing
-from dashboard.accounts.managing import LastAdministratorError, UserAdministration
+from dashboard.accounts import administration
+from dashboard.accounts.administration import LastAdministratorError, UserAdministration
 from dashboard.accounts.users import UserChangeError
 from dashboard.core import errors
 from dashboard.core.errors import Refused
@@ -107,8 +107,8 @@ async def list_users(request: HttpRequest) -> dict[str, Any]:
 
 @router.post("/{action}", response=UserActionResult, summary="Create a user, or change or revoke access")
 async def change(request: HttpRequest, action: str, body: UserActionRequest) -> UserActionResult:
-    if action not in managing.ACTIONS:
-        text = f"Available actions: {', '.join(managing.ACTIONS)}."
+    if action not in administration.ACTIONS:
+        text = f"Available actions: {', '.join(administration.ACTIONS)}."
         raise Refused(errors.problem("no-such-method", "Unknown user management action.", text))
     given = body.model_dump(exclude_unset=True, exclude={"force"})
     try:

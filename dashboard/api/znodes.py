@@ -14,7 +14,7 @@ from django.http import HttpRequest, HttpResponse, JsonResponse
 from ninja import Query, Router, Schema
 from pydantic import ConfigDict, Field
 
-from dashboard.accounts import guesses, permissions
+from dashboard.accounts import identity_rate_limit, permissions
 from dashboard.api import actions, schemas
 from dashboard.api.actions import Command, ask, carry_out
 from dashboard.api.schemas import NONE, Data, ZnodePath, file_of
@@ -172,7 +172,9 @@ async def edit_acl(request: HttpRequest, path: ZnodePath, body: AclRequest) -> H
     entries = written(body.acl)
     if kept := {ace.id for ace in entries if acl.is_masked(ace)}:
         # ZooKeeper leaves out what is there twice.
-        await guesses.count_acl_attempts(request, path, [ace for ace in entries if acl.masked(ace).id in kept])
+        await identity_rate_limit.count_acl_attempts(
+            request, path, [ace for ace in entries if acl.masked(ace).id in kept]
+        )
         found = await existing(request, path)
         if found.acl_problem:
             raise Refused(found.acl_problem)

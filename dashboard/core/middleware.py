@@ -19,7 +19,7 @@ from django.middleware.security import SecurityMiddleware
 from django.utils.decorators import async_only_middleware
 from django.utils.deprecation import MiddlewareMixin
 
-from dashboard.accounts import open_sockets, sign_on
+from dashboard.accounts import open_sockets, sso
 from dashboard.core import errors
 from dashboard.core.csrf import SIGN_IN, CsrfMiddleware
 from dashboard.pages.health import ADDRESSES
@@ -122,11 +122,11 @@ def remote_user(get_response: Next) -> Next:
     async def middleware(request: HttpRequest) -> HttpResponseBase:
         before = request.session.session_key
         try:
-            await sync_to_async(sign_on.sync_proxy_session)(request)
+            await sync_to_async(sso.sync_proxy_session)(request)
         except errors.Refused as refusal:
             logger.warning(
                 "Rejected the proxy identity %.150r: %s",
-                sign_on.read_proxy_identity(request.scope)[0],
+                sso.read_proxy_identity(request.scope)[0],
                 refusal.problem.message,
             )
             # The owner of a local account must still be able to reach the password form through the proxy.

@@ -12,7 +12,7 @@ from dashboard.accounts import audit_log
 from dashboard.accounts.audit_log import Result
 from dashboard.core.sharing import Full, Turn, Turns
 from dashboard.jobs.context import Asking, Cancelled, JobContext, Lost, Outcome, Stopped
-from dashboard.jobs.job_rows import ended, to_stop, touched
+from dashboard.jobs.store import ended, to_stop, touched
 from dashboard.live.bridge_connection import CallFailed
 from dashboard.models import AuditEntry, Job
 from zkbridge.protocol.base import Problem

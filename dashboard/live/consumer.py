@@ -15,7 +15,7 @@ from channels.consumer import get_handler_name
 from channels.generic.websocket import AsyncWebsocketConsumer
 from django.conf import settings
 
-from dashboard.accounts import permissions, sign_on
+from dashboard.accounts import permissions, sso
 from dashboard.accounts.viewers import SessionStore
 from dashboard.core import addresses, clusters, errors
 from dashboard.core.sharing import Full
@@ -213,7 +213,7 @@ class PageConsumer(AsyncWebsocketConsumer):  # type: ignore[misc]
         self.number = self.scope["sockets"].last_revision
         cluster, known = clusters.of_scope(self.scope), [known for known, _ in self.scope["hubs"]]
         user, rights, visible = await permissions.load_session_access(SessionStore(self.session()), cluster, known)
-        if not sign_on.matches_proxy_identity(user, self.scope):
+        if not sso.matches_proxy_identity(user, self.scope):
             return False
         role = permissions.get_role(user, rights)
         if role:

@@ -8,7 +8,7 @@ from django.urls import reverse
 from django.views.decorators.http import require_http_methods, require_POST
 
 from dashboard.accounts import api_tokens
-from dashboard.accounts.invitations import LINK_SESSION_KEY
+from dashboard.accounts.access_links import LINK_SESSION_KEY
 from dashboard.accounts.permissions import ClusterPermissions, User
 from dashboard.pages.views import for_people, show
 

@@ -9,8 +9,8 @@ from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.urls import reverse
 from django.views.decorators.http import require_http_methods
 
-from dashboard.accounts import managing
-from dashboard.accounts.managing import MANAGE_USERS, LastAdministratorError, UserAdministration
+from dashboard.accounts import administration
+from dashboard.accounts.administration import MANAGE_USERS, LastAdministratorError, UserAdministration
 from dashboard.accounts.permissions import ClusterPermissions, User
 from dashboard.accounts.users import ROLES, UserChangeError
 from dashboard.core import errors
@@ -33,7 +33,7 @@ async def page(request: HttpRequest, user: User, rights: ClusterPermissions) -> 
     if request.method != "POST":
         return await _page(request, manager, user, rights, {"done": request.GET.get("done", "")})
     act, given = request.POST.get("do", ""), _given(request)
-    if act not in managing.ACTIONS:
+    if act not in administration.ACTIONS:
         return errors.answer(request, "bad-request")
     try:
         await sync_to_async(manager.perform)(act, given, "force" in request.POST)

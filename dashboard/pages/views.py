@@ -11,7 +11,7 @@ from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.shortcuts import render
 from django.views.decorators.http import require_safe
 
-from dashboard.accounts import invitations, login, permissions
+from dashboard.accounts import access_links, login, permissions
 from dashboard.accounts.permissions import ClusterPermissions, User
 from dashboard.core import clusters, csrf, errors
 from dashboard.core.assets import Assets, NotBuilt, load_assets
@@ -55,7 +55,7 @@ async def phone(request: HttpRequest) -> HttpResponse:
 @require_safe
 async def take_part(request: HttpRequest, token: str) -> HttpResponse:
     """The viewers' link, for phones. The answer is already the page, because hundreds open it at once."""
-    return await invitations.handle_link(
+    return await access_links.handle_link(
         request, token, AccessLink.Role.VIEWER, lambda joined: _phone(joined, csrf.begin(joined)), "phone"
     )
 

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from dashboard.accounts import invitations, rate_limit
+from dashboard.accounts import access_links, rate_limit
 from tests.web.support import Browser, FakeHub, Person, on_cluster
 
 
@@ -39,9 +39,9 @@ def stranger(database: None, hub: FakeHub) -> Browser:
 
 @pytest.fixture
 async def operator(database: None, hub: FakeHub) -> Person:
-    return await Person.joined(hub, invitations.Role.OPERATOR)
+    return await Person.joined(hub, access_links.Role.OPERATOR)
 
 
 @pytest.fixture
 async def viewer(database: None, hub: FakeHub) -> Person:
-    return await Person.joined(hub, invitations.Role.VIEWER)
+    return await Person.joined(hub, access_links.Role.VIEWER)

@@ -15,7 +15,7 @@ from django.http import HttpResponse
 from django.test import AsyncClient
 from msgspec.structs import replace
 
-from dashboard.accounts import invitations
+from dashboard.accounts import access_links
 from dashboard.decoding.decoders import Decoders
 from dashboard.live.bridge_connection import CallFailed
 from zkbridge.protocol.base import Problem
@@ -123,10 +123,10 @@ class Person:
         self.csrf = ""
 
     @classmethod
-    async def joined(cls, hub: FakeHub, role: invitations.Role) -> Person:
+    async def joined(cls, hub: FakeHub, role: access_links.Role) -> Person:
         browser = Browser(hub)
-        token = await sync_to_async(invitations.create_link)(role)
-        response = await browser.get(f"/{invitations.URL_PREFIXES[role]}/{token}")
+        token = await sync_to_async(access_links.create_link)(role)
+        response = await browser.get(f"/{access_links.URL_PREFIXES[role]}/{token}")
         person = cls(browser)
         person.csrf, _ = signed_in(response)
         return person

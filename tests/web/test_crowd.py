@@ -12,7 +12,7 @@ import pytest
 from asgiref.sync import sync_to_async
 from django.conf import settings
 
-from dashboard.accounts import invitations
+from dashboard.accounts import access_links
 from dashboard.asgi import compose
 from dashboard.core.addresses import networks
 from dashboard.decoding.decoders import Decoders
@@ -77,7 +77,7 @@ async def test_three_hundred_get_in_and_work(
     bridge.answer = lambda call: Result(call.id, msgspec.to_builtins(WHOLE))
     await until("the bridge is up", lambda: hub.bridge() == "up")
     app = compose([(settings.CLUSTERS[0], hub)], [ORIGIN], decoders)
-    link = f"/invite/{await sync_to_async(invitations.create_link)(invitations.Role.VIEWER)}"
+    link = f"/invite/{await sync_to_async(access_links.create_link)(access_links.Role.VIEWER)}"
 
     await asyncio.gather(*(Browser(hub, HERE).get(link) for _ in range(60)))  # type: ignore[arg-type]
     greedy = Student(hub, app, decoders, HERE)

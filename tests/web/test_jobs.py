@@ -18,7 +18,7 @@ from django.utils import timezone
 from dashboard.accounts.viewers import VIEWERS
 from dashboard.core import sharing
 from dashboard.core.sharing import Turns
-from dashboard.jobs import delete, job_rows, runner
+from dashboard.jobs import delete, runner, store
 from dashboard.models import AuditEntry, Grant, Job
 from tests.jobs.forest import Forest
 from tests.web.support import HERE, SCALE, Browser, Person, problem
@@ -222,7 +222,7 @@ async def test_the_job_of_a_process_that_ended_is_found_out(operator: Person, hu
         worker="gone",
         cluster=HERE,
         message="Deleted 3 of 8 znodes",
-        last_seen_at=timezone.now() - job_rows.LOST_AFTER - timedelta(seconds=1),
+        last_seen_at=timezone.now() - store.LOST_AFTER - timedelta(seconds=1),
     )
     alive = await Job.objects.acreate(
         kind="subtree.copy", user="ann", path="/a", parameters="{}", worker="other", cluster=HERE
@@ -232,7 +232,7 @@ async def test_the_job_of_a_process_that_ended_is_found_out(operator: Person, hu
     assert found[str(job.pk)]["problem"]["code"] == "unknown" and found[str(alive.pk)]["state"] == "running"
     [row] = await audit_rows()
     assert (row.result, row.code) == ("unknown", "unknown")
-    await job_rows.find_abandoned()
+    await store.find_abandoned()
 
 
 async def test_a_job_is_written_with_its_audit_rows_or_not_at_all(database: None) -> None:
@@ -248,9 +248,9 @@ async def test_a_job_is_written_with_its_audit_rows_or_not_at_all(database: None
             **about,
         )
 
-    await job_rows.opened(fresh())
+    await store.opened(fresh())
     with pytest.raises(IntegrityError):
-        await job_rows.opened(fresh(done=None))
+        await store.opened(fresh(done=None))
     assert (await Job.objects.acount(), await AuditEntry.objects.acount()) == (1, 2)
 
 

@@ -15,13 +15,13 @@ from django.contrib.sessions.models import Session
 from django.core import signing
 from django.utils import timezone
 
-from dashboard.accounts import invitations, permissions
-from dashboard.accounts.invitations import Role
+from dashboard.accounts import access_links, permissions
+from dashboard.accounts.access_links import Role
 from dashboard.accounts.viewers import VIEWERS
 from dashboard.models import AccessLink, Grant
 from tests.web.support import Browser, FakeHub, Person, problem, signed_in
 
-issue = sync_to_async(invitations.create_link)
+issue = sync_to_async(access_links.create_link)
 
 
 def session(browser: Browser) -> str:
@@ -119,7 +119,7 @@ async def test_links_expire(stranger: Browser, role: Role, lifetime: timedelta) 
     row = await AccessLink.objects.aget()
     assert abs(row.expires_at - row.created_at - lifetime) < timedelta(minutes=1)
     await AccessLink.objects.aupdate(expires_at=timezone.now())
-    response = await stranger.get(f"/{invitations.URL_PREFIXES[role]}/{token}")
+    response = await stranger.get(f"/{access_links.URL_PREFIXES[role]}/{token}")
     assert response.status_code == 410 and b"has expired" in response.content
 
 
@@ -180,7 +180,7 @@ async def test_a_user_who_is_deactivated_is_nobody(operator: Person) -> None:
 async def test_revoking_ends_links_and_sessions(viewer: Person, operator: Person, stranger: Browser) -> None:
     keys = [session(person.browser) for person in (viewer, operator)]
     links = [f"/login/link/{await issue(Role.OPERATOR)}", f"/invite/{await issue(Role.VIEWER)}"]
-    await sync_to_async(invitations.revoke_all)()
+    await sync_to_async(access_links.revoke_all)()
     for key in keys:
         assert not (await permissions.get_session_user(key)).is_authenticated
     for link in links:
@@ -228,7 +228,7 @@ async def test_a_viewers_session_outlasts_a_link_that_expires_by_a_week(viewer: 
     assert int(cookie["max-age"]) > timedelta(days=36).total_seconds()
     for days, status in ((6, 200), (8, 401)):
         await AccessLink.objects.aupdate(expires_at=timezone.now() - timedelta(days=days))
-        await sync_to_async(invitations.delete_expired)()
+        await sync_to_async(access_links.delete_expired)()
         assert (await viewer.browser.get("/")).status_code == status
 
 
@@ -251,7 +251,7 @@ async def test_tokens_stay_out_of_database_and_log(
     stranger: Browser, caplog: pytest.LogCaptureFixture, capfd: pytest.CaptureFixture[str]
 ) -> None:
     caplog.set_level(logging.DEBUG, "django")
-    found = [await issue(Role.OPERATOR), await sync_to_async(invitations.get_invite_token)()]
+    found = [await issue(Role.OPERATOR), await sync_to_async(access_links.get_invite_token)()]
     kept = str([row async for row in AccessLink.objects.values()])
     for token in found:
         assert token not in kept

@@ -13,7 +13,7 @@ from django.contrib.auth.models import Group
 from django.contrib.sessions.models import Session
 from django.db import connection
 
-from dashboard.accounts import api_tokens, invitations, permissions, revision
+from dashboard.accounts import access_links, api_tokens, permissions, revision
 from dashboard.accounts.viewers import VIEWERS
 from dashboard.core.sharing import Person as Somebody
 from dashboard.core.sharing import Turns
@@ -208,7 +208,7 @@ async def test_every_change_of_rights_raises_the_revision(operator: Person, chan
 @pytest.fixture
 async def limited(database: None, hub: Forest) -> Person:
     """May do everything with subtrees at /bob, and nothing elsewhere."""
-    person = await Person.joined(hub, invitations.Role.VIEWER)
+    person = await Person.joined(hub, access_links.Role.VIEWER)
     viewers = await Group.objects.aget(name=VIEWERS)
     for name in ("copy", "move", "import", "acl", "delete", "export"):
         await Grant.objects.acreate(group=viewers, permission=f"subtree.{name}", prefix="/bob")

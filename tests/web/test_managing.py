@@ -11,8 +11,8 @@ from django.contrib.auth import get_user_model
 from django.http import HttpResponse
 from msgspec.structs import replace
 
-from dashboard.accounts import api_tokens, invitations, permissions, sign_on, users
-from dashboard.accounts.invitations import Role
+from dashboard.accounts import access_links, api_tokens, permissions, sso, users
+from dashboard.accounts.access_links import Role
 from dashboard.accounts.users import get_highest_role
 from dashboard.models import AccessLink, ApiToken, AuditEntry, Grant, SsoAccount
 from tests.web.support import Browser, FakeHub, Person, problem, signed_in
@@ -142,7 +142,7 @@ async def test_nobody_gets_in_as_somebody_whose_role_comes_back(hub: FakeHub, an
     for act, given in (("role", {"name": "ann", "role": "viewer"}), ("revoke", taken)):
         assert "revoke only permissions that you have" in (await do(clerk, act, **given)).text
     settings.REMOTE_USER, settings.ROLES = "X-User", {"zk-team": "admin"}
-    await sync_to_async(sign_on.claim_account)("bob", SsoAccount.Owner.PROXY)  # has no role yet
+    await sync_to_async(sso.claim_account)("bob", SsoAccount.Owner.PROXY)  # has no role yet
     for act, given in (("password", {"name": "bob"}), ("add", {"name": "eve", "role": "viewer"})):
         assert "could get them through SSO" in (await do(clerk, act, password=PASSWORD, **given)).text
         assert (await do(ann, act, password=PASSWORD, **given)).status_code == 200
@@ -225,7 +225,7 @@ async def test_links_that_let_nobody_in_are_not_listed(ann: Person, hub: FakeHub
 async def test_a_viewers_link_in_use_is_not_tidied_away(database: None, hub: FakeHub) -> None:
     await Person.joined(hub, Role.VIEWER)
     await AccessLink.objects.aupdate(last_used_at="2020-01-01T00:00Z")
-    await sync_to_async(invitations.delete_expired)()
+    await sync_to_async(access_links.delete_expired)()
     assert await AccessLink.objects.aexists()
 
 
@@ -248,8 +248,8 @@ async def test_grants_of_a_group_stay_with_it(ann: Person) -> None:
 
 async def test_what_single_sign_on_decides_is_marked(ann: Person, settings: Any) -> None:
     settings.REMOTE_USER, settings.ROLES = "X-User", {"zk-team": "operator"}
-    bob = await sync_to_async(sign_on.claim_account)("bob", SsoAccount.Owner.PROXY)
-    await sync_to_async(sign_on.sync_roles)(bob, ["zk-team"])
+    bob = await sync_to_async(sso.claim_account)("bob", SsoAccount.Owner.PROXY)
+    await sync_to_async(sso.sync_roles)(bob, ["zk-team"])
     [_, found] = (await ann.browser.get("/api/users")).json()["users"]
     assert (found["role"], found["role_from_sso"], found["auth_method"]) == ("operator", True, "sso")
     assert "<code>zk-team</code> → operator" in (await ann.browser.get("/users")).text

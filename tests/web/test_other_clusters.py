@@ -10,7 +10,7 @@ from django.conf import settings
 from django.contrib.auth.models import Group, User
 
 from dashboard.accounts.viewers import VIEWERS
-from dashboard.jobs import job_rows, runner
+from dashboard.jobs import runner, store
 from dashboard.models import AuditEntry, Grant, Job
 from tests.jobs.forest import Forest
 from tests.web.support import HERE, Person, problem
@@ -117,6 +117,6 @@ async def test_both_rows_are_closed_if_the_process_ends(operator: Person, monkey
     response = await operator.post("/api/jobs/copy", COPY)
     ident = response.json()["job"]["id"]
     await Job.objects.aupdate(last_seen_at="2020-01-01T00:00:00Z")
-    await job_rows.find_abandoned()
+    await store.find_abandoned()
     assert (await ended(operator, ident))["state"] == "unknown"
     assert [row.result async for row in AuditEntry.objects.all()] == ["unknown", "unknown"]

@@ -20,7 +20,7 @@ from django.contrib.sessions.models import Session
 from django.core.asgi import get_asgi_application
 
 from dashboard import asgi
-from dashboard.accounts import invitations, permissions, sign_on, users
+from dashboard.accounts import access_links, permissions, sso, users
 from dashboard.core import addresses
 from dashboard.core.errors import Refused
 from dashboard.decoding.decoders import Decoders
@@ -95,7 +95,7 @@ async def company(
     settings.REMOTE_PASSWORD = "of the:proxy"  # noqa: S105
     settings.ROLES = {ADMINS: "admin", "zk-team": "operator", STAFF: "viewer"}
     settings.MIDDLEWARE = [*settings.MIDDLEWARE, "dashboard.core.middleware.remote_user"]
-    settings.AUTHENTICATION_BACKENDS = [*settings.AUTHENTICATION_BACKENDS, "dashboard.accounts.sign_on.ProxyBackend"]
+    settings.AUTHENTICATION_BACKENDS = [*settings.AUTHENTICATION_BACKENDS, "dashboard.accounts.sso.ProxyBackend"]
     monkeypatch.setattr(asgi, "django", get_asgi_application())
     hub = Hub(Cluster("here", socket=str(tmp_path / "no-bridge")))
     yield Company(hub)
@@ -214,7 +214,7 @@ async def test_what_an_administrator_gave_stays(company: Company) -> None:
 
 
 async def test_names_of_those_who_come_by_a_link_cannot_be_had(company: Company) -> None:
-    await sync_to_async(invitations.get_operator_user)()
+    await sync_to_async(access_links.get_operator_user)()
     for name in ("operator", "viewer-0123456789ab", "a\tb", "a" * 151):
         company.named(name, ADMINS)
         assert (await company.get())[0] == 403
@@ -228,7 +228,7 @@ async def test_two_names_that_are_not_in_utf8_are_not_one_person(company: Compan
 
 
 async def test_links_work_as_without_a_proxy(company: Company) -> None:
-    link = await sync_to_async(invitations.create_link)(invitations.Role.VIEWER)
+    link = await sync_to_async(access_links.create_link)(access_links.Role.VIEWER)
     assert (await company.get(f"/invite/{link}"))[0] == 200
     assert (await company.role()).startswith("viewer-")
     company.named("ann", ADMINS)
@@ -256,7 +256,7 @@ async def test_proxy_cannot_sign_in_as_local_account_or_variant(company: Company
 
 
 async def test_proxy_cannot_sign_in_as_passwordless_account_it_did_not_create(company: Company) -> None:
-    await sync_to_async(sign_on.claim_account)("from-oidc", SsoAccount.Owner.OIDC)
+    await sync_to_async(sso.claim_account)("from-oidc", SsoAccount.Owner.OIDC)
     await User.objects.acreate_user("from-shell")
     for name in ("from-oidc", "from-shell", "Operator"):
         company.named(name, STAFF)
@@ -269,7 +269,7 @@ async def test_released_account_is_claimed_by_one_sign_in_method(company: Compan
     company.named("ann", STAFF)
     assert await company.role() == "ann operator"
     with pytest.raises(Refused):
-        await sync_to_async(sign_on.claim_account)("ann", SsoAccount.Owner.OIDC)
+        await sync_to_async(sso.claim_account)("ann", SsoAccount.Owner.OIDC)
 
 
 async def test_proxy_loses_account_that_gets_a_password(company: Company) -> None:

@@ -14,7 +14,7 @@ from django.contrib.auth import get_user_model
 from django.http import HttpResponse
 from django.utils import timezone
 
-from dashboard.accounts import api_tokens, invitations, rate_limit, users
+from dashboard.accounts import access_links, api_tokens, rate_limit, users
 from dashboard.accounts.permissions import ClusterPermissions
 from dashboard.models import ApiToken, AuditEntry, Grant
 from dashboard.pages.tokens import _groups
@@ -253,7 +253,7 @@ async def test_who_came_by_the_viewers_link_has_none(viewer: Person) -> None:
 async def test_revoking_links_ends_the_tokens_of_their_operator(operator: Person, ann: Any, hub: FakeHub) -> None:
     link = (await operator.post("/api/tokens", {"name": "a"})).json()["token"]
     own = await make(ann)
-    await sync_to_async(invitations.revoke_all)()
+    await sync_to_async(access_links.revoke_all)()
     assert (await Script(hub, link).ask("get", "/api/me")).status_code == 401
     assert (await Script(hub, own).ask("get", "/api/me")).status_code == 200
 
@@ -314,6 +314,6 @@ def test_tokens_do_not_reach_the_log() -> None:
 
 
 def test_tokens_are_long_and_differ(database: None) -> None:
-    user = get_user_model().objects.create(username=invitations.OPERATOR_USERNAME)
+    user = get_user_model().objects.create(username=access_links.OPERATOR_USERNAME)
     made = {api_tokens.create(user, "a", [], 1, "ann")[1] for _ in range(20)}
     assert len(made) == 20 and all(len(text) == 46 for text in made)

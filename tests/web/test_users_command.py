@@ -13,7 +13,7 @@ from django.contrib.sessions.models import Session
 from django.core.management import CommandError, call_command
 from django.test import Client
 
-from dashboard.accounts import api_tokens, invitations
+from dashboard.accounts import access_links, api_tokens
 from dashboard.management.find_run import RunCommand
 from dashboard.models import AuditEntry, Grant
 
@@ -163,7 +163,7 @@ def test_tokens_are_made_at_the_shell() -> None:
 
 
 def test_tokens_of_who_came_by_a_link_are_listed_too() -> None:
-    invitations.get_operator_user()
+    access_links.get_operator_user()
     assert say("list") == ""
     text = say("token", "operator")
     assert say("list").startswith(f"operator  operators\n    token {text[:8]}… created with the CLI, expires ")
@@ -219,7 +219,7 @@ def test_those_who_came_by_a_link_come_and_go_without_them() -> None:
     say("add", "ann", typed=PASSWORD)
     say("add", "bob", "--role", "operator", typed=PASSWORD)
     get_user_model().objects.update(date_joined="2020-01-01T00:00Z")
-    invitations.delete_expired()
-    invitations.revoke_all()
+    access_links.delete_expired()
+    access_links.revoke_all()
     for name in ("ann", "bob"):
         assert get_user_model().objects.get(username=name).check_password(PASSWORD)

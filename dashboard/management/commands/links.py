@@ -9,8 +9,8 @@ from django.core.management import call_command
 from django.core.management.base import CommandError, CommandParser
 from django.db import transaction
 
-from dashboard.accounts import invitations, users
-from dashboard.accounts.invitations import Role
+from dashboard.accounts import access_links, users
+from dashboard.accounts.access_links import Role
 from dashboard.accounts.permissions import OPERATORS
 from dashboard.core import run_dir
 from dashboard.management.base import get_audit_actor
@@ -64,16 +64,16 @@ class Command(RunCommand):
         try:
             with transaction.atomic():
                 if revoke:
-                    invitations.revoke_all()
-                invitations.delete_expired()
+                    access_links.revoke_all()
+                access_links.delete_expired()
                 for permission in permit:
                     users.grant(users.get_group(OPERATORS), permission, "/", on, get_audit_actor())
                 found = {
-                    Role.OPERATOR: invitations.create_link(Role.OPERATOR),
-                    Role.VIEWER: invitations.get_invite_token(),
+                    Role.OPERATOR: access_links.create_link(Role.OPERATOR),
+                    Role.VIEWER: access_links.get_invite_token(),
                 }
         except users.UserChangeError as refused:
             raise CommandError(str(refused)) from None
         run_dir.remember_origin(settings.RUN, base)
         for role, token in found.items():
-            self.stdout.write(json.dumps({str(role): f"{base}/{invitations.URL_PREFIXES[role]}/{token}"}))
+            self.stdout.write(json.dumps({str(role): f"{base}/{access_links.URL_PREFIXES[role]}/{token}"}))

@@ -28,7 +28,7 @@ from django.views.decorators.http import require_GET
 from jwt import InvalidIssuerError
 from requests import RequestException
 
-from dashboard.accounts import login, open_sockets, sign_on
+from dashboard.accounts import login, open_sockets, sso
 from dashboard.core import csrf, errors
 from dashboard.core.addresses import customer
 from dashboard.core.errors import Refused, problem
@@ -79,9 +79,9 @@ def _sign_in_user(request: HttpRequest, social_login: SocialLogin) -> HttpRespon
         account.save()
         groups_claim = claims.get(settings.OIDC_GROUPS)
         groups = [str(group) for group in groups_claim] if isinstance(groups_claim, list) else []
-        sign_on.sync_roles(user, groups)
-        sign_on.log_sign_in(user, groups, f"from {request.META.get('REMOTE_ADDR')} with OIDC")
-    sign_in(request, user, backend=sign_on.OIDC_BACKEND)
+        sso.sync_roles(user, groups)
+        sso.log_sign_in(user, groups, f"from {request.META.get('REMOTE_ADDR')} with OIDC")
+    sign_in(request, user, backend=sso.OIDC_BACKEND)
     # A relative expiry would be extended by each session write, even after the user has left the organization.
     request.session.set_expiry(timezone.now() + timedelta(seconds=settings.SESSION_COOKIE_AGE))
     return csrf.signed_in(request, login.safe_next_url(social_login.state.get("next") or ""))
@@ -97,12 +97,12 @@ def _claim_new_account(name: str) -> AbstractUser:
 
     Many providers let users choose their own names, so a matching name does not prove ownership.
     """
-    if not sign_on.is_valid_username(name):
+    if not sso.is_valid_username(name):
         message = "Your identity provider did not send a valid username."
         raise Refused(problem("not-permitted", message, "Zooscope reads it from the preferred_username claim."))
-    user = sign_on.claim_account(name, SsoAccount.Owner.OIDC)
+    user = sso.claim_account(name, SsoAccount.Owner.OIDC)
     if SocialAccount.objects.filter(user=user).exists():  # It is linked to another subject at the provider.
-        raise Refused(sign_on.NAME_CONFLICT)
+        raise Refused(sso.NAME_CONFLICT)
     return user
 
 

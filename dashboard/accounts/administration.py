@@ -18,7 +18,7 @@ from django.db import transaction
 from django.db.models import Q
 from django.utils import timezone
 
-from dashboard.accounts import api_tokens, invitations, permissions, users
+from dashboard.accounts import access_links, api_tokens, permissions, users
 from dashboard.accounts.audit_log import Actor
 from dashboard.accounts.permissions import User
 from dashboard.accounts.users import ROLES, UserChangeError
@@ -110,7 +110,7 @@ class UserAdministration:
         users.set_active(name, False, self._actor)
 
     def revoke_link(self, link: int) -> None:
-        invitations.revoke_link(link, self._actor)
+        access_links.revoke_link(link, self._actor)
 
     def revoke_token(self, token: int) -> None:
         for api_token in ApiToken.objects.select_related("user").filter(pk=token):
@@ -151,7 +151,7 @@ class UserAdministration:
                     "expires_at": link.expires_at,
                     "signed_in": is_signed_in,
                 }
-                for link, is_signed_in in invitations.list_active_links()
+                for link, is_signed_in in access_links.list_active_links()
             ],
             "tokens": [
                 {
