@@ -29,13 +29,13 @@ from dashboard.accounts.open_sockets import SocketRegistry
 from dashboard.core import addresses, clusters, connections
 from dashboard.core.static_files import StaticFiles
 from dashboard.decoding.decoders import Decoders
-from dashboard.live.consumer import OwnPages, PageConsumer
-from dashboard.live.hub import Board, Hub
+from dashboard.live.consumer import LiveConsumer, OwnPages
+from dashboard.live.hub import ClusterBoard, Hub
 from zkbridge.protocol.clusters import Cluster
 
 logger = logging.getLogger(__name__)
 
-page = PageConsumer.as_asgi()
+page = LiveConsumer.as_asgi()
 
 
 async def websocket(scope: dict[str, Any], receive: Any, send: Any) -> None:
@@ -47,13 +47,13 @@ async def websocket(scope: dict[str, Any], receive: Any, send: Any) -> None:
         await send({"type": "websocket.close"})
 
 
-def compose(hubs: Sequence[tuple[Cluster, Hub]], origins: list[str], decoders: Decoders) -> Any:
+def create_application(hubs: Sequence[tuple[Cluster, Hub]], origins: list[str], decoders: Decoders) -> Any:
     """The application. The scope of every request and socket has a cluster, its hub, the decoders and the client."""
     http = StaticFiles(connections.KeptThreads(django), settings.STATIC_ROOT, settings.STATIC_URL)
     routes = ProtocolTypeRouter({"http": http, "websocket": OwnPages(CookieMiddleware(websocket), origins)})
     shared = {"decoders": decoders, "sockets": SocketRegistry(), "hubs": tuple(hubs)}
-    places = {clusters.place(cluster.name): (cluster, hub) for cluster, hub in hubs}
-    place = re.compile(re.escape(clusters.place("")) + "[^/]+(?=/)")
+    places = {clusters.get_url_prefix(cluster.name): (cluster, hub) for cluster, hub in hubs}
+    place = re.compile(re.escape(clusters.get_url_prefix("")) + "[^/]+(?=/)")
 
     async def application(scope: dict[str, Any], receive: Any, send: Any) -> None:
         path = whole(scope["path"])
@@ -117,7 +117,7 @@ def client(scope: dict[str, Any]) -> tuple[str, int] | None:
     forwarded = [value for name, value in scope["headers"] if name == b"x-forwarded-for"]
     if forwarded and peer and not addresses.is_trusted(peer, settings.PROXIES):
         tell_unlisted(peer)
-    address = addresses.client(peer, forwarded, settings.PROXIES)
+    address = addresses.get_client_address(peer, forwarded, settings.PROXIES)
     return (address, port if address == peer else 0) if address else None
 
 
@@ -133,8 +133,8 @@ def tell_unlisted(peer: str) -> None:
 
 def hubs() -> list[tuple[Cluster, Hub]]:
     """One hub for each cluster, all on one board."""
-    board = Board()
-    made = [(cluster, Hub(clusters.with_redis(cluster), board)) for cluster in settings.CLUSTERS]
+    board = ClusterBoard()
+    made = [(cluster, Hub(clusters.resolve_redis_url(cluster), board)) for cluster in settings.CLUSTERS]
     for cluster, hub in made:
         board.add(cluster, hub)
     return made
@@ -142,4 +142,4 @@ def hubs() -> list[tuple[Cluster, Hub]]:
 
 urls.check(settings.PREFIX)
 connections.share()
-application = compose(hubs(), settings.ORIGINS, Decoders())
+application = create_application(hubs(), settings.ORIGINS, Decoders())

@@ -48,7 +48,7 @@ class PublicUrl:
 
 class Networks(tuple[addresses.Network, ...]):
     def __new__(cls, text: str) -> Self:
-        return super().__new__(cls, addresses.networks(text))
+        return super().__new__(cls, addresses.parse_networks(text))
 
 
 AbsolutePath = Annotated[str, Meta(pattern="^/", title="an absolute path")]

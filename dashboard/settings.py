@@ -140,7 +140,7 @@ TEMPLATES = [
     {
         "BACKEND": "django.template.backends.django.DjangoTemplates",
         "DIRS": [BASE_DIR / "templates"],
-        "OPTIONS": {"context_processors": ["dashboard.core.clusters.places"]},
+        "OPTIONS": {"context_processors": ["dashboard.core.clusters.url_prefixes"]},
     }
 ]
 CHANNEL_LAYERS = {"default": {"BACKEND": "channels.layers.InMemoryChannelLayer"}}

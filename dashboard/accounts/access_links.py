@@ -31,7 +31,7 @@ from dashboard.accounts import audit_log, open_sockets, viewers
 from dashboard.accounts.audit_log import Actor
 from dashboard.accounts.permissions import OPERATORS
 from dashboard.core import csrf, errors
-from dashboard.core.addresses import customer
+from dashboard.core.addresses import get_client_network
 from dashboard.models import AccessLink, ApiToken
 
 Role = AccessLink.Role
@@ -203,7 +203,7 @@ async def paste_link_view(request: HttpRequest) -> HttpResponse:
     """Sign in with a link or token that was pasted into the form on the landing page."""
     token = extract_token(request.POST.get("link", ""))
     if token is None:
-        return errors.door(request, "join.html", {"why": "no-link"}, status=400)
+        return errors.render_public_page(request, "join.html", {"why": "no-link"}, status=400)
     return await _redeem_and_respond(request, token, None)
 
 
@@ -212,7 +212,7 @@ SuccessResponder = Callable[[HttpRequest], HttpResponse]
 
 
 def _redirect_to_dashboard(request: HttpRequest) -> HttpResponse:
-    return csrf.signed_in(request, reverse("cluster"))
+    return csrf.render_signed_in(request, reverse("cluster"))
 
 
 async def handle_link(
@@ -250,7 +250,7 @@ async def _redeem_and_respond(
         logger.info("Rejected a login or invite link (%s) from %s", error.reason, request.META.get("REMOTE_ADDR"))
         status = 404 if error.reason == "no-such-link" else 410
         is_signed_in = (await request.auser()).is_authenticated
-        return errors.door(
+        return errors.render_public_page(
             request, "link.html", {"why": error.reason, "role": role, "joined": is_signed_in}, status=status
         )
     return on_success(request)
@@ -260,7 +260,7 @@ async def _redeem_and_respond(
 def _sign_in(request: HttpRequest, token: str, role: Role | None) -> None:
     link = redeem(token, role)
     if link.role == Role.VIEWER:
-        name = viewers.sign_in(request, link, customer(request.META.get("REMOTE_ADDR") or ""))
+        name = viewers.sign_in(request, link, get_client_network(request.META.get("REMOTE_ADDR") or ""))
     else:
         login(request, get_operator_user(), backend=MODEL_BACKEND)
         request.session[LINK_SESSION_KEY] = link.pk

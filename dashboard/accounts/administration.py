@@ -22,7 +22,7 @@ from dashboard.accounts import access_links, api_tokens, permissions, users
 from dashboard.accounts.audit_log import Actor
 from dashboard.accounts.permissions import User
 from dashboard.accounts.users import ROLES, UserChangeError
-from dashboard.core.errors import Refused, problem
+from dashboard.core.errors import RequestError, make_problem
 from dashboard.models import ApiToken, SsoGroupMembership
 
 MANAGE_USERS = "users.manage"
@@ -39,16 +39,16 @@ class UserAdministration:
     """Manage users on behalf of ``user``. All methods access the database synchronously.
 
     Raises:
-        Refused: ``user`` does not have ``users.manage`` on all clusters.
+        RequestError: ``user`` does not have ``users.manage`` on all clusters.
     """
 
     def __init__(self, user: User, address: str) -> None:
         self.grant_set = permissions.load_user_grants(user)
         if not self.grant_set.covers(MANAGE_USERS, "/", ""):
             message = f"You need the {MANAGE_USERS} permission on all clusters."
-            raise Refused(
+            raise RequestError(
                 permissions.missing_scope_problem(user, MANAGE_USERS)
-                or problem("not-permitted", message, "Ask an administrator.")
+                or make_problem("not-permitted", message, "Ask an administrator.")
             )
         self._actor = Actor(user.get_username(), address, permissions.get_token_label(user))
 

@@ -11,22 +11,23 @@ from django.http import HttpRequest
 
 from dashboard.accounts import permissions, rate_limit
 from dashboard.core import acl, clusters, errors
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 from zkbridge.protocol.editing import AclEntry
 
 
 async def count_attempt(request: HttpRequest, zookeeper_user: str) -> None:
-    """Count an attempt at the password of ``zookeeper_user``. Raise `Refused` if the client is over the limit."""
+    """Count an attempt at the password of ``zookeeper_user``. Raise `RequestError` if the client is over the limit."""
     buckets = rate_limit.identity_buckets(
         request.auth.get_username(),
         request.META.get("REMOTE_ADDR") or "",
-        f"{clusters.of(request).name} {zookeeper_user}",
+        f"{clusters.get_cluster(request).name} {zookeeper_user}",
     )
     wait_seconds = await rate_limit.count_attempt(buckets)
     if wait_seconds:
         message = "Too many attempts with ZooKeeper credentials."
-        raise Refused(
-            errors.problem("rate-limited", message, f"Wait {ceil(wait_seconds)} s, then try again."), ceil(wait_seconds)
+        raise RequestError(
+            errors.make_problem("rate-limited", message, f"Wait {ceil(wait_seconds)} s, then try again."),
+            ceil(wait_seconds),
         )
 
 

@@ -20,11 +20,11 @@ from django.views.decorators.http import require_http_methods, require_POST
 from dashboard.accounts import open_sockets, rate_limit, sso
 from dashboard.accounts.access_links import MODEL_BACKEND
 from dashboard.core import csrf, devices, errors
-from dashboard.core.addresses import customer
-from dashboard.core.sharing import Full, Person, Turns
+from dashboard.core.addresses import get_client_network
+from dashboard.core.sharing import CapacityError, Claimant, FairQueue
 
 # Limits concurrent and queued password checks, each of which takes a CPU core for a fraction of a second.
-password_check_slots = Turns(4, 400)
+password_check_slots = FairQueue(4, 400)
 
 MAX_USERNAME_LENGTH = 150
 MAX_PASSWORD_LENGTH = 4_096
@@ -37,12 +37,12 @@ async def verify_credentials(name: str, password: str, address: str = "") -> Abs
     Django's single database thread.
 
     Raises:
-        Full: Too many password checks are queued.
+        CapacityError: Too many password checks are queued.
     """
     is_well_formed = (
         0 < len(name) <= MAX_USERNAME_LENGTH and name.isprintable() and len(password) <= MAX_PASSWORD_LENGTH
     )
-    async with password_check_slots.take(Person(name if is_well_formed else "", customer(address))):
+    async with password_check_slots.enqueue(Claimant(name if is_well_formed else "", get_client_network(address))):
         user = await get_user_model().objects.filter(username=name).afirst() if is_well_formed else None
         encoded = user.password if user is not None else UNUSABLE_PASSWORD_PREFIX
         is_correct, needs_rehash = await asyncio.to_thread(verify_password, password if is_well_formed else "", encoded)
@@ -74,7 +74,7 @@ async def login_view(request: HttpRequest) -> HttpResponse:
         return response
     try:
         user = await verify_credentials(name, request.POST.get("password", ""), address)
-    except Full:
+    except CapacityError:
         return await render_form(request, next_url, "busy", status=503)
     if user is None:
         logger.warning("Failed sign-in attempt from %s", address)
@@ -83,7 +83,7 @@ async def login_view(request: HttpRequest) -> HttpResponse:
     old_session_key = request.session.session_key
     await _start_session(request, user)
     open_sockets.close_session_sockets(request, old_session_key)
-    response = csrf.signed_in(request, next_url)
+    response = csrf.render_signed_in(request, next_url)
     devices.remember(request, response, name)
     return response
 
@@ -101,7 +101,7 @@ async def render_form(
     user = await request.auser()
     current_username = user.get_username() if user.is_authenticated else ""
     context = {"onward": next_url, "why": reason, "wait": wait_seconds, "known": current_username}
-    return errors.door(request, "login.html", context, status=status)
+    return errors.render_public_page(request, "login.html", context, status=status)
 
 
 def safe_next_url(url: str) -> str:
@@ -121,5 +121,5 @@ async def logout_view(request: HttpRequest) -> HttpResponse:
     await alogout(request)
     open_sockets.close_session_sockets(request, old_session_key)
     if used_sso:
-        return errors.door(request, "signed_out.html", {"sign_out": settings.SIGN_OUT}, status=200)
+        return errors.render_public_page(request, "signed_out.html", {"sign_out": settings.SIGN_OUT}, status=200)
     return HttpResponseRedirect(reverse("cluster"), status=303)

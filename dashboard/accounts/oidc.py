@@ -30,14 +30,14 @@ from requests import RequestException
 
 from dashboard.accounts import login, open_sockets, sso
 from dashboard.core import csrf, errors
-from dashboard.core.addresses import customer
-from dashboard.core.errors import Refused, problem
-from dashboard.core.sharing import Full, Person, Turns
+from dashboard.core.addresses import get_client_network
+from dashboard.core.errors import RequestError, make_problem
+from dashboard.core.sharing import CapacityError, Claimant, FairQueue
 from dashboard.models import SsoAccount
 
 # Limits concurrent and queued requests to the provider. The limits are high because a whole organization can share
 # one IP address.
-provider_request_slots = Turns(16, 400)
+provider_request_slots = FairQueue(16, 400)
 
 logger = logging.getLogger(__name__)
 
@@ -49,10 +49,10 @@ class Adapter(DefaultSocialAccountAdapter):  # type: ignore[misc]
         """Sign in the user that the provider has authenticated."""
         try:
             response = _sign_in_user(request, sociallogin)
-        except Refused as error:
+        except RequestError as error:
             name = str(_get_claims(sociallogin).get("preferred_username", ""))
             logger.warning("OIDC sign-in refused for %.150r: %s", name, error.problem.message)
-            response = errors.answer(request, error.problem)
+            response = errors.error_response(request, error.problem)
         raise ImmediateHttpResponse(response)
 
     def on_authentication_error(
@@ -63,7 +63,7 @@ class Adapter(DefaultSocialAccountAdapter):  # type: ignore[misc]
 
 
 def _sign_in_user(request: HttpRequest, social_login: SocialLogin) -> HttpResponse:
-    """Sign in the user and update their roles, or raise `Refused`."""
+    """Sign in the user and update their roles, or raise `RequestError`."""
     account = social_login.account
     claims = _get_claims(social_login)
     with transaction.atomic():
@@ -73,7 +73,9 @@ def _sign_in_user(request: HttpRequest, social_login: SocialLogin) -> HttpRespon
             else _claim_new_account(str(claims.get("preferred_username", "")))
         )
         if not user.is_active:
-            raise Refused(problem("not-permitted", "Your account is deactivated.", "Ask a Zooscope administrator."))
+            raise RequestError(
+                make_problem("not-permitted", "Your account is deactivated.", "Ask a Zooscope administrator.")
+            )
         account.user = user
         account.extra_data = {}  # The claims are not needed later, so they are not stored.
         account.save()
@@ -84,7 +86,7 @@ def _sign_in_user(request: HttpRequest, social_login: SocialLogin) -> HttpRespon
     sign_in(request, user, backend=sso.OIDC_BACKEND)
     # A relative expiry would be extended by each session write, even after the user has left the organization.
     request.session.set_expiry(timezone.now() + timedelta(seconds=settings.SESSION_COOKIE_AGE))
-    return csrf.signed_in(request, login.safe_next_url(social_login.state.get("next") or ""))
+    return csrf.render_signed_in(request, login.safe_next_url(social_login.state.get("next") or ""))
 
 
 def _get_claims(social_login: SocialLogin) -> dict[str, Any]:
@@ -93,16 +95,18 @@ def _get_claims(social_login: SocialLogin) -> dict[str, Any]:
 
 
 def _claim_new_account(name: str) -> AbstractUser:
-    """Return the account for a first-time sign-in, or raise `Refused` if the name belongs to another user.
+    """Return the account for a first-time sign-in, or raise `RequestError` if the name belongs to another user.
 
     Many providers let users choose their own names, so a matching name does not prove ownership.
     """
     if not sso.is_valid_username(name):
         message = "Your identity provider did not send a valid username."
-        raise Refused(problem("not-permitted", message, "Zooscope reads it from the preferred_username claim."))
+        raise RequestError(
+            make_problem("not-permitted", message, "Zooscope reads it from the preferred_username claim.")
+        )
     user = sso.claim_account(name, SsoAccount.Owner.OIDC)
     if SocialAccount.objects.filter(user=user).exists():  # It is linked to another subject at the provider.
-        raise Refused(sso.NAME_CONFLICT)
+        raise RequestError(sso.NAME_CONFLICT)
     return user
 
 
@@ -126,7 +130,7 @@ def _render_failure(request: HttpRequest, error: Exception | None, *, is_unknown
         message = "The sign-in expired or was not started in this browser."
     else:
         message = "The identity provider denied the sign-in."
-    return errors.answer(request, problem("not-authenticated", message, hint))
+    return errors.error_response(request, make_problem("not-authenticated", message, hint))
 
 
 def _wrap_allauth_view(view: Callable[..., HttpResponse]) -> Any:
@@ -140,13 +144,15 @@ def _wrap_allauth_view(view: Callable[..., HttpResponse]) -> Any:
         request.scope["scheme"] = public_url.scheme
         old_session_key = request.session.session_key
         try:
-            async with provider_request_slots.take(Person("", customer(request.META.get("REMOTE_ADDR") or ""))):
+            async with provider_request_slots.enqueue(
+                Claimant("", get_client_network(request.META.get("REMOTE_ADDR") or ""))
+            ):
                 response = await sync_to_async(view)(request, provider_id)
         except RequestException as error:
             response = await sync_to_async(_render_failure)(request, error)
-        except Full:
+        except CapacityError:
             message = "Too many sign-ins are in progress."
-            return errors.answer(request, problem("too-many", message, "Try again in a few seconds."))
+            return errors.error_response(request, make_problem("too-many", message, "Try again in a few seconds."))
         open_sockets.close_session_sockets(request, old_session_key)
         return response
 

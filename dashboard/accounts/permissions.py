@@ -33,7 +33,7 @@ from django.db import connection
 
 from dashboard.accounts import revision
 from dashboard.accounts.viewers import VIEWERS, SessionStore
-from dashboard.core.errors import Refused, problem
+from dashboard.core.errors import RequestError, make_problem
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.calls import ALLOWED, CHANGES, LONG, PERMISSIONS, VIEW
@@ -147,14 +147,14 @@ async def get_visible_clusters(user: User, clusters: Iterable[Cluster]) -> froze
 
 
 async def require_view(user: User) -> None:
-    """Raise `Refused` unless ``user`` can view the current cluster."""
+    """Raise `RequestError` unless ``user`` can view the current cluster."""
     context = _get_context(user)
     if not await get_visible_clusters(user, [context.cluster]):
-        raise Refused(no_access_problem(context.cluster))
+        raise RequestError(no_access_problem(context.cluster))
 
 
 async def check(user: User, name: str, path: str, *, recursive: bool = False) -> None:
-    """Raise `Refused` unless ``user`` has the permission ``name`` at ``path``.
+    """Raise `RequestError` unless ``user`` has the permission ``name`` at ``path``.
 
     Args:
         path: Must be canonical, so that an alternative spelling cannot bypass a prefix.
@@ -169,7 +169,7 @@ def _enforce(user: User, permissions: ClusterPermissions, name: str, path: str, 
     cluster = _get_context(user).cluster
     _check_writable(cluster, name)
     if not permissions.allows(name, path):
-        raise Refused(missing_permission_problem(user, name, permissions.path_prefixes.get(name, ())))
+        raise RequestError(missing_permission_problem(user, name, permissions.path_prefixes.get(name, ())))
     if name in TREE_WRITE_PERMISSIONS:
         paths = get_protected_paths(cluster)
         if name == "subtree.import" and path == "/":  # An import skips /zookeeper.
@@ -179,18 +179,18 @@ def _enforce(user: User, permissions: ClusterPermissions, name: str, path: str, 
 
 
 async def require_anywhere(user: User, name: str) -> None:
-    """Raise `Refused` unless ``user`` has the permission for some path. The caller must still check the path."""
+    """Raise `RequestError` unless ``user`` has the permission for some path. The caller must still check the path."""
     _check_writable(_get_context(user).cluster, name)
     if name not in (await get_permissions(user)).names:
-        raise Refused(missing_permission_problem(user, name))
+        raise RequestError(missing_permission_problem(user, name))
 
 
 async def require(user: User, name: str) -> None:
-    """Raise `Refused` unless ``user`` has the permission on the whole current cluster."""
+    """Raise `RequestError` unless ``user`` has the permission on the whole current cluster."""
     if not await allows(user, name):
         logger.info("Denied %s to %s", name, user.get_username())
         _check_writable(_get_context(user).cluster, name)
-        raise Refused(missing_permission_problem(user, name))
+        raise RequestError(missing_permission_problem(user, name))
 
 
 async def allows(user: User, name: str, path: str = "/") -> bool:
@@ -234,9 +234,10 @@ def track_authorization(user: User, reload_user: Callable[[], Awaitable[User]], 
 
 
 async def recheck(user: User) -> None:
-    """Raise `Refused` unless the user is still signed in and has every permission that the request relies on.
+    """Raise `RequestError` unless the user is still signed in and has every permission that the request relies on.
 
-    Call this before each write and each page of results. While the revision is unchanged, it costs one query.
+    Call this
+    before each write and each page of results. While the revision is unchanged, it costs one query.
     """
     context = _get_context(user)
     authorization = context.authorization
@@ -247,12 +248,12 @@ async def recheck(user: User) -> None:
         return
     current_user = await authorization.reload_user()
     if not current_user.is_authenticated or current_user.get_username() != user.get_username():
-        raise Refused(_CREDENTIALS_EXPIRED)
+        raise RequestError(_CREDENTIALS_EXPIRED)
     permissions = await get_permissions(
         bind_cluster(current_user, context.cluster, context.scopes, context.token_label)
     )
     if not permissions.can_view:
-        raise Refused(no_access_problem(context.cluster))
+        raise RequestError(no_access_problem(context.cluster))
     for name, path, recursive in authorization.required:
         _enforce(current_user, permissions, name, path, recursive)
     authorization.user = current_user
@@ -270,12 +271,12 @@ def no_access_problem(cluster: Cluster) -> Problem:
     """Build the problem for a user who cannot view ``cluster``."""
     groups = [group for group in settings.ROLES if group != "*"]
     if cluster.private or not groups:
-        return problem(
+        return make_problem(
             "not-permitted",
             "You do not have access to this cluster.",
             f"Ask an administrator for the {VIEW} permission.",
         )
-    return problem(
+    return make_problem(
         "not-permitted",
         "You are signed in, but none of your groups has access to Zooscope.",
         "Ask your identity provider's administrator to add you to one of these groups: "
@@ -283,7 +284,7 @@ def no_access_problem(cluster: Cluster) -> Problem:
     )
 
 
-_CREDENTIALS_EXPIRED = problem(
+_CREDENTIALS_EXPIRED = make_problem(
     "not-authenticated",
     "Your session or API token is no longer valid, or your account was deactivated.",
     "Sign in again or create a new token, then check how much of the operation completed.",
@@ -297,8 +298,8 @@ def missing_permission_problem(user: User, name: str, granted_paths: tuple[str, 
         return scope_problem
     if granted_paths:
         message = f"You do not have the {name} permission for this path."
-        return problem("not-permitted", message, f"You have it under {_format_paths(granted_paths)}.")
-    return problem("not-permitted", f"You do not have the {name} permission.", "Ask an administrator.")
+        return make_problem("not-permitted", message, f"You have it under {_format_paths(granted_paths)}.")
+    return make_problem("not-permitted", f"You do not have the {name} permission.", "Ask an administrator.")
 
 
 def missing_scope_problem(user: User, name: str) -> Problem | None:
@@ -307,7 +308,7 @@ def missing_scope_problem(user: User, name: str) -> Problem | None:
     if scopes is None or name in scopes:
         return None
     message = f"This API token does not have the {name} scope."
-    return problem("not-permitted", message, "Create a token with this scope. Its user also needs the permission.")
+    return make_problem("not-permitted", message, "Create a token with this scope. Its user also needs the permission.")
 
 
 def bind_cluster(user: U, cluster: Cluster, scopes: Iterable[str] | None = None, token_label: str = "") -> U:
@@ -475,13 +476,15 @@ def _validate_path(path: str) -> None:
     try:
         check_path(path)
     except InvalidTopicError as error:
-        raise Refused(problem("bad-path", error.problem.message, "Use an absolute path, such as /a/b.")) from None
+        raise RequestError(
+            make_problem("bad-path", error.problem.message, "Use an absolute path, such as /a/b.")
+        ) from None
 
 
 def _check_writable(cluster: Cluster, name: str) -> None:
     if name in WRITE_PERMISSIONS and not cluster.allow_changes:
-        raise Refused(
-            problem(
+        raise RequestError(
+            make_problem(
                 "not-permitted",
                 "The cluster is read-only because Zooscope was started without --allow-changes.",
                 "Ask an administrator to restart it with --allow-changes.",
@@ -495,7 +498,7 @@ def _check_not_protected(paths: tuple[str, ...], path: str, recursive: bool) -> 
         if covered or recursive and prefixes.covers(path, prefix):
             subject = f"{prefix} is" if covered else f"This subtree contains {prefix}, which is"
             message = f"{subject} protected and cannot be modified through Zooscope."
-            raise Refused(problem("protected", message, "Use zkCli.sh or another ZooKeeper client."))
+            raise RequestError(make_problem("protected", message, "Use zkCli.sh or another ZooKeeper client."))
 
 
 def _check_not_hidden(cluster: Cluster, name: str, path: str, recursive: bool) -> None:
@@ -508,12 +511,12 @@ def _check_not_hidden(cluster: Cluster, name: str, path: str, recursive: bool) -
         return
     if recursive and name in TREE_WRITE_PERMISSIONS and prefixes.get_prefixes_under(cluster.hidden, path):
         message = "This subtree contains hidden znodes, so it cannot be modified recursively."
-        raise Refused(problem("not-permitted", message, _RESTRICTED_CLUSTER_HINT))
+        raise RequestError(make_problem("not-permitted", message, _RESTRICTED_CLUSTER_HINT))
     if name == "subtree.move" and (
         prefixes.is_covered(cluster.redacted, path) or prefixes.get_prefixes_under(cluster.redacted, path)
     ):
         message = "This subtree contains redacted data, so it cannot be moved."
-        raise Refused(problem("not-permitted", message, _RESTRICTED_CLUSTER_HINT))
+        raise RequestError(make_problem("not-permitted", message, _RESTRICTED_CLUSTER_HINT))
 
 
 _RESTRICTED_CLUSTER_HINT = (

@@ -18,7 +18,7 @@ from asgiref.sync import sync_to_async
 from django.db import transaction
 from django.utils import timezone
 
-from dashboard.core.addresses import customer
+from dashboard.core.addresses import get_client_network
 from dashboard.models import RateLimitBucket
 
 
@@ -57,11 +57,11 @@ def password_buckets(name: str, address: str, device: str = "") -> list[Bucket]:
     A ``device`` that has signed in to the account before uses only its own bucket, which an attacker cannot fill.
     """
     account = _digest(name)
-    network = customer(address)
+    network = get_client_network(address)
     if device:
         return [(f"device {account} {device}", ACCOUNT_CLIENT_LIMIT)]
     # An IPv6 /48 has 65,536 networks, which must not each get their own reserved attempts.
-    reserved_subject = f"own {account} {customer(address, 48)}"
+    reserved_subject = f"own {account} {get_client_network(address, 48)}"
     return [
         (f"address {network}", ADDRESS_LIMIT),
         (f"pair {account} {network}", ACCOUNT_CLIENT_LIMIT),
@@ -71,12 +71,12 @@ def password_buckets(name: str, address: str, device: str = "") -> list[Bucket]:
 
 
 def token_buckets(address: str) -> list[Bucket]:
-    return [(f"tokens {customer(address)}", TOKEN_LIMIT)]
+    return [(f"tokens {get_client_network(address)}", TOKEN_LIMIT)]
 
 
 def identity_buckets(username: str, address: str, zookeeper_user: str) -> list[Bucket]:
     """Return the buckets for an attempt at a ZooKeeper password. ZooKeeper does not report whether it was correct."""
-    client = f"{_digest(username)} {customer(address)}"
+    client = f"{_digest(username)} {get_client_network(address)}"
     return [(f"identity {client}", ACCOUNT_CLIENT_LIMIT), (f"identity of {_digest(zookeeper_user)}", ACCOUNT_LIMIT)]
 
 

@@ -22,7 +22,7 @@ from django.http import HttpRequest
 
 from dashboard.accounts import audit_log
 from dashboard.accounts.users import LINK_USERNAME_PATTERN, ROLES, fold_username, resembles_other_username
-from dashboard.core.errors import Refused, problem
+from dashboard.core.errors import RequestError, make_problem
 from dashboard.models import AuditEntry, SsoAccount, SsoGroupMembership
 
 # The name under which role changes appear in the audit log.
@@ -31,7 +31,7 @@ SSO_ACTOR = "single sign-on"
 # In ZOOSCOPE_GROUP_ROLES, this matches every user that the provider authenticates.
 WILDCARD_GROUP = "*"
 
-NAME_CONFLICT = problem(
+NAME_CONFLICT = make_problem(
     "not-permitted",
     "Zooscope already has a user with your name, or a variant of it, who signs in differently.",
     "Sign in with that account's password, or ask a Zooscope administrator to release it for single sign-on.",
@@ -94,19 +94,19 @@ def claim_account(name: str, owner: SsoAccount.Owner) -> AbstractUser:
     Users can choose their own names at many identity providers, so a matching name does not prove ownership.
 
     Raises:
-        Refused: The account has a password or belongs to another sign-in method, or a variant of its name exists.
+        RequestError: The account has a password or belongs to another sign-in method, or a variant of its name exists.
     """
     users = get_user_model().objects
     user, created = users.get_or_create(username=name, defaults={"password": make_password(None)})
     if created:
         if resembles_other_username(name):
-            raise Refused(NAME_CONFLICT)
+            raise RequestError(NAME_CONFLICT)
         SsoAccount.objects.create(user=user, owner=owner)
         audit_log.record(SSO_ACTOR, "user.create", name, {})
         return user
     claimable = SsoAccount.objects.filter(user=user, owner__in=(owner, SsoAccount.Owner.UNCLAIMED))
     if user.has_usable_password() or not claimable.update(owner=owner):
-        raise Refused(NAME_CONFLICT)
+        raise RequestError(NAME_CONFLICT)
     return user
 
 
@@ -115,7 +115,7 @@ def sync_proxy_session(request: HttpRequest) -> None:
 
     Raises:
         PermissionDenied: The username is invalid or the account is deactivated.
-        Refused: The account belongs to another sign-in method.
+        RequestError: The account belongs to another sign-in method.
     """
     if request.session.get(BACKEND_SESSION_KEY, PROXY_BACKEND) != PROXY_BACKEND:
         return  # The user signed in with a link or a password.

@@ -9,7 +9,7 @@ from django.http import HttpRequest
 
 from dashboard.accounts import api_tokens, permissions, rate_limit
 from dashboard.core import clusters, errors
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 
 logger = logging.getLogger(__name__)
 
@@ -26,7 +26,7 @@ async def authenticate(request: HttpRequest, secret: str) -> AbstractBaseUser:
     Only invalid tokens are rate-limited; a valid token is always accepted.
 
     Raises:
-        Refused: The token is invalid.
+        RequestError: The token is invalid.
     """
     token = await sync_to_async(api_tokens.authenticate)(secret)
     address = request.META.get("REMOTE_ADDR") or ""
@@ -34,11 +34,11 @@ async def authenticate(request: HttpRequest, secret: str) -> AbstractBaseUser:
         wait_seconds = await rate_limit.count_attempt(rate_limit.token_buckets(address))
         logger.warning("Invalid API token from %s", address)
         if wait_seconds:
-            raise Refused(errors.problem("rate-limited"), math.ceil(wait_seconds))
-        raise Refused(_INVALID_TOKEN)
+            raise RequestError(errors.make_problem("rate-limited"), math.ceil(wait_seconds))
+        raise RequestError(_INVALID_TOKEN)
     return permissions.bind_cluster(
         token.user,
-        clusters.of(request),
+        clusters.get_cluster(request),
         scopes=api_tokens.get_scopes(token),
         token_label=api_tokens.format_label(token),
     )
@@ -50,7 +50,7 @@ async def get_token_user(secret: str) -> permissions.User:
     return AnonymousUser() if token is None else token.user
 
 
-_INVALID_TOKEN = errors.problem(
+_INVALID_TOKEN = errors.make_problem(
     "not-authenticated",
     "Invalid API token. It may have expired or been revoked, or its user may be deactivated.",
     "Create a new token at /tokens.",

@@ -23,7 +23,7 @@ from django.middleware.csrf import rotate_token
 from django.utils import timezone
 from django.utils.crypto import salted_hmac
 
-from dashboard.core.sharing import Person
+from dashboard.core.sharing import Claimant
 from dashboard.models import AccessLink
 
 # The group that gives invited viewers their permissions.
@@ -115,10 +115,10 @@ class SessionStore(db.SessionStore):
         await sync_to_async(self.save)(must_create)
 
 
-def get_quota_identity(name: str, address: str = "", can_act: bool = False) -> Person:
+def get_quota_identity(name: str, address: str = "", can_act: bool = False) -> Claimant:
     """Return the identity that quotas and fair scheduling charge. ``address`` is the client's network."""
     viewer_match = VIEWER_NAME_PATTERN.fullmatch(name)
-    return Person(viewer_match[1] if viewer_match else name, address, can_act, login=name)
+    return Claimant(viewer_match[1] if viewer_match else name, address, can_act, login=name)
 
 
 def generate_name(address: str, now_seconds: float) -> str:

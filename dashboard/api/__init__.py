@@ -39,7 +39,7 @@ from dashboard.api.auth import joined
 from dashboard.api.parameters import reject_unknown_parameters
 from dashboard.api.schemas import BoundedParser, Described
 from dashboard.core import errors
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 
 TAG_DESCRIPTIONS = {
     "znodes": "Read, search and modify znodes and their ACLs.",
@@ -108,13 +108,13 @@ async def description(request: HttpRequest) -> HttpResponse:
     return HttpResponse(api.text(request.META["SCRIPT_NAME"]), content_type="application/json")
 
 
-@api.exception_handler(Refused)
-def refused(request: HttpRequest, error: Refused) -> HttpResponse:
-    response = errors.as_json(error.problem)
+@api.exception_handler(RequestError)
+def refused(request: HttpRequest, error: RequestError) -> HttpResponse:
+    response = errors.json_response(error.problem)
     if error.problem.code == "not-authenticated":
         response["WWW-Authenticate"] = "Bearer"
-    if error.wait:
-        response["Retry-After"] = str(error.wait)
+    if error.retry_after_seconds:
+        response["Retry-After"] = str(error.retry_after_seconds)
     return response
 
 
@@ -126,7 +126,9 @@ def invalid(request: HttpRequest, error: ValidationError) -> HttpResponse:
     wrong = ", ".join(_place(found) for found in first if found["type"] != "missing")
     words = [f"Missing: {missing[:200]}."] if missing else []
     words += [f"Unknown or invalid: {wrong[:200]}."] if wrong else []
-    return errors.as_json(errors.problem("bad-request", " ".join(words), "See /api/docs for the parameters."))
+    return errors.json_response(
+        errors.make_problem("bad-request", " ".join(words), "See /api/docs for the parameters.")
+    )
 
 
 def _place(found: dict[str, Any]) -> str:
@@ -140,6 +142,8 @@ def _place(found: dict[str, Any]) -> str:
 @api.exception_handler(HttpError)
 def unreadable(request: HttpRequest, error: HttpError) -> HttpResponse:
     """Ninja has one for all that its parser raises."""
-    if isinstance(error.__cause__, Refused):
+    if isinstance(error.__cause__, RequestError):
         return refused(request, error.__cause__)
-    return errors.as_json(errors.problem("bad-request", "The body is not JSON.", "Send a JSON object, or no body."))
+    return errors.json_response(
+        errors.make_problem("bad-request", "The body is not JSON.", "Send a JSON object, or no body.")
+    )

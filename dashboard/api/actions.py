@@ -22,7 +22,7 @@ from pydantic import ConfigDict
 from dashboard.accounts import audit_log, permissions
 from dashboard.accounts.audit_log import Result
 from dashboard.core import clusters, errors
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 from dashboard.live.bridge_connection import CallFailed
 from dashboard.models import AuditEntry
 from zkbridge.protocol.base import Problem
@@ -119,7 +119,7 @@ def audit_row(
         client_ip=request.META.get("REMOTE_ADDR") or "",
         api_token=permissions.get_token_label(request.auth),
         action=method,
-        cluster=other_cluster or clusters.of(request).name,
+        cluster=other_cluster or clusters.get_cluster(request).name,
         target=target,
         parameters=json.dumps(recorded),
         request_id=None if other_cluster else _key(request),
@@ -129,19 +129,19 @@ def audit_row(
 @contextlib.contextmanager
 def writing(row: AuditEntry) -> Iterator[None]:
     """While ``row`` is written. Raise if the same request was sent with the same key, and
-    `Refused` if the key was used for something else, or if the row cannot be written."""
+    `RequestError` if the key was used for something else, or if the row cannot be written."""
     try:
         yield
     except audit_log.DuplicateRequestError as repeated:
         if _asked(repeated.entry) != _asked(row):
-            raise Refused(
-                errors.problem("bad-request", "This X-Request-Id was already used for another action.")
+            raise RequestError(
+                errors.make_problem("bad-request", "This X-Request-Id was already used for another action.")
             ) from None
         raise
     except Exception:
         logger.exception("Could not write the audit log entry for %s; the action was not run", row.action)
-        raise Refused(
-            errors.problem(
+        raise RequestError(
+            errors.make_problem(
                 "failed",
                 "The action was not run because it could not be written to the audit log.",
                 "The web process log has the details.",
@@ -156,7 +156,7 @@ async def sending(row: AuditEntry, words: Callable[[], str]) -> AsyncIterator[No
     try:
         yield
         result, code = Result.OK, ""
-    except (CallFailed, Refused) as failed:
+    except (CallFailed, RequestError) as failed:
         code = failed.problem.code
         raise
     finally:
@@ -193,7 +193,7 @@ async def _first_answer(request: HttpRequest, command: Command, row: AuditEntry)
     give_up = asyncio.get_running_loop().time() + max(WAIT_FOR_FIRST, PATIENCE.get(command.method, 0) + 4)
     while row.result == Result.PENDING:
         if asyncio.get_running_loop().time() > give_up:
-            raise Refused(_LOST)
+            raise RequestError(_LOST)
         await asyncio.sleep(0.1)
         row = await audit_log.get_entry(row.pk)
     answer = json.loads(row.response)
@@ -208,9 +208,9 @@ async def _answer(
     problem = Problem(**answer["problem"])
     try:
         more = await command.beside(hub(request), problem, row.pk)
-    except (CallFailed, Refused):
+    except (CallFailed, RequestError):
         more = {}
-    return errors.as_json(problem, **more)
+    return errors.json_response(problem, **more)
 
 
 def hub(request: HttpRequest) -> PersonsHub:
@@ -218,7 +218,9 @@ def hub(request: HttpRequest) -> PersonsHub:
     found = getattr(request, "scope", {}).get("hub")
     if found is None:
         raise CallFailed(
-            errors.problem("bridge-unavailable", "The bridge for this cluster is unavailable. Nothing was changed.")
+            errors.make_problem(
+                "bridge-unavailable", "The bridge for this cluster is unavailable. Nothing was changed."
+            )
         )
     return PersonsHub(found, request.auth)
 
@@ -234,13 +236,13 @@ class PersonsHub:
 
     async def call(self, method: str, params: dict[str, Any], by: str) -> dict[str, Any]:
         before = self._still if self._asks else None
-        found: dict[str, Any] = await self._hub.call(method, params, by, before=before)
+        found: dict[str, Any] = await self._hub.call(method, params, by, before_send=before)
         return found
 
     async def shown(self, topics: Sequence[str], patience: float) -> dict[str, Any]:
         """Values of these topics, as pages get them. Topics that do not come in ``patience`` seconds are left out."""
         await self._still()
-        found: dict[str, Any] = await self._hub.glance(topics, patience)
+        found: dict[str, Any] = await self._hub.fetch_topics(topics, patience)
         return found
 
     async def exports(self, path: str) -> bool:
@@ -256,7 +258,7 @@ class PersonsHub:
     async def _still(self) -> None:
         try:
             await permissions.recheck(self._user)
-        except Refused as refused:
+        except RequestError as refused:
             raise CallFailed(refused.problem) from None
 
 
@@ -267,27 +269,29 @@ def _key(request: HttpRequest) -> UUID | None:
     try:
         return UUID(text)
     except ValueError:
-        raise Refused(errors.problem("bad-request", "X-Request-Id is not a UUID.")) from None
+        raise RequestError(errors.make_problem("bad-request", "X-Request-Id is not a UUID.")) from None
 
 
 async def ask(request: HttpRequest, method: str, parameters: dict[str, Any]) -> dict[str, Any]:
-    """The bridge's answer to a question that changes nothing. Raise `Refused`."""
+    """The bridge's answer to a question that changes nothing. Raise `RequestError`."""
     try:
         return await hub(request).call(method, parameters, request.auth.get_username())
     except CallFailed as failed:
-        raise Refused(_NO_ANSWER if failed.problem.code == "unknown" else failed.problem) from None
+        raise RequestError(_NO_ANSWER if failed.problem.code == "unknown" else failed.problem) from None
 
 
 def as_dict(problem: Problem) -> dict[str, str]:
     return {"code": problem.code, "message": problem.message, "hint": problem.hint}
 
 
-_LOST = errors.problem(
+_LOST = errors.make_problem(
     "unknown",
     "The result was lost: the action may or may not have happened.",
     "Check the current state before you try again.",
 )
-_NO_ANSWER = errors.problem("bridge-unavailable", "The bridge for this cluster did not respond.", "Try again shortly.")
+_NO_ANSWER = errors.make_problem(
+    "bridge-unavailable", "The bridge for this cluster did not respond.", "Try again shortly."
+)
 
 
 class ActionStatus(Schema):
@@ -302,7 +306,7 @@ class ActionStatus(Schema):
 async def read(request: HttpRequest, audit_id: int) -> ActionStatus:
     found = await audit_log.get_user_entry(request.auth.get_username(), audit_id)
     if found is None:
-        raise Refused(errors.problem("no-such-action"))
+        raise RequestError(errors.make_problem("no-such-action"))
     return ActionStatus(result=found.result, verdict=found.verdict, verdict_message=found.verdict_message)
 
 

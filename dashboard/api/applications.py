@@ -8,7 +8,7 @@ from ninja import Field, Router, Schema
 
 from dashboard.api import actions
 from dashboard.core import errors
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 from dashboard.live.bridge_connection import CallFailed
 from zkbridge.protocol.groups import Group, GroupHealth, Groups, Leadership
 from zkbridge.protocol.status import SERVED_STATES, Status
@@ -46,13 +46,13 @@ async def running(request: HttpRequest) -> HttpResponse:
     try:
         known = await actions.hub(request).shown(("status", "groups"), PATIENCE)
     except CallFailed as failed:
-        raise Refused(failed.problem) from None
+        raise RequestError(failed.problem) from None
     if len(known) < 2:
         words = "Applications cannot be listed because the bridge is unavailable."
-        raise Refused(errors.problem("bridge-unavailable", words, "Try again soon."))
+        raise RequestError(errors.make_problem("bridge-unavailable", words, "Try again soon."))
     if msgspec.convert(known["status"], Status).state not in SERVED_STATES:
         words = "Applications cannot be listed because Zooscope is not connected to the ensemble."
-        raise Refused(errors.problem("not-live", words, "Try again when the status is LIVE."))
+        raise RequestError(errors.make_problem("not-live", words, "Try again when the status is LIVE."))
     groups = msgspec.convert(known["groups"], Groups)
     return JsonResponse(
         [

@@ -11,7 +11,7 @@ from dashboard.accounts.audit_search import Filters, InvalidFilterError, Visibil
 from dashboard.accounts.permissions import User
 from dashboard.api.schemas import file_of
 from dashboard.core import errors
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 
 router = Router(tags=["audit"])
 
@@ -98,7 +98,7 @@ async def _file(
 
 
 async def _may(request: HttpRequest) -> Visibility:
-    """How much of the log is read; raise `Refused` for who may read none."""
+    """How much of the log is read; raise `RequestError` for who may read none."""
     await permissions.require(request.auth, "audit.read")
     return await audit_search.get_visibility(request.auth)
 
@@ -110,4 +110,4 @@ class _understood:  # noqa: N801 - reads as a word
 
     def __exit__(self, kind: object, error: object, trace: object) -> None:
         if isinstance(error, InvalidFilterError):
-            raise Refused(errors.problem("bad-request", str(error), "See /api/docs.")) from None
+            raise RequestError(errors.make_problem("bad-request", str(error), "See /api/docs.")) from None

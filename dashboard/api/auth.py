@@ -8,13 +8,13 @@ from django.http import HttpRequest
 
 from dashboard.accounts import permissions, revision, token_auth, viewers
 from dashboard.core import clusters, csrf, errors
-from dashboard.core.addresses import customer
-from dashboard.core.errors import Refused
-from dashboard.core.sharing import Full, Person, Turns
+from dashboard.core.addresses import get_client_network
+from dashboard.core.errors import RequestError
+from dashboard.core.sharing import CapacityError, Claimant, FairQueue
 
 SAFE = ("GET", "HEAD", "OPTIONS")
 
-bodies = Turns(80, 800)
+bodies = FairQueue(80, 800)
 """Limits the large bodies that are read into memory to 200 MB, and how many can wait."""
 
 
@@ -28,19 +28,19 @@ async def joined(request: HttpRequest) -> AbstractBaseUser:
         permissions.track_authorization(user, partial(token_auth.get_token_user, token), number)
         await permissions.require_view(user)
     else:
-        cluster = clusters.of(request)
+        cluster = clusters.get_cluster(request)
         user, rights, _ = await permissions.load_session_access(request.session, cluster)
         if not user.is_authenticated:
-            raise Refused(errors.problem("not-authenticated"))
+            raise RequestError(errors.make_problem("not-authenticated"))
         if not rights.can_view:
-            raise Refused(permissions.no_access_problem(cluster))
+            raise RequestError(permissions.no_access_problem(cluster))
     if request.method not in SAFE:
         kind = "application/x-ndjson" if request.path_info in settings.UPLOADS else "application/json"
         if request.headers.get("Content-Length", "0") not in ("", "0") and request.content_type != kind:
             what = "an export" if kind == "application/x-ndjson" else "JSON"
-            raise Refused(errors.problem("bad-request", f"The body is not {what}.", f"Send it as {kind}."))
+            raise RequestError(errors.make_problem("bad-request", f"The body is not {what}.", f"Send it as {kind}."))
         if token is None:
-            csrf.check(request)
+            csrf.verify_request(request)
     if request.path_info not in settings.UPLOADS:
         await _read(request, user)
     return user
@@ -52,17 +52,19 @@ async def _read(request: HttpRequest, user: AbstractBaseUser) -> None:
     if body is None:
         return
     try:
-        async with bodies.take(_person(request, user)):
+        async with bodies.enqueue(_person(request, user)):
             request._body = b"".join([piece async for piece in body])
-    except Full:
+    except CapacityError:
         words = "Too many large requests are in progress."
-        raise Refused(errors.problem("too-many", words, "Try again in a minute.")) from None
+        raise RequestError(errors.make_problem("too-many", words, "Try again in a minute.")) from None
 
 
-def asking(request: HttpRequest, *, acts: bool = False) -> Person:
+def asking(request: HttpRequest, *, acts: bool = False) -> Claimant:
     """The person who sent ``request``, for limits. ``acts``: whether the request changes something."""
     return _person(request, request.auth, acts)
 
 
-def _person(request: HttpRequest, user: AbstractBaseUser, acts: bool = False) -> Person:
-    return viewers.get_quota_identity(user.get_username(), customer(request.META.get("REMOTE_ADDR") or ""), acts)
+def _person(request: HttpRequest, user: AbstractBaseUser, acts: bool = False) -> Claimant:
+    return viewers.get_quota_identity(
+        user.get_username(), get_client_network(request.META.get("REMOTE_ADDR") or ""), acts
+    )

@@ -11,7 +11,7 @@ from dashboard.accounts import permissions
 from dashboard.api import schemas
 from dashboard.api.actions import EmptyRequest, act, hub
 from dashboard.core import errors
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 from dashboard.live.bridge_connection import CallFailed
 
 router = Router(tags=["classroom"])
@@ -85,11 +85,13 @@ async def answer(request: HttpRequest, body: VoteRequest) -> PhoneResponse:
 
 async def _do(request: HttpRequest, method: str, **parameters: str) -> PhoneResponse:
     if permissions.uses_api_token(request.auth):
-        raise Refused(errors.problem("not-permitted", "API tokens cannot join a class.", "Open /phone in a browser."))
+        raise RequestError(
+            errors.make_problem("not-permitted", "API tokens cannot join a class.", "Open /phone in a browser.")
+        )
     try:
         return PhoneResponse(**await hub(request).call(method, parameters, request.auth.get_username()))
     except CallFailed as failed:
-        raise Refused(failed.problem) from None
+        raise RequestError(failed.problem) from None
 
 
 @lecturer.post("/open", response=schemas.ActionResult, summary="Open the class to new phones")

@@ -12,8 +12,8 @@ from dashboard.api.auth import asking
 from dashboard.api.schemas import Data, ZnodePath
 from dashboard.api.znodes import readable, sound
 from dashboard.core import errors
-from dashboard.core.errors import Refused
-from dashboard.core.sharing import Full
+from dashboard.core.errors import RequestError
+from dashboard.core.sharing import CapacityError
 from dashboard.decoding.decoders import Decoders
 from dashboard.decoding.encodings import ENCODINGS
 from dashboard.decoding.layers import AUTO
@@ -106,7 +106,7 @@ async def decoded(
     assert znode.stat is not None
     if znode.locked:
         words = "The ACL of this znode does not grant Zooscope the 'read' permission."
-        raise Refused(errors.problem("acl-denied", words, "Ask the znode's owner to grant it."))
+        raise RequestError(errors.make_problem("acl-denied", words, "Ask the znode's owner to grant it."))
     found = await _decoded(request, znode.data, path, wanted)
     return {
         **found,
@@ -126,14 +126,14 @@ async def decode(request: HttpRequest, body: DecodeRequest) -> dict[str, Any]:
 async def encode(request: HttpRequest, body: EncodeRequest) -> dict[str, str]:
     encoding = next((one for one in ENCODINGS if one.name == body.as_), None)
     if encoding is None:
-        raise Refused(errors.problem("bad-request", "Unknown encoding.", "See /api/decoders."))
+        raise RequestError(errors.make_problem("bad-request", "Unknown encoding.", "See /api/decoders."))
     try:
         return {"data": base64.b64encode(encoding.encode(body.text)).decode()}
     except UnicodeEncodeError as error:
         line, column = body.text.count("\n", 0, error.start) + 1, error.start - body.text.rfind("\n", 0, error.start)
         words = f"The character at line {line}, column {column} cannot be encoded in {encoding.label}."
-        raise Refused(
-            errors.problem("bad-request", words, "Use another character, or save the text as UTF-8.")
+        raise RequestError(
+            errors.make_problem("bad-request", words, "Use another character, or save the text as UTF-8.")
         ) from None
 
 
@@ -141,19 +141,21 @@ async def encode(request: HttpRequest, body: EncodeRequest) -> dict[str, str]:
 async def decoders(request: HttpRequest) -> dict[str, Any]:
     try:
         return {"decoders": [msgspec.structs.asdict(one) for one in await _decoders(request).listed(asking(request))]}
-    except Full:
-        raise Refused(_BUSY) from None
+    except CapacityError:
+        raise RequestError(_BUSY) from None
     except Ended:
-        raise Refused(
-            errors.problem("failed", "Could not load the decoder plugins because no worker process could be started.")
+        raise RequestError(
+            errors.make_problem(
+                "failed", "Could not load the decoder plugins because no worker process could be started."
+            )
         ) from None
 
 
 async def _decoded(request: HttpRequest, data: bytes, path: str, wanted: str) -> dict[str, Any]:
     try:
         return msgspec.to_builtins(await _decoders(request).decode(data, path, wanted, asking(request)))
-    except Full:
-        raise Refused(_BUSY) from None
+    except CapacityError:
+        raise RequestError(_BUSY) from None
 
 
 def _decoders(request: HttpRequest) -> Decoders:

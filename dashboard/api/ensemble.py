@@ -14,7 +14,7 @@ from dashboard.api import actions
 from dashboard.api.actions import Command, EmptyRequest, act, ask, carry_out
 from dashboard.api.schemas import ActionResult, answers
 from dashboard.core import errors
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.calls import ACCEPT
 from zkbridge.protocol.ensemble import Preview, Reconfigured, RollingRestart
@@ -86,7 +86,7 @@ async def reconfig(request: HttpRequest, body: ReconfigRequest) -> HttpResponse:
     await permissions.require(request.auth, "ensemble.reconfig")
     if not body.version:
         words = "The configuration version is required."
-        raise Refused(errors.problem("bad-request", words, "Use the version that the preview returns."))
+        raise RequestError(errors.make_problem("bad-request", words, "Use the version that the preview returns."))
     changed = [*(spec.id for spec in body.add), *body.remove, *body.roles]
     return await carry_out(request, Reconfiguration("ensemble.reconfig", ", ".join(changed)[:200], body.dict()))
 

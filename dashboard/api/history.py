@@ -19,8 +19,8 @@ from dashboard.api.schemas import NDJSON, ChangeId, ZnodePath, answers, file_of
 from dashboard.api.sessions import sound_id
 from dashboard.api.znodes import sound
 from dashboard.core import clusters, errors
-from dashboard.core.errors import Refused
-from dashboard.core.sharing import Person, Pool
+from dashboard.core.errors import RequestError
+from dashboard.core.sharing import Claimant, FairPool
 from dashboard.jobs.compare import changed, side
 from dashboard.jobs.context import Asking, znodes
 from dashboard.jobs.subtree import Item
@@ -37,7 +37,7 @@ PERIOD = 1.0
 BEAT = 15
 """Looks without a change after which a stream says that it is still there. A proxy would end it otherwise."""
 
-streams = Pool[object](60, 6)
+streams = FairPool[object](60, 6)
 """Streams that are open."""
 
 SessionId = Annotated[str, Field(pattern=r"^(0x[0-9a-f]{1,16})?$")]
@@ -153,9 +153,9 @@ async def differences(request: HttpRequest, wanted: Query[HistoryDiffQuery]) -> 
     try:
         first = await anext(pages)
     except CallFailed as failed:
-        raise Refused(failed.problem) from None
+        raise RequestError(failed.problem) from None
     row = await actions.written_down(request, "subtree.export", path, {"path": path, "from": since, "to": until})
-    cluster = clusters.of(request)
+    cluster = clusters.get_cluster(request)
     head = {
         "zooscope": "diff",
         "format": 1,
@@ -232,9 +232,9 @@ async def stream(request: HttpRequest, wanted: Query[StreamQuery]) -> Any:
         after = last[0].id if last else "0-0"
     first = await _asked(request, {**asked, "after": after})
     person = asking(request)
-    if not streams.has_room(person):
+    if not streams.has_capacity(person):
         words = "Too many change streams are open."
-        raise Refused(errors.problem("too-many", words, "Close one, or try again later."))
+        raise RequestError(errors.make_problem("too-many", words, "Close one, or try again later."))
     return StreamingHttpResponse(
         _events(request, asked, after, first, person),
         content_type="text/event-stream",
@@ -243,11 +243,11 @@ async def stream(request: HttpRequest, wanted: Query[StreamQuery]) -> Any:
 
 
 async def _events(
-    request: HttpRequest, asked: dict[str, Any], after: str, found: list[PastChange], person: Person
+    request: HttpRequest, asked: dict[str, Any], after: str, found: list[PastChange], person: Claimant
 ) -> AsyncIterator[bytes]:
     """Until the client goes, or the bridge does not answer."""
     place = object()
-    streams.give(place, person)
+    streams.assign(place, person)
     try:
         yield b": changes\n\n"
         still = 0
@@ -261,10 +261,10 @@ async def _events(
             if not found:
                 await asyncio.sleep(PERIOD)
             found = await _asked(request, {**asked, "after": after})
-    except Refused:
+    except RequestError:
         return
     finally:
-        streams.leave(place)
+        streams.release(place)
 
 
 async def _asked(request: HttpRequest, parameters: dict[str, Any]) -> list[PastChange]:

@@ -90,7 +90,7 @@ class Look(Command):
 async def use(request: HttpRequest, body: IdentityRequest) -> HttpResponse:
     await permissions.check(request.auth, IDENTITY, "/")
     sound(body.path)
-    who, cluster = request.auth.get_username(), clusters.of(request).name
+    who, cluster = request.auth.get_username(), clusters.get_cluster(request).name
     mark = salted_hmac(_SALT, f"{who}\0{cluster}\0{body.user}:{body.password}").hexdigest()
     if not _is_valid(body.ticket, mark):
         await identity_rate_limit.count_attempt(request, body.user)

@@ -22,8 +22,8 @@ from dashboard.api.schemas import NDJSON, ChangeId, ZnodePath, takes_file
 from dashboard.api.uploads import UploadSpace
 from dashboard.api.znodes import AclEntryRequest, existing, highest, sound, written
 from dashboard.core import acl, clusters, errors
-from dashboard.core.errors import Refused
-from dashboard.core.sharing import Full
+from dashboard.core.errors import RequestError
+from dashboard.core.sharing import CapacityError
 from dashboard.jobs import runner, store
 from dashboard.jobs.acls import AclChange
 from dashboard.jobs.compare import Comparison, Moments
@@ -211,7 +211,7 @@ async def delete(request: HttpRequest, body: DeleteRequest) -> HttpResponse:
 @router.post("/copy", response=BEGUN, summary="Copy a subtree")
 async def copy(request: HttpRequest, body: CopyRequest) -> HttpResponse:
     there = None
-    if body.cluster in ("", clusters.of(request).name):
+    if body.cluster in ("", clusters.get_cluster(request).name):
         _apart(body.path, body.to)
     else:
         sound(body.path)
@@ -314,10 +314,10 @@ async def _origin(source: Export) -> str:
     try:
         found = await source.origin()
     except Stopped as stopped:
-        raise Refused(stopped.problem) from None
+        raise RequestError(stopped.problem) from None
     if not found:
         words = "This file does not record its original path."
-        raise Refused(errors.problem("bad-request", words, "Specify the path parameter."))
+        raise RequestError(errors.make_problem("bad-request", words, "Specify the path parameter."))
     return found
 
 
@@ -384,12 +384,12 @@ async def _unmasked(request: HttpRequest, path: str, entries: list[AclEntry]) ->
             f"You do not have the subtree.export permission at {path}, so Zooscope cannot copy its password "
             "digests to the descendants."
         )
-        raise Refused(errors.problem("not-permitted", words, "Provide the password instead."))
+        raise RequestError(errors.make_problem("not-permitted", words, "Provide the password instead."))
     found = await existing(request, path)
     try:
         return acl.unmasked(entries, found.acl or [])
     except acl.BadAcl as bad:
-        raise Refused(errors.problem("bad-acl", str(bad), "Nothing was changed.")) from None
+        raise RequestError(errors.make_problem("bad-acl", str(bad), "Nothing was changed.")) from None
 
 
 def _recorded(body: DestinationRequest) -> dict[str, Any]:
@@ -413,12 +413,14 @@ class OtherCluster:
 
 
 async def _other_cluster(request: HttpRequest, name: str, path: str) -> OtherCluster:
-    """Raise `Refused` with the same answer if there is no such cluster, and if the person may not look at it."""
-    for cluster, hub in clusters.others(request):
+    """Raise `RequestError` with the same answer if there is no such cluster, and if the person may not look at it."""
+    for cluster, hub in clusters.get_other_hubs(request):
         if cluster.name == name and await permissions.get_visible_clusters(request.auth, [cluster]):
             return OtherCluster(cluster, path, permissions.copy_for_cluster(request.auth, cluster), hub)
     words = "The destination cluster does not exist, or you do not have access to it."
-    raise Refused(errors.problem("bad-request", words, "GET /api/me lists the clusters that you can copy to."))
+    raise RequestError(
+        errors.make_problem("bad-request", words, "GET /api/me lists the clusters that you can copy to.")
+    )
 
 
 def _told(cluster: Cluster) -> str:
@@ -428,15 +430,15 @@ def _told(cluster: Cluster) -> str:
 
 def _confirmed(path: str, confirm: str) -> None:
     if path != confirm:
-        raise Refused(
-            errors.problem("bad-request", "The confirmation does not match the path.", "Type the path exactly.")
+        raise RequestError(
+            errors.make_problem("bad-request", "The confirmation does not match the path.", "Type the path exactly.")
         )
 
 
 def _not_root(path: str) -> str:
     if sound(path) == "/":
-        raise Refused(
-            errors.problem(
+        raise RequestError(
+            errors.make_problem(
                 "bad-path", "This operation is not allowed on the root znode.", "Choose one of its descendants."
             )
         )
@@ -444,13 +446,15 @@ def _not_root(path: str) -> str:
 
 
 def _apart(path: str, to: str) -> None:
-    """Raise `Refused` where one lies in the other, or both are the same."""
+    """Raise `RequestError` where one lies in the other, or both are the same."""
     if prefixes.covers(sound(path), sound(to)):
         where = "is the same as the source" if path == to else "is inside the source subtree"
-        raise Refused(errors.problem("bad-path", f"{to} {where}.", "Choose a destination outside the source."))
+        raise RequestError(
+            errors.make_problem("bad-path", f"{to} {where}.", "Choose a destination outside the source.")
+        )
     if prefixes.covers(to, path):
-        raise Refused(
-            errors.problem(
+        raise RequestError(
+            errors.make_problem(
                 "bad-path",
                 f"{path} is inside {to}, so it would be overwritten.",
                 "Choose a destination outside the source.",
@@ -465,7 +469,7 @@ def _apart(path: str, to: str) -> None:
 async def newest(request: HttpRequest) -> HttpResponse:
     await store.find_abandoned()
     who = None if await _sees_others(request) else request.auth.get_username()
-    cluster = clusters.of(request)
+    cluster = clusters.get_cluster(request)
     jobs = await store.newest(cluster.name, who, MOST_SHOWN)
     return JsonResponse({"jobs": [shown(job) for job in jobs if not store.is_withheld(job, cluster)]})
 
@@ -480,8 +484,8 @@ async def read(request: HttpRequest, id: JobId) -> HttpResponse:
 async def cancel(request: HttpRequest, id: JobId) -> HttpResponse:
     job = await _visible(request, id)
     if job.user != request.auth.get_username() and not await permissions.allows(request.auth, job.kind, job.path):
-        raise Refused(
-            errors.problem(
+        raise RequestError(
+            errors.make_problem(
                 "not-permitted",
                 "This job belongs to another user.",
                 "To cancel it, you need the permission that the job required.",
@@ -494,23 +498,29 @@ async def cancel(request: HttpRequest, id: JobId) -> HttpResponse:
 async def _visible(request: HttpRequest, id: str) -> models.Job:
     job = await _found(request, id)
     mine = job is not None and job.user == request.auth.get_username()
-    if job is None or store.is_withheld(job, clusters.of(request)) or not (mine or await _sees_others(request)):
-        raise Refused(
-            errors.problem("no-such-job", "This job does not exist, or you do not have access to it.", "See /api/jobs.")
+    if (
+        job is None
+        or store.is_withheld(job, clusters.get_cluster(request))
+        or not (mine or await _sees_others(request))
+    ):
+        raise RequestError(
+            errors.make_problem(
+                "no-such-job", "This job does not exist, or you do not have access to it.", "See /api/jobs."
+            )
         )
     return job
 
 
 async def _found(request: HttpRequest, id: str) -> models.Job | None:
     try:
-        return await store.read(UUID(id), clusters.of(request).name)
+        return await store.read(UUID(id), clusters.get_cluster(request).name)
     except ValueError:
         return None
 
 
 async def _sees_others(request: HttpRequest) -> bool:
     """Whether jobs of others are shown to who asks: their words may name what is hidden."""
-    cluster = clusters.of(request)
+    cluster = clusters.get_cluster(request)
     return not (cluster.hidden or cluster.redacted) and await permissions.allows(request.auth, "audit.read")
 
 
@@ -550,13 +560,13 @@ async def _begin(
     job = models.Job(
         kind=kind,
         user=request.auth.get_username(),
-        cluster=clusters.of(request).name,
+        cluster=clusters.get_cluster(request).name,
         path=path,
         parameters=json.dumps(parameters),
         worker=runner.WORKER,
     )
     if there is not None:
-        source = {**parameters, "from": _told(clusters.of(request))}
+        source = {**parameters, "from": _told(clusters.get_cluster(request))}
         job.target_audit_entry = actions.audit_row(request, kind, there.path, source, there.cluster.name)
     if audited:
         job.audit_entry = actions.audit_row(request, kind, path, parameters)
@@ -566,10 +576,10 @@ async def _begin(
         await store.opened(job)
     try:
         hub = actions.hub(request) if there is None else actions.PersonsHub(there.hub, there.user)
-        turn = runner.turns.take(asking(request, acts=audited))
-    except Full:
+        turn = runner.turns.enqueue(asking(request, acts=audited))
+    except CapacityError:
         raise await _refused(job, runner.CROWDED) from None
-    except (CallFailed, Refused) as failed:
+    except (CallFailed, RequestError) as failed:
         raise await _refused(job, failed.problem) from None
     runner.begin(job, Asking(hub, job.user), make, turn)
     return accepted(job)
@@ -607,8 +617,8 @@ def shown(job: models.Job) -> dict[str, Any]:
 async def _first(row: audit_log.AuditEntry) -> HttpResponse:
     job = await store.of_row(row)
     if job is None:
-        raise Refused(
-            errors.problem(
+        raise RequestError(
+            errors.make_problem(
                 "invalid-state",
                 "The first request with this X-Request-Id did not start a job.",
                 "Check /api/jobs, then send another request.",
@@ -617,9 +627,9 @@ async def _first(row: audit_log.AuditEntry) -> HttpResponse:
     return accepted(job)
 
 
-async def _refused(job: models.Job, problem: Problem) -> Refused:
+async def _refused(job: models.Job, problem: Problem) -> RequestError:
     """The rows in the audit log say why there is no job."""
     for row in job.audit_entries:
         await audit_log.close_entry(row, audit_log.Result.FAILED, {"problem": actions.as_dict(problem)}, problem.code)
     await job.adelete()
-    return Refused(problem)
+    return RequestError(problem)

@@ -9,7 +9,7 @@ from pydantic import ConfigDict
 from dashboard.api import schemas
 from dashboard.api.actions import EmptyRequest, act
 from dashboard.core import errors
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 from zkbridge.protocol.calls import LINK_ACTIONS
 
 router = Router(tags=["lab"])
@@ -46,7 +46,7 @@ class LinkActionRequest(Schema):
 async def on_link(request: HttpRequest, action: str, body: LinkActionRequest) -> HttpResponse:
     if action not in LINK_ACTIONS:
         text = f"Available actions: {', '.join(LINK_ACTIONS)}."
-        raise Refused(errors.problem("no-such-method", "Unknown link action.", text))
+        raise RequestError(errors.make_problem("no-such-method", "Unknown link action.", text))
     given = body.model_dump(by_alias=True, exclude_none=True, exclude=None if body.force else {"force"})
     about = f"{body.origin} {'and' if body.both else 'to'} {body.to}"
     return await act(request, f"link.{action}", about=about, **given)

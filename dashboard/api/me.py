@@ -39,7 +39,7 @@ class Me(Schema):
 
 @router.get("", response=Me, summary="Get the current user and their permissions")
 async def me(request: HttpRequest) -> Me:
-    cluster = clusters.of(request)
+    cluster = clusters.get_cluster(request)
     rights = await permissions.get_permissions(request.auth)
     role = permissions.get_role(request.auth, rights)
     passes_on = role in ("operator", "admin") and not permissions.uses_api_token(request.auth)
@@ -53,7 +53,7 @@ async def me(request: HttpRequest) -> Me:
         has_zookeeper_auth=cluster.has_credentials,
         copy_targets=[
             other.name
-            for other, _ in clusters.others(request)
+            for other, _ in clusters.get_other_hubs(request)
             if "subtree.copy"
             in (await permissions.get_permissions(permissions.copy_for_cluster(request.auth, other))).names
         ],

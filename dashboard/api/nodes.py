@@ -11,7 +11,7 @@ from dashboard.api import schemas
 from dashboard.api.actions import act
 from dashboard.api.links import Seconds
 from dashboard.core import errors
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 from zkbridge.protocol.calls import NODE_ACTIONS
 
 router = Router(tags=["lab"])
@@ -49,12 +49,14 @@ async def on_node(
     body: NodeActionRequest | None = Body(None),  # noqa: B008
 ) -> HttpResponse:
     if action not in NODE_ACTIONS:
-        raise Refused(errors.problem("no-such-method", "Unknown node action.", _LIST))
+        raise RequestError(errors.make_problem("no-such-method", "Unknown node action.", _LIST))
     if not _ID.fullmatch(id):
-        raise Refused(errors.problem("bad-request", "Invalid node ID.", "An ID looks like 'node-3' or '0x1a2b'."))
+        raise RequestError(
+            errors.make_problem("bad-request", "Invalid node ID.", "An ID looks like 'node-3' or '0x1a2b'.")
+        )
     more = body.model_dump(exclude_defaults=True) if body is not None else {}
     if more and action != "pause":
-        raise Refused(errors.problem("bad-request", f"{action} has no parameter 'seconds'."))
+        raise RequestError(errors.make_problem("bad-request", f"{action} has no parameter 'seconds'."))
     return await act(request, f"node.{action}", id, **more)
 
 

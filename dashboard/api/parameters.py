@@ -15,7 +15,7 @@ from django.http import HttpRequest
 
 from dashboard.api.auth import SAFE
 from dashboard.core import errors
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 
 View = Callable[..., Awaitable[Any]]
 
@@ -45,5 +45,5 @@ def _check_query(request: HttpRequest, accepted: list[str]) -> None:
             raise _bad_request(f"The query parameter {name!r} is given more than once.", "Send it once.")
 
 
-def _bad_request(text: str, hint: str) -> Refused:
-    return Refused(errors.problem("bad-request", f"{text} Nothing was done.", hint))
+def _bad_request(text: str, hint: str) -> RequestError:
+    return RequestError(errors.make_problem("bad-request", f"{text} Nothing was done.", hint))

@@ -40,7 +40,7 @@ class RecordedTopic(Schema):
 @router.get("", response=RecordedTopic, summary="Get a znode topic at a point in time")
 async def topic(request: HttpRequest, wanted: Query[RecordedTopicQuery]) -> HttpResponse:
     """The value is reconstructed from the history. Requires read access to the cluster."""
-    key = clusters.of(request).name, wanted.topic, int(wanted.at)
+    key = clusters.get_cluster(request).name, wanted.topic, int(wanted.at)
     asked, answer = _answers.get(key, (0.0, None))
     if answer is None or time.monotonic() - asked > FRESH:
         answer = asyncio.create_task(_read(request, wanted))

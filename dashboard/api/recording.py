@@ -25,7 +25,7 @@ from dashboard.api.history import Time, told
 from dashboard.api.schemas import answers, file_of
 from dashboard.core import clusters, errors
 from dashboard.core.assets import NotBuilt
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 from dashboard.models import AuditEntry
 from zkbridge.protocol.recording import MAX_OVERVIEW_BUCKETS, EncodedSegment, Overview
 from zkbridge.protocol.tree_playback import RecordedTree
@@ -59,7 +59,7 @@ class Lately:
         """Questions that the bridge has not answered yet."""
 
     async def stretch(self, request: HttpRequest, at: float) -> EncodedSegment:
-        """Raise `Refused`."""
+        """Raise `RequestError`."""
 
         async def read() -> EncodedSegment:
             found = msgspec.convert(await ask(request, "recording.read", {"at": at}), EncodedSegment)
@@ -81,7 +81,7 @@ class Lately:
         return None
 
     async def overview(self, request: HttpRequest, wanted: dict[str, Any]) -> Overview:
-        """Raise `Refused`."""
+        """Raise `RequestError`."""
 
         def find() -> Overview | None:
             until, asked, found = self._overview or (0.0, None, None)
@@ -119,8 +119,8 @@ def lately(request: HttpRequest) -> Lately:
     hub = getattr(request, "scope", {}).get("hub")
     if hub is None:
         return Lately("")
-    if hub not in _lately or _lately[hub].run != hub.run:
-        _lately[hub] = Lately(hub.run)
+    if hub not in _lately or _lately[hub].run != hub.run_id:
+        _lately[hub] = Lately(hub.run_id)
     return _lately[hub]
 
 
@@ -198,23 +198,25 @@ async def file(request: HttpRequest, wanted: Query[RecordingFileQuery]) -> Strea
     overview = await lately(request).overview(request, asked)
     since, until = max(wanted.since, overview.first + FIRST), min(wanted.until, overview.last)
     if since >= until:
-        raise Refused(
-            errors.problem("bad-request", "Nothing was recorded in this time range.", "Choose a later range.")
+        raise RequestError(
+            errors.make_problem("bad-request", "Nothing was recorded in this time range.", "Choose a later range.")
         )
     if (size := overview.size * BASE64) > LARGEST:
         words = (
             f"This time range needs {size / 1e6:,.0f} MB, but a recording file is limited to {LARGEST / 1e6:.0f} MB."
         )
         fits = _lasting((until - since) * LARGEST / size)
-        raise Refused(errors.problem("too-large", words, f"About {fits} would fit. Choose a shorter time range."))
+        raise RequestError(
+            errors.make_problem("too-large", words, f"About {fits} would fit. Choose a shorter time range.")
+        )
     try:
         before, after = recording_file.page(settings.STATIC_ROOT)
     except NotBuilt as error:
-        raise Refused(errors.problem("failed", str(error))) from None
+        raise RequestError(errors.make_problem("failed", str(error))) from None
     tree = msgspec.convert(await ask(request, "recording.tree", {"since": since, "until": until}), RecordedTree)
     recorded = {"from": int(since), "to": int(until)}
     row = await actions.written_down(request, "subtree.export", "/", recorded)
-    cluster = clusters.of(request)
+    cluster = clusters.get_cluster(request)
     head = recording_file.Head(
         recording_file.VERSION,
         cluster.title,

@@ -9,7 +9,7 @@ from pydantic import ConfigDict
 from dashboard.accounts import permissions
 from dashboard.api.actions import Command, EmptyRequest, carry_out
 from dashboard.core import clusters, errors
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 from dashboard.jobs import store
 
 router = Router(tags=["lab"])
@@ -61,16 +61,16 @@ async def _check(request: HttpRequest, name: str) -> None:
     await permissions.require(request.auth, PERMISSION)
     if not _NAME.fullmatch(name) or len(name) > 40:
         text = "Invalid scenario name."
-        raise Refused(errors.problem("bad-request", text, "A name looks like 'kill-leader'."))
+        raise RequestError(errors.make_problem("bad-request", text, "A name looks like 'kill-leader'."))
 
 
 async def _no_jobs(request: HttpRequest) -> None:
     """A job on a subtree fails where servers are killed beneath it."""
     await store.find_abandoned()
-    jobs = await store.newest(clusters.of(request).name, None, MOST_LOOKED_AT)
+    jobs = await store.newest(clusters.get_cluster(request).name, None, MOST_LOOKED_AT)
     if any(job.state == "running" for job in jobs):
-        raise Refused(
-            errors.problem(
+        raise RequestError(
+            errors.make_problem(
                 "invalid-state",
                 "A subtree job is running, and a scenario could make it fail.",
                 "Wait for it to finish, or cancel it.",

@@ -17,7 +17,7 @@ from ninja.responses import NinjaJSONEncoder
 from pydantic import ConfigDict
 
 from dashboard.core import acl, errors
-from dashboard.core.errors import HTTP_STATUS, Refused
+from dashboard.core.errors import HTTP_STATUS, RequestError
 from zkbridge.protocol.editing import AclEntry, ZnodeContents
 
 ZnodePath = Annotated[str, Field(json_schema_extra={"pattern": r"^(/|(/[^/]+)+)$"})]
@@ -249,7 +249,7 @@ _encoder = msgspec.json.Encoder()
 
 
 def value_in(text: str) -> bytes:
-    """The exact text of ``data.value`` in a request; b'' if there is none. Raise `Refused`.
+    """The exact text of ``data.value`` in a request; b'' if there is none. Raise `RequestError`.
 
     If the value were parsed and written again, numbers could change, and duplicate keys would be lost.
     """
@@ -258,18 +258,18 @@ def value_in(text: str) -> bytes:
     except msgspec.ValidationError:
         return b""
     except (ValueError, RecursionError):
-        raise Refused(_UNREADABLE) from None
+        raise RequestError(_UNREADABLE) from None
 
 
 def decoded(body: bytes) -> str:
-    """Raise `Refused`."""
+    """Raise `RequestError`."""
     try:
         return body.decode(json.detect_encoding(body))
     except UnicodeDecodeError:
-        raise Refused(_UNREADABLE) from None
+        raise RequestError(_UNREADABLE) from None
 
 
-_UNREADABLE = errors.problem(
+_UNREADABLE = errors.make_problem(
     "bad-request", "The body is not valid JSON, contains invalid Unicode, or is nested too deeply.", "Nothing was done."
 )
 
@@ -285,7 +285,7 @@ class BoundedParser(Parser):
         if len(text) - len(value_in(text).decode()) > settings.MAX_BODY:
             words = "The body is too large, even excluding data.value."
             hint = f"Send at most {settings.MAX_BODY // 1024:,} KiB in addition to data.value."
-            raise Refused(errors.problem("too-large", words, hint))
+            raise RequestError(errors.make_problem("too-large", words, hint))
         fields = _fields.decode(text)
         return json.loads(_encoder.encode({**fields, "data": {**_fields.decode(fields["data"]), "value": None}}))
 
@@ -301,7 +301,7 @@ class Data(Schema):
     """Text, or with 'json' any value, which is stored exactly as written in the request."""
 
     def read(self, body: bytes) -> bytes:
-        """The bytes, from a request with this ``body``. Raise `Refused`."""
+        """The bytes, from a request with this ``body``. Raise `RequestError`."""
         sent = value_in(decoded(body))
         if self.encoding == "json" or not sent:
             return sent
@@ -318,9 +318,9 @@ class Data(Schema):
         except (ValueError, binascii.Error):
             raise self._bad("the value cannot be decoded") from None
 
-    def _bad(self, why: str) -> Refused:
-        return Refused(
-            errors.problem("bad-request", f"The data is not valid {self.encoding}: {why}.", "Nothing was done.")
+    def _bad(self, why: str) -> RequestError:
+        return RequestError(
+            errors.make_problem("bad-request", f"The data is not valid {self.encoding}: {why}.", "Nothing was done.")
         )
 
 

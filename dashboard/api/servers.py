@@ -11,7 +11,7 @@ from dashboard.api import schemas
 from dashboard.api.actions import act
 from dashboard.api.links import Seconds
 from dashboard.core import errors
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 from zkbridge.protocol.calls import SERVER_ACTIONS
 
 router = Router(tags=["lab"])
@@ -48,13 +48,15 @@ async def add(request: HttpRequest, body: NewServer | None = Body(None)) -> Http
 )
 async def on_server(request: HttpRequest, id: str, action: str, body: ServerCall | None = Body(None)) -> HttpResponse:  # noqa: B008
     if action not in SERVER_ACTIONS:
-        raise Refused(errors.problem("no-such-method", "Unknown server action.", _LIST))
+        raise RequestError(errors.make_problem("no-such-method", "Unknown server action.", _LIST))
     if not _ID.fullmatch(id):
-        raise Refused(errors.problem("bad-request", "Invalid server ID.", "A server ID is a number, such as 2."))
+        raise RequestError(
+            errors.make_problem("bad-request", "Invalid server ID.", "A server ID is a number, such as 2.")
+        )
     more = body.model_dump(exclude_defaults=True) if body is not None else {}
     if more and action not in BREAKS and (action != "wipe" or "seconds" in more):
         parameter = "seconds" if "seconds" in more else "force"
-        raise Refused(errors.problem("bad-request", f"{action} has no parameter {parameter!r}."))
+        raise RequestError(errors.make_problem("bad-request", f"{action} has no parameter {parameter!r}."))
     return await act(request, f"server.{action}", id, **more)
 
 

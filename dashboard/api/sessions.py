@@ -15,7 +15,7 @@ from dashboard.api import actions
 from dashboard.api.actions import Command, ask, carry_out
 from dashboard.api.schemas import answers
 from dashboard.core import errors
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.sessions import ExpiredSession, ExpiryPreview
 
@@ -24,7 +24,7 @@ router = Router(tags=["sessions"])
 ID = re.compile(r"0x[0-9a-f]{1,16}")
 
 
-NO_ID = errors.problem("bad-request", "Invalid session ID.", "A session ID looks like '0x100a2b3c4d50001'.")
+NO_ID = errors.make_problem("bad-request", "Invalid session ID.", "A session ID looks like '0x100a2b3c4d50001'.")
 
 
 class ExpireSessionRequest(Schema):
@@ -73,5 +73,5 @@ async def expire(request: HttpRequest, id: str, body: ExpireSessionRequest | Non
 
 def sound_id(ident: str) -> str:
     if not ID.fullmatch(ident):
-        raise Refused(NO_ID)
+        raise RequestError(NO_ID)
     return ident

@@ -18,7 +18,7 @@ from dashboard.api.actions import ask
 from dashboard.api.schemas import NDJSON, ChangeId, ZnodePath, answers, file_of
 from dashboard.api.znodes import sound
 from dashboard.core import clusters, errors
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 from dashboard.jobs import sources
 from dashboard.jobs.context import Asking, no_acls, znodes
 from dashboard.jobs.export_format import FORMAT, Header, Writer
@@ -66,16 +66,20 @@ async def export(
             return await _past(request, asking, {**parameters, "before": before})
         counted = await asking.count(path)
     except CallFailed as failed:
-        raise Refused(failed.problem) from None
+        raise RequestError(failed.problem) from None
     if not counted.exists:
-        raise Refused(errors.problem("no-znode", "There is no znode at this path.", "It may have been deleted."))
+        raise RequestError(
+            errors.make_problem("no-znode", "There is no znode at this path.", "It may have been deleted.")
+        )
     if counted.largest > MAX_DATA_BYTES:
         words = (
             f"The subtree contains a znode of {counted.largest:,} bytes. The export limit is {MAX_DATA_BYTES:,} bytes "
             "per znode."
         )
-        raise Refused(
-            errors.problem("too-large", words, "Export the other znodes, and copy this one with a ZooKeeper client.")
+        raise RequestError(
+            errors.make_problem(
+                "too-large", words, "Export the other znodes, and copy this one with a ZooKeeper client."
+            )
         )
     pages = (items async for items, _ in asking.pages(path, acl=acl))
     return await _file(request, parameters, pages, counted.zxid, partial=counted.locked + counted.unlisted > 0)
@@ -87,7 +91,7 @@ async def _past(request: HttpRequest, asking: Asking, parameters: dict[str, Any]
     first, page = await anext(pages)
     if not first:
         words = "The history has no znode at this path at that time."
-        raise Refused(errors.problem("no-znode", words, "It may be older than the history."))
+        raise RequestError(errors.make_problem("no-znode", words, "It may be older than the history."))
 
     async def items() -> AsyncIterator[list[Item]]:
         yield first
@@ -104,7 +108,7 @@ async def _file(
     path, acl = parameters["path"], parameters["acl"]
     row = await actions.written_down(request, "subtree.export", path, parameters)
     now = datetime.now(UTC)
-    cluster = clusters.of(request)
+    cluster = clusters.get_cluster(request)
     # Of all that is hidden, wherever it is: that something is hidden below this very path is not told.
     partial = partial or bool(cluster.hidden or cluster.redacted)
     header = Header("export", FORMAT, path, cluster.name, f"{now:%Y-%m-%dT%H:%M:%SZ}", zxid, acl, partial)

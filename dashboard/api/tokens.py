@@ -11,7 +11,7 @@ from pydantic import ConfigDict
 from dashboard.accounts import api_tokens, permissions
 from dashboard.accounts.access_links import LINK_SESSION_KEY
 from dashboard.core import errors
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 from dashboard.models import ApiToken
 from zkbridge.protocol.calls import PERMISSIONS
 
@@ -68,7 +68,7 @@ async def create(request: HttpRequest, body: TokenRequest) -> Status[CreatedToke
             user, body.name, body.scopes, body.days, user.get_username(), link
         )
     except api_tokens.TokenCreationError as refused:
-        raise Refused(errors.problem("bad-request", str(refused), "See /api/docs.")) from None
+        raise RequestError(errors.make_problem("bad-request", str(refused), "See /api/docs.")) from None
     return Status(201, CreatedToken(**_told(token).model_dump(), token=text))
 
 
@@ -76,15 +76,17 @@ async def create(request: HttpRequest, body: TokenRequest) -> Status[CreatedToke
 async def revoke(request: HttpRequest, id: int) -> TokenRevoked:
     user = _at_a_page(request)
     if not await sync_to_async(api_tokens.revoke)(user, id, user.get_username()):
-        raise Refused(errors.problem("no-such-token", "You have no active API token with this ID.", "See /tokens."))
+        raise RequestError(
+            errors.make_problem("no-such-token", "You have no active API token with this ID.", "See /tokens.")
+        )
     return TokenRevoked()
 
 
 def _at_a_page(request: HttpRequest):  # type: ignore[no-untyped-def]
     """Who asks, where they do so themselves: a token must not make others that outlive it."""
     if permissions.uses_api_token(request.auth):
-        raise Refused(
-            errors.problem(
+        raise RequestError(
+            errors.make_problem(
                 "not-permitted", "API tokens cannot be used to manage API tokens.", "Sign in and open /tokens."
             )
         )

@@ -6,7 +6,7 @@ from ninja import Router
 from dashboard.api import actions
 from dashboard.api.schemas import answers
 from dashboard.core import errors
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 from dashboard.live.bridge_connection import CallFailed
 from zkbridge.protocol.tracing import Tracing
 
@@ -22,8 +22,8 @@ async def read(request: HttpRequest) -> HttpResponse:
     try:
         known = await actions.hub(request).shown(("tracing",), PATIENCE)
     except CallFailed as failed:
-        raise Refused(failed.problem) from None
+        raise RequestError(failed.problem) from None
     if "tracing" not in known:
         words = "Tracing data is unavailable because Zooscope cannot reach the cluster."
-        raise Refused(errors.problem("bridge-unavailable", words, "Try again shortly."))
+        raise RequestError(errors.make_problem("bridge-unavailable", words, "Try again shortly."))
     return JsonResponse(known["tracing"])

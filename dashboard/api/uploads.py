@@ -12,7 +12,7 @@ from django.conf import settings
 from django.http import HttpRequest
 
 from dashboard.core import errors
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 
 MOST = 4
 """Files of the largest size that fit into an `UploadSpace`. One person can use half of it."""
@@ -59,17 +59,17 @@ class UploadSpace:
         self._files: set[_Sent] = set()
 
     async def receive(self, request: HttpRequest) -> Upload:
-        """The body of ``request``. Raise `Refused` if it could not be stored. The caller must have checked the
+        """The body of ``request``. Raise `RequestError` if it could not be stored. The caller must have checked the
         permission."""
         try:
             return await self._receive(request.auth.get_username(), _pieces(request))  # type: ignore[attr-defined]
         except _Full:
             words = "The upload quota is in use by other large files."
-            raise Refused(errors.problem("too-many", words, "Try again in a few minutes.")) from None
+            raise RequestError(errors.make_problem("too-many", words, "Try again in a few minutes.")) from None
         except OSError as error:
             words = f"The web process cannot write the upload to disk: {error.strerror or 'it cannot be written'}."
             hint = "Free space in its temporary directory, then upload the file again."
-            raise Refused(errors.problem("failed", words, hint)) from None
+            raise RequestError(errors.make_problem("failed", words, hint)) from None
 
     async def _receive(self, who: str, pieces: AsyncIterator[bytes]) -> Upload:
         sent = _Sent(who)

@@ -13,7 +13,7 @@ from dashboard.accounts import administration
 from dashboard.accounts.administration import LastAdministratorError, UserAdministration
 from dashboard.accounts.users import UserChangeError
 from dashboard.core import errors
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 
 router = Router(tags=["users"])
 
@@ -109,16 +109,16 @@ async def list_users(request: HttpRequest) -> dict[str, Any]:
 async def change(request: HttpRequest, action: str, body: UserActionRequest) -> UserActionResult:
     if action not in administration.ACTIONS:
         text = f"Available actions: {', '.join(administration.ACTIONS)}."
-        raise Refused(errors.problem("no-such-method", "Unknown user management action.", text))
+        raise RequestError(errors.make_problem("no-such-method", "Unknown user management action.", text))
     given = body.model_dump(exclude_unset=True, exclude={"force"})
     try:
         await sync_to_async(lambda: _manager(request).perform(action, given, body.force))()
     except LastAdministratorError as alone:
-        raise Refused(
-            errors.problem("last-administrator", str(alone), "Set 'force' to true to proceed anyway.")
+        raise RequestError(
+            errors.make_problem("last-administrator", str(alone), "Set 'force' to true to proceed anyway.")
         ) from None
     except UserChangeError as refused:
-        raise Refused(errors.problem("bad-request", str(refused), "Nothing was changed.")) from None
+        raise RequestError(errors.make_problem("bad-request", str(refused), "Nothing was changed.")) from None
     return UserActionResult()
 
 

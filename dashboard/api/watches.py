@@ -8,7 +8,7 @@ from dashboard.api import sessions
 from dashboard.api.actions import ask
 from dashboard.api.schemas import answers
 from dashboard.api.znodes import sound
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 from zkbridge.protocol.sessions import Watches
 
 router = Router(tags=["sessions"])
@@ -20,5 +20,5 @@ async def read(request: HttpRequest, path: str = "", session: str = "") -> HttpR
     if path:
         sound(path)
     if session and not sessions.ID.fullmatch(session):
-        raise Refused(sessions.NO_ID)
+        raise RequestError(sessions.NO_ID)
     return JsonResponse(await ask(request, "watches.read", {"path": path, "session": session}))

@@ -19,7 +19,7 @@ from dashboard.api import actions, schemas
 from dashboard.api.actions import Command, ask, carry_out
 from dashboard.api.schemas import NONE, Data, ZnodePath, file_of
 from dashboard.core import acl, errors
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 from dashboard.jobs.subtree import parent_of
 from dashboard.live.bridge_connection import CallFailed
 from dashboard.models import AuditEntry
@@ -133,7 +133,9 @@ async def delete(
 ) -> HttpResponse:
     await permissions.check(request.auth, "znode.delete", sound(path))
     if path == "/":
-        raise Refused(errors.problem("bad-path", "The root znode cannot be deleted.", "Choose one of its descendants."))
+        raise RequestError(
+            errors.make_problem("bad-path", "The root znode cannot be deleted.", "Choose one of its descendants.")
+        )
     seen = {"czxid": czxid, "mzxid": mzxid}
     return await carry_out(request, Change("znode.delete", path, {"path": path, "version": version}, seen=seen))
 
@@ -148,7 +150,7 @@ async def highest(user: permissions.User, permission: str, path: str) -> str:
             break
         try:
             await permissions.check(user, permission, above)
-        except Refused:
+        except RequestError:
             break
         found = above
     return found
@@ -177,39 +179,39 @@ async def edit_acl(request: HttpRequest, path: ZnodePath, body: AclRequest) -> H
         )
         found = await existing(request, path)
         if found.acl_problem:
-            raise Refused(found.acl_problem)
+            raise RequestError(found.acl_problem)
         try:
             entries = acl.unmasked(entries, _readable(found.acl))
         except acl.BadAcl as bad:
-            raise Refused(errors.problem("bad-acl", str(bad), "Nothing was changed.")) from None
+            raise RequestError(errors.make_problem("bad-acl", str(bad), "Nothing was changed.")) from None
     parameters = {"path": path, "acl": _plain(entries), "aversion": body.aversion}
     return await carry_out(request, Change("znode.acl", path, parameters))
 
 
 def resolved(entries: list[AclEntryRequest]) -> list[dict[str, Any]]:
-    """The ACL of a new znode for the bridge. Raise `Refused`."""
+    """The ACL of a new znode for the bridge. Raise `RequestError`."""
     found = written(entries)
     if any(map(acl.is_masked, found)):
         text = "A masked digest refers to an existing password, but a new znode has none. Provide the password."
-        raise Refused(errors.problem("bad-acl", text, "Nothing was changed."))
+        raise RequestError(errors.make_problem("bad-acl", text, "Nothing was changed."))
     return _plain(found)
 
 
 def written(entries: list[AclEntryRequest]) -> list[AclEntry]:
-    """The ACL from a person, with digests instead of passwords. It may have masks. Raise `Refused`."""
+    """The ACL from a person, with digests instead of passwords. It may have masks. Raise `RequestError`."""
     try:
         return [
             acl.written(one.scheme, one.id, one.perms, one.user, one.password, place)
             for place, one in enumerate(entries, 1)
         ]
     except acl.BadAcl as bad:
-        raise Refused(errors.problem("bad-acl", str(bad), "Nothing was changed.")) from None
+        raise RequestError(errors.make_problem("bad-acl", str(bad), "Nothing was changed.")) from None
 
 
 def _readable(found: list[AclEntry] | None) -> list[AclEntry]:
     if found is None:
         text = "Zooscope cannot read this ACL, which grants it neither 'read' nor 'admin'."
-        raise Refused(errors.problem("acl-denied", text, "Ask the znode's owner to grant it."))
+        raise RequestError(errors.make_problem("acl-denied", text, "Ask the znode's owner to grant it."))
     return found
 
 
@@ -242,7 +244,9 @@ async def children(
     parameters = {"path": path, "after": after, "limit": limit}
     named = msgspec.convert(await ask(request, "subtree.names", parameters), ChildNames)
     if not named.exists:
-        raise Refused(errors.problem("no-znode", "There is no znode at this path.", "It may have been deleted."))
+        raise RequestError(
+            errors.make_problem("no-znode", "There is no znode at this path.", "It may have been deleted.")
+        )
     return JsonResponse(
         {
             "path": path,
@@ -260,7 +264,7 @@ async def data(request: HttpRequest, path: ZnodePath) -> HttpResponse:
     assert found.stat is not None
     if found.locked:
         text = "The ACL of this znode does not grant Zooscope the 'read' permission."
-        raise Refused(errors.problem("acl-denied", text, "Ask the znode's owner to grant it."))
+        raise RequestError(errors.make_problem("acl-denied", text, "Ask the znode's owner to grant it."))
     return HttpResponse(
         found.data,
         content_type="application/octet-stream",
@@ -275,39 +279,41 @@ async def data(request: HttpRequest, path: ZnodePath) -> HttpResponse:
 
 
 def sound(path: str, *, new: bool = False) -> str:
-    """``path``, if it is valid and, for a new znode, not too long. Raise `Refused` for others."""
+    """``path``, if it is valid and, for a new znode, not too long. Raise `RequestError` for others."""
     try:
         (check_new_path if new else check_path)(path)
     except InvalidTopicError as bad:
         hint = bad.problem.hint or "A path looks like /a/b."
-        raise Refused(errors.problem("bad-path", bad.problem.message, hint)) from None
+        raise RequestError(errors.make_problem("bad-path", bad.problem.message, hint)) from None
     return path
 
 
 async def whole(request: HttpRequest, path: str) -> ZnodeContents:
-    """The znode, read after a sync. Raise `Refused`."""
+    """The znode, read after a sync. Raise `RequestError`."""
     sound(path)
     try:
         return await read_as(actions.hub(request), path, request.auth.get_username())
     except CallFailed as failed:
-        raise Refused(failed.problem) from None
+        raise RequestError(failed.problem) from None
 
 
 async def existing(request: HttpRequest, path: str) -> ZnodeContents:
-    """The znode, read after a sync. Raise `Refused` if it does not exist."""
+    """The znode, read after a sync. Raise `RequestError` if it does not exist."""
     found = await whole(request, path)
     if not found.exists:
-        raise Refused(errors.problem("no-znode", "There is no znode at this path.", "It may have been deleted."))
+        raise RequestError(
+            errors.make_problem("no-znode", "There is no znode at this path.", "It may have been deleted.")
+        )
     return found
 
 
 async def readable(request: HttpRequest, path: str) -> ZnodeContents:
-    """An existing znode with its data. Raise `Refused` if the person may not see these."""
+    """An existing znode with its data. Raise `RequestError` if the person may not see these."""
     found = await existing(request, path)
     if found.redacted:
         words = "The data of this znode is redacted on this cluster."
         hint = "Another cluster entry for the same ensemble may expose it. See docs/operations/visibility.md."
-        raise Refused(errors.problem("not-permitted", words, hint))
+        raise RequestError(errors.make_problem("not-permitted", words, hint))
     return found
 
 
@@ -319,7 +325,7 @@ async def read_as(hub: Any, path: str, who: str) -> ZnodeContents:
         if failed.problem.code != "unknown":
             raise
         words = "Cannot read the znode because the cluster is unreachable."
-        raise CallFailed(errors.problem("bridge-unavailable", words, "Try again in a few seconds.")) from None
+        raise CallFailed(errors.make_problem("bridge-unavailable", words, "Try again in a few seconds.")) from None
 
 
 # How it is changed: marked before, called once, and looked for where the result was lost
@@ -394,17 +400,17 @@ def _masked(entry: dict[str, Any]) -> dict[str, Any]:
 
 
 CHANGED = {
-    "czxid": errors.problem(
+    "czxid": errors.make_problem(
         "wrong-version",
         "The znode was deleted and re-created after you loaded it. Nothing was changed.",
         "Check the new znode, then try again.",
     ),
-    "mzxid": errors.problem(
+    "mzxid": errors.make_problem(
         "wrong-version",
         "The data was modified after you loaded it. Nothing was changed.",
         "Check the current data, then try again.",
     ),
 }
-NO_ANSWER = errors.problem(
+NO_ANSWER = errors.make_problem(
     "bridge-unavailable", "The cluster is unreachable. Nothing was changed.", "Try again in a few seconds."
 )

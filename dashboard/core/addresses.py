@@ -14,7 +14,7 @@ Address = IPv4Address | IPv6Address
 Network = IPv4Network | IPv6Network
 
 
-def read(text: str) -> Address | None:
+def parse_address(text: str) -> Address | None:
     """The address, or None. Some proxies add a port."""
     text = text.strip()
     if text.startswith("["):
@@ -28,17 +28,17 @@ def read(text: str) -> Address | None:
     return (found.ipv4_mapped or found) if isinstance(found, IPv6Address) else found
 
 
-def networks(text: str) -> tuple[Network, ...]:
+def parse_networks(text: str) -> tuple[Network, ...]:
     """Addresses and networks, separated by commas. Raise `ValueError`."""
     return tuple(ip_network(part.strip()) for part in text.split(",") if part.strip())
 
 
-def client(peer: str, forwarded: Iterable[bytes], proxies: Sequence[Network]) -> str:
+def get_client_address(peer: str, forwarded: Iterable[bytes], proxies: Sequence[Network]) -> str:
     """The address of the client. ``forwarded`` has all headers X-Forwarded-For. They are used only if ``peer`` is one
     of ``proxies``, or '' for a Unix socket, which only a proxy on this machine opens."""
     entries = [entry.decode("latin1") for header in forwarded for entry in header.split(b",")]
     while entries and (not peer or is_trusted(peer, proxies)):
-        found = read(entries.pop())
+        found = parse_address(entries.pop())
         if found is None:
             break
         peer = str(found)
@@ -46,13 +46,13 @@ def client(peer: str, forwarded: Iterable[bytes], proxies: Sequence[Network]) ->
 
 
 def is_trusted(peer: str, proxies: Sequence[Network]) -> bool:
-    found = read(peer)
+    found = parse_address(peer)
     return found is not None and any(found in network for network in proxies)
 
 
-def customer(address: str, bits: int = 64) -> str:
+def get_client_network(address: str, bits: int = 64) -> str:
     """The address. For IPv6, the network that one customer has: its first ``bits``."""
-    found = read(address)
+    found = parse_address(address)
     if found is None:
         return "unknown"
     return str(ip_network((found, bits), strict=False) if isinstance(found, IPv6Address) else found)

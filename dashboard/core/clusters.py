@@ -22,45 +22,45 @@ from zkbridge.protocol.clusters import (
     reject_cluster_variables,
 )
 
-LARGEST = 1_048_576
+MAX_CONFIG_FILE_BYTES = 1_048_576
 """Bytes that a configuration file can have."""
 
 
-def of(request: HttpRequest) -> Cluster:
+def get_cluster(request: HttpRequest) -> Cluster:
     """The cluster of ``request``: the one in its address, or the first."""
-    return of_scope(getattr(request, "scope", {}))
+    return get_scope_cluster(getattr(request, "scope", {}))
 
 
-def of_scope(scope: Mapping[str, Any]) -> Cluster:
+def get_scope_cluster(scope: Mapping[str, Any]) -> Cluster:
     """The cluster of a socket, or of something else with a scope."""
     found: Cluster | None = scope.get("cluster")
     return found or settings.CLUSTERS[0]
 
 
-def hubs(request: HttpRequest) -> Sequence[tuple[Cluster, Any]]:
+def get_hubs(request: HttpRequest) -> Sequence[tuple[Cluster, Any]]:
     """All clusters with their hubs. Below ``/c/NAME`` only this one."""
     scope = getattr(request, "scope", {})
-    here = [(of(request), scope.get("hub"))]
+    here = [(get_cluster(request), scope.get("hub"))]
     return here if request.META.get("SCRIPT_NAME", "") != settings.PREFIX else scope.get("hubs") or here
 
 
-def others(request: HttpRequest) -> Sequence[tuple[Cluster, Any]]:
+def get_other_hubs(request: HttpRequest) -> Sequence[tuple[Cluster, Any]]:
     """All clusters but the one of ``request``, with their hubs."""
-    here = of(request).name
+    here = get_cluster(request).name
     return [(cluster, hub) for cluster, hub in getattr(request, "scope", {}).get("hubs", ()) if cluster.name != here]
 
 
-def place(name: str) -> str:
+def get_url_prefix(name: str) -> str:
     """Where the addresses of this cluster begin. Those of the first one also begin at the home page."""
     return f"{settings.PREFIX}/c/{name}"
 
 
-def places(request: HttpRequest) -> dict[str, str]:
+def url_prefixes(request: HttpRequest) -> dict[str, str]:
     """For all templates. All addresses begin with ``home``, and those of the request's cluster with ``root``."""
     return {"home": settings.PREFIX, "root": request.META.get("SCRIPT_NAME", "")}
 
 
-def load(environ: Mapping[str, str], title: str, socket: Path, run: Path) -> tuple[Cluster, ...]:
+def load(environ: Mapping[str, str], title: str, socket: Path, state_dir: Path) -> tuple[Cluster, ...]:
     """The clusters in the file ZOOSCOPE_CONFIG, with sockets in ``run`` by default. Without a file, the cluster from
     the environment, with the name ``title`` and the socket ``socket``. Raise `ConfigError`."""
     file = environ.get("ZOOSCOPE_CONFIG", "").strip()
@@ -68,7 +68,8 @@ def load(environ: Mapping[str, str], title: str, socket: Path, run: Path) -> tup
         return (replace(from_variables(environ, title, str(Path.cwd())), socket=str(socket)),)
     reject_variables_beside_file(environ)
     return tuple(
-        replace(cluster, socket=cluster.socket or str(run / f"{cluster.name}.sock")) for cluster in read(Path(file))
+        replace(cluster, socket=cluster.socket or str(state_dir / f"{cluster.name}.sock"))
+        for cluster in read_config_file(Path(file))
     )
 
 
@@ -77,36 +78,36 @@ def reject_variables_beside_file(environ: Mapping[str, str]) -> None:
     reject_cluster_variables(environ, "with a configuration file", "Set it in the file, for each cluster, or unset it.")
 
 
-def with_redis(cluster: Cluster, file: str = "") -> Cluster:
+def resolve_redis_url(cluster: Cluster, file: str = "") -> Cluster:
     """``cluster`` with the address of its Redis from where it is kept. Raise `ConfigError`. ``file``: where the settings
     are, if not where ZOOSCOPE_CONFIG says."""
     bridges = cluster.bridges
     key = next((key for key in ("redis_url_env", "redis_url_file", "redis_url") if getattr(bridges, key, "")), "")
     if bridges is None or not key:
         return cluster
-    where = format_location(file or os.environ.get("ZOOSCOPE_CONFIG", ""), cluster.name, key, "bridges")
+    location = format_location(file or os.environ.get("ZOOSCOPE_CONFIG", ""), cluster.name, key, "bridges")
     try:
-        address = {
+        redis_url = {
             "redis_url_env": lambda: os.environ.get(bridges.redis_url_env, ""),
             "redis_url_file": lambda: Path(bridges.redis_url_file).read_text(),
             "redis_url": lambda: bridges.redis_url,
         }[key]().strip()
     except (OSError, UnicodeDecodeError) as error:
-        words = getattr(error, "strerror", None) or "not a text file"
-        raise ConfigError(f"{where}: {bridges.redis_url_file} cannot be read: {words}.") from None
-    if not is_redis_url(address):
-        raise ConfigError(f"{where}: must contain a redis:// or rediss:// URL.")
+        reason = getattr(error, "strerror", None) or "not a text file"
+        raise ConfigError(f"{location}: {bridges.redis_url_file} cannot be read: {reason}.") from None
+    if not is_redis_url(redis_url):
+        raise ConfigError(f"{location}: must contain a redis:// or rediss:// URL.")
     if importlib.util.find_spec("redis") is None:
-        raise ConfigError(f"{where}: requires the redis extra: pip install 'zooscope[redis]'.")
-    return replace(cluster, bridges=replace(bridges, redis_url=address))
+        raise ConfigError(f"{location}: requires the redis extra: pip install 'zooscope[redis]'.")
+    return replace(cluster, bridges=replace(bridges, redis_url=redis_url))
 
 
-def read(file: Path) -> tuple[Cluster, ...]:
+def read_config_file(file: Path) -> tuple[Cluster, ...]:
     """The clusters in a file, which is TOML or, if its name ends so, JSON. Raise `ConfigError`."""
     try:
         content = file.read_bytes()
-        if len(content) > LARGEST:
-            raise ConfigError(f"{file} has {len(content)} bytes, but the limit is {LARGEST}.")
+        if len(content) > MAX_CONFIG_FILE_BYTES:
+            raise ConfigError(f"{file} has {len(content)} bytes, but the limit is {MAX_CONFIG_FILE_BYTES}.")
         text = content.decode()
         document: Any = json.loads(text) if file.suffix == ".json" else tomllib.loads(text)
     except OSError as error:

@@ -12,18 +12,18 @@ from django.utils.crypto import constant_time_compare, get_random_string, salted
 
 from dashboard.core import errors
 
-SEED = "csrf_seed"
+SEED_SESSION_KEY = "csrf_seed"
 """The part of a session from which its token is made. It is not a secret: a viewer's session can be read in the
 cookie."""
 
-SIGN_IN = ("/login", "/invite")
+SIGN_IN_PATHS = ("/login", "/invite")
 """Addresses whose forms need no session, so they have Django's own token. Somebody who is logged in can use them to log
 in as somebody else."""
 
 
-def signed_in(request: HttpRequest, onward: str) -> HttpResponse:
+def render_signed_in(request: HttpRequest, next_url: str) -> HttpResponse:
     """The answer to a login: a page that stores the session's new token and continues ``onward``."""
-    return _tell(request, get_random_string(12), onward)
+    return _tell(request, get_random_string(12), next_url)
 
 
 def deliver_missing_token(request: HttpRequest) -> HttpResponse | None:
@@ -31,45 +31,45 @@ def deliver_missing_token(request: HttpRequest) -> HttpResponse | None:
 
     Pages that are opened concurrently receive the same token.
     """
-    if SEED in request.session or request.method != "GET":
+    if SEED_SESSION_KEY in request.session or request.method != "GET":
         return None
     return _tell(request, request.session.session_key or "", request.get_full_path())
 
 
-def token_of(seed: str) -> str:
+def derive_token(seed: str) -> str:
     return salted_hmac("dashboard.core.csrf", seed, algorithm="sha256").hexdigest()
 
 
-def begin(request: HttpRequest) -> str:
+def issue_token(request: HttpRequest) -> str:
     """Give a new session its token. The answer must pass it on to the page."""
-    request.session[SEED] = seed = get_random_string(12)
-    return token_of(seed)
+    request.session[SEED_SESSION_KEY] = seed = get_random_string(12)
+    return derive_token(seed)
 
 
-def _tell(request: HttpRequest, seed: str, onward: str) -> HttpResponse:
-    request.session[SEED] = seed
-    shown = {"token": token_of(seed), "onward": onward}
-    return errors.door(request, "signed_in.html", shown, status=200, page="signed_in")
+def _tell(request: HttpRequest, seed: str, next_url: str) -> HttpResponse:
+    request.session[SEED_SESSION_KEY] = seed
+    shown = {"token": derive_token(seed), "onward": next_url}
+    return errors.render_public_page(request, "signed_in.html", shown, status=200, page="signed_in")
 
 
 class CsrfMiddleware(CsrfViewMiddleware):
     """Django's own, with the session's token for people who are logged in."""
 
     def _check_token(self, request: HttpRequest) -> None:
-        if SESSION_KEY not in request.session or request.path_info in SIGN_IN:
+        if SESSION_KEY not in request.session or request.path_info in SIGN_IN_PATHS:
             super()._check_token(request)
             return
         shown = request.headers.get("X-CSRFToken") or request.POST.get("csrfmiddlewaretoken", "")
-        seed = request.session.get(SEED)
-        if not seed or not constant_time_compare(shown, token_of(seed)):
-            raise RejectRequest(errors.NO_TOKEN.message)
+        seed = request.session.get(SEED_SESSION_KEY)
+        if not seed or not constant_time_compare(shown, derive_token(seed)):
+            raise RejectRequest(errors.CSRF_BAD_TOKEN.message)
 
 
 class _Api(CsrfMiddleware):
     def _reject(self, request: HttpRequest, reason: str) -> HttpResponse:
-        raise errors.Refused(errors.forged(reason))
+        raise errors.RequestError(errors.forged(reason))
 
 
-def check(request: HttpRequest) -> None:
-    """The same check for the API. Scripts with a token do not need it. Raise `dashboard.core.errors.Refused`."""
+def verify_request(request: HttpRequest) -> None:
+    """The same check for the API. Scripts with a token do not need it. Raise `dashboard.core.errors.RequestError`."""
     _Api(lambda _: HttpResponse()).process_view(request, None, (), {})

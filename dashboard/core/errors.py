@@ -32,7 +32,7 @@ HTTP_STATUS = {
 }
 """The HTTP status of every code."""
 
-_WORDS = {
+_DEFAULT_MESSAGES = {
     "bad-request": ("The request is invalid.", "Open Zooscope at the URL that it printed on startup."),
     "not-authenticated": ("You are not signed in, or your session has expired.", "Sign in or open an invite link."),
     "not-permitted": ("You do not have permission to do this.", "Ask an administrator."),
@@ -58,19 +58,19 @@ _WORDS = {
     "failed": ("Internal server error.", "The web process log has the details."),
 }
 
-OTHER_ORIGIN = Problem(
+CSRF_BAD_ORIGIN = Problem(
     "not-permitted",
     "The request failed the CSRF origin check.",
     "Reload the page and try again. If the error persists, set ZOOSCOPE_URL to the URL in your browser.",
 )
 
-NO_TOKEN = Problem(
+CSRF_BAD_TOKEN = Problem(
     "not-permitted",
     "The CSRF token is missing or out of date.",
     "Reload the page. If the error persists, sign in again or open a new link.",
 )
 
-OTHER_ADDRESS = Problem(
+UNKNOWN_HOST = Problem(
     "bad-request",
     "Zooscope is not configured for this host name.",
     "Use the URL that Zooscope printed on startup, or set ZOOSCOPE_URL to yours, such as "
@@ -80,28 +80,28 @@ OTHER_ADDRESS = Problem(
 logger = logging.getLogger(__name__)
 
 
-class Refused(Exception):
+class RequestError(Exception):
     """Raised to answer the request with ``problem``. Nothing was done, unless its code is 'unknown'. ``wait``: seconds
     until the next attempt."""
 
-    def __init__(self, problem: Problem, wait: int = 0) -> None:
+    def __init__(self, problem: Problem, retry_after_seconds: int = 0) -> None:
         super().__init__(problem.code)
-        self.problem, self.wait = problem, wait
+        self.problem, self.retry_after_seconds = problem, retry_after_seconds
 
 
-def problem(code: str, text: str = "", hint: str = "") -> Problem:
+def make_problem(code: str, message: str = "", hint: str = "") -> Problem:
     """The problem for this code, with its usual text unless another is given."""
-    usual_text, usual_hint = _WORDS.get(code, ("", ""))
-    return Problem(code, text or usual_text, hint if text else usual_hint)
+    usual_text, usual_hint = _DEFAULT_MESSAGES.get(code, ("", ""))
+    return Problem(code, message or usual_text, hint if message else usual_hint)
 
 
-def as_json(trouble: Problem, **more: Any) -> JsonResponse:
+def json_response(trouble: Problem, **extra: Any) -> JsonResponse:
     """``more`` is added to the answer."""
     body = {"code": trouble.code, "message": trouble.message, "hint": trouble.hint}
-    return JsonResponse({"problem": body, **more}, status=HTTP_STATUS.get(trouble.code, 500))
+    return JsonResponse({"problem": body, **extra}, status=HTTP_STATUS.get(trouble.code, 500))
 
 
-def door(
+def render_public_page(
     request: HttpRequest,
     template: str,
     context: dict[str, Any] | None = None,
@@ -114,55 +114,55 @@ def door(
         assets = load_assets(settings.STATIC_ROOT, page)
     except NotBuilt:
         assets = Assets()
-    cluster = clusters.of(request)
+    cluster = clusters.get_cluster(request)
     title = "" if cluster.private else cluster.title  # anybody can open these pages
     usual = {"title": title, "assets": assets, "status": status, "command": CLI_COMMAND, "sso_name": settings.OIDC_NAME}
     shown = {**usual, **(context or {})}
     return render(request, f"door/{template}", shown, status=status)
 
 
-def answer(request: HttpRequest, trouble: str | Problem) -> HttpResponse:
+def error_response(request: HttpRequest, trouble: str | Problem) -> HttpResponse:
     """Refuse ``request`` with a problem, or with the usual text of a code, as a page or as JSON."""
     if isinstance(trouble, str):
-        trouble = problem(trouble)
+        trouble = make_problem(trouble)
     if request.path_info.startswith("/api/"):
-        return as_json(trouble)
-    return door(request, "error.html", {"problem": trouble}, status=HTTP_STATUS.get(trouble.code, 500))
+        return json_response(trouble)
+    return render_public_page(request, "error.html", {"problem": trouble}, status=HTTP_STATUS.get(trouble.code, 500))
 
 
 def bad_request(request: HttpRequest, exception: Exception) -> HttpResponse:
     if not isinstance(exception, DisallowedHost):
-        return answer(request, "bad-request")
+        return error_response(request, "bad-request")
     logger.warning(
         "Rejected a request for host %.100r, which is in neither ZOOSCOPE_URL nor ZOOSCOPE_ORIGINS",
         request.META.get("HTTP_HOST", ""),
     )
-    return answer(request, OTHER_ADDRESS)
+    return error_response(request, UNKNOWN_HOST)
 
 
 def permission_denied(request: HttpRequest, exception: Exception) -> HttpResponse:
-    return answer(request, "not-permitted")
+    return error_response(request, "not-permitted")
 
 
 def page_not_found(request: HttpRequest, exception: Exception) -> HttpResponse:
-    return answer(request, "not-found")
+    return error_response(request, "not-found")
 
 
 def server_error(request: HttpRequest) -> HttpResponse:
     broken = isinstance(sys.exception(), InterfaceError | OperationalError)
-    return answer(request, "database-unavailable" if broken else "failed")
+    return error_response(request, "database-unavailable" if broken else "failed")
 
 
 def forged(reason: str) -> Problem:
     """The problem for a request that `dashboard.core.csrf` refused because of ``reason``."""
-    return NO_TOKEN if reason == NO_TOKEN.message else OTHER_ORIGIN
+    return CSRF_BAD_TOKEN if reason == CSRF_BAD_TOKEN.message else CSRF_BAD_ORIGIN
 
 
 def csrf_failure(request: HttpRequest, reason: str = "") -> HttpResponse:
     trouble = forged(reason)
     logger.warning("CSRF check failed for a %s request: %.200r %s", request.method, reason, trouble.hint)
-    response = answer(request, trouble)
-    if reason == NO_TOKEN.message and request.path_info == "/logout":
+    response = error_response(request, trouble)
+    if reason == CSRF_BAD_TOKEN.message and request.path_info == "/logout":
         # Who has lost the token leaves this browser at least. The session ends by itself.
         response.delete_cookie(settings.SESSION_COOKIE_NAME, settings.COOKIE_PATH, samesite="Lax")
     return response

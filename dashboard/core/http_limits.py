@@ -152,24 +152,24 @@ class Channel(HTTPChannel):  # type: ignore[misc]
             self.forceAbortClient()
             return
         if self._due and not any(request.startedWriting for request in self.requests):
-            self._refuse("408 Request Timeout", errors.problem("request-timeout"))
+            self._refuse("408 Request Timeout", errors.make_problem("request-timeout"))
         super().timeoutConnection()
 
     def lineLengthExceeded(self, line: bytes) -> None:  # noqa: N802
         """Twisted itself would close the connection without an answer."""
         words = f"The URL or a header is longer than {self.MAX_LENGTH:,} bytes."
-        self._refuse("414 URI Too Long", errors.problem("uri-too-long", words, "Send a shorter request."))
+        self._refuse("414 URI Too Long", errors.make_problem("uri-too-long", words, "Send a shorter request."))
         self.loseConnection()
 
     def client(self, request: Request | None) -> tuple[str, bool]:
         """The address of the client as far as it is known, and whether it is a proxy."""
         peer = getattr(self.getPeer(), "host", "")
         headers = request.requestHeaders.getRawHeaders(b"X-Forwarded-For", []) if request is not None else []
-        address = addresses.client(peer, headers, settings.PROXIES)
-        return addresses.customer(address), not address or addresses.is_trusted(address, settings.PROXIES)
+        address = addresses.get_client_address(peer, headers, settings.PROXIES)
+        return addresses.get_client_network(address), not address or addresses.is_trusted(address, settings.PROXIES)
 
     def _refuse(self, status: str, problem: Problem) -> None:
-        body = errors.as_json(problem).content
+        body = errors.json_response(problem).content
         head = f"HTTP/1.1 {status}\r\nContent-Type: application/json\r\nContent-Length: {len(body)}\r\n"
         self.transport.write(f"{head}Connection: close\r\n\r\n".encode() + body)
 

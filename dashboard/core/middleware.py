@@ -21,7 +21,7 @@ from django.utils.deprecation import MiddlewareMixin
 
 from dashboard.accounts import open_sockets, sso
 from dashboard.core import errors
-from dashboard.core.csrf import SIGN_IN, CsrfMiddleware
+from dashboard.core.csrf import SIGN_IN_PATHS, CsrfMiddleware
 from dashboard.pages.health import ADDRESSES
 
 logger = logging.getLogger(__name__)
@@ -107,7 +107,7 @@ def verbs(get_response: Next) -> Next:
         response = await get_response(request)
         if response.status_code != 405:
             return response
-        refusal = errors.answer(request, "method-not-allowed")
+        refusal = errors.error_response(request, "method-not-allowed")
         refusal["Allow"] = response.get("Allow", "")
         return refusal
 
@@ -123,15 +123,15 @@ def remote_user(get_response: Next) -> Next:
         before = request.session.session_key
         try:
             await sync_to_async(sso.sync_proxy_session)(request)
-        except errors.Refused as refusal:
+        except errors.RequestError as refusal:
             logger.warning(
                 "Rejected the proxy identity %.150r: %s",
                 sso.read_proxy_identity(request.scope)[0],
                 refusal.problem.message,
             )
             # The owner of a local account must still be able to reach the password form through the proxy.
-            if request.path_info not in SIGN_IN:
-                return errors.answer(request, refusal.problem)
+            if request.path_info not in SIGN_IN_PATHS:
+                return errors.error_response(request, refusal.problem)
         finally:
             open_sockets.close_session_sockets(request, before)
         return await get_response(request)
@@ -139,7 +139,7 @@ def remote_user(get_response: Next) -> Next:
     return middleware
 
 
-def largest(path: str) -> int:
+def get_max_body_bytes(path: str) -> int:
     """Bytes of the largest body for an address."""
     return settings.MAX_UPLOAD if path in settings.UPLOADS else settings.MAX_BODIES.get(path, settings.MAX_BODY)
 
@@ -150,15 +150,17 @@ def bodies(get_response: Next) -> Next:
 
     async def middleware(request: HttpRequest) -> HttpResponseBase:
         if "Transfer-Encoding" in request.headers:
-            return errors.answer(request, "length-required")
+            return errors.error_response(request, "length-required")
         try:
             length = int(request.headers.get("Content-Length") or 0)
         except ValueError:
-            return errors.answer(request, "length-required")
-        most = largest(request.path_info)
+            return errors.error_response(request, "length-required")
+        most = get_max_body_bytes(request.path_info)
         if length > most:
             hint = f"Send at most {most // 1024:,} KiB."
-            return errors.answer(request, errors.problem("too-large", "The request body is too large.", hint))
+            return errors.error_response(
+                request, errors.make_problem("too-large", "The request body is too large.", hint)
+            )
         return await get_response(request)
 
     return middleware

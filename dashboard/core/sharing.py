@@ -1,15 +1,15 @@
-"""Who gets a place where there are fewer than people want. One rule for pages, topics, searches, calls, jobs and more.
+"""Fair sharing of limited capacity: WebSockets, topics, searches, bridge calls, jobs and more.
 
-1. While there is room, whoever asks gets a place. The last quarter is kept for people who may act.
-2. Once there is none, the person with the most places gives one back to somebody with fewer.
-3. Where all have about as few, somebody at the address with the most people gives way: one person can join many times.
-   An address alone is no reason to refuse anybody, for a class or a whole company may be behind it.
+1. While there is capacity, every request gets a slot. The last quarter is reserved for users who can write.
+2. At capacity, the user with the most slots loses one to a user with fewer.
+3. If all users have about the same number, a user at the IP address with the most users loses one, because one person
+   can sign in many times. An address alone is no reason to reject anyone: a class or a company may share it.
 
-Many who joined by the viewers' link from one address in the same seconds can be one and the same, so they share the
-places of one person (`dashboard.accounts.viewers.person`). Once these are all taken, the login with the most of them
-gives one back to a login with fewer.
+Users who can write never lose a slot to users who cannot.
 
-People who may act never give way to others. Pure, but for `Turns`, which lets people wait.
+Viewers who open the invite link from one address within a few seconds may all be the same person, so they count as one
+claimant (see `dashboard.accounts.viewers`). When that claimant is at its limit, the login with the most slots loses one
+to a login with fewer.
 """
 
 from __future__ import annotations
@@ -21,195 +21,217 @@ from dataclasses import dataclass, field
 from itertools import count
 from typing import Generic, TypeVar
 
-Place = TypeVar("Place", bound=Hashable)
+Item = TypeVar("Item", bound=Hashable)
 
 
 @dataclass(frozen=True)
-class Person:
-    """Who asks, from which ``address`` (`dashboard.core.addresses.customer`), and whether the person ``acts``,
-    that is, may
-    change something. ``login``: which of the logins that count as this person."""
+class Claimant:
+    """The user, or group of viewers, that a slot is counted against. Claimants are compared by name only.
+
+    Attributes:
+        address: The client's network, from `dashboard.core.addresses.get_client_network`.
+        can_write: Whether the claimant may use the reserved capacity.
+        login: The individual username, if several viewers share this claimant.
+    """
 
     name: str
     address: str = field(default="", compare=False)
-    acts: bool = field(default=False, compare=False)
+    can_write: bool = field(default=False, compare=False)
     login: str = field(default="", compare=False)
 
 
-class Full(Exception):
-    """Raised if there is no place for this person. ``own``: because the person already has as many as one person
-    may."""
+class CapacityError(Exception):
+    """No slot is available, either because of the per-user limit or because of the overall limit."""
 
-    def __init__(self, own: bool = False) -> None:
+    def __init__(self, user_limit_reached: bool = False) -> None:
         super().__init__()
-        self.own = own
+        self.user_limit_reached = user_limit_reached
 
 
-def crowd(addresses: Iterable[str], own: str) -> str:
-    """The address with the most people. One of them must make room for somebody at ``own``. Raise `Full` if the numbers
-    are about equal."""
-    people = Counter(addresses)
-    most = max(people, key=people.__getitem__, default=own)
-    if people[most] <= people[own] + 1:
-        raise Full
-    return most
+def find_busiest_address(addresses: Iterable[str], own_address: str) -> str:
+    """Return the most frequent address, which must give up a slot to a client at ``own_address``.
+
+    Raises:
+        CapacityError: ``own_address`` is about as frequent as the busiest address.
+    """
+    counts = Counter(addresses)
+    busiest = max(counts, key=counts.__getitem__, default=own_address)
+    if counts[busiest] <= counts[own_address] + 1:
+        raise CapacityError
+    return busiest
 
 
-class Pool(Generic[Place]):
-    """``size`` places. One person can have ``each``, or the number in ``limits``, which is by names."""
+class FairPool(Generic[Item]):
+    """A set of at most ``size`` items, each of which is counted against a claimant."""
 
-    def __init__(self, size: int, each: int) -> None:
-        self._size, self._each = size, each
-        self.limits: Mapping[str, int] = {}
-        self._places: dict[Place, Person] = {}
-        self._held: Counter[Person] = Counter()
+    def __init__(self, size: int, max_per_user: int) -> None:
+        self._size = size
+        self._max_per_user = max_per_user
+        # Overrides of max_per_user, by claimant name.
+        self.user_limits: Mapping[str, int] = {}
+        self._holders: dict[Item, Claimant] = {}
+        self._counts: Counter[Claimant] = Counter()
 
-    def __iter__(self) -> Iterator[Place]:
-        return iter(self._places)
-
-    def held(self, person: Person) -> int:
-        """The number of places of ``person``."""
-        return self._held[person]
+    def __iter__(self) -> Iterator[Item]:
+        return iter(self._holders)
 
     @property
-    def people(self) -> Mapping[Person, int]:
-        """Everybody with a place, and how many places each of them has."""
-        return self._held
+    def counts(self) -> Mapping[Claimant, int]:
+        """The number of items of each claimant that holds any."""
+        return self._counts
 
-    def holder(self, place: Place) -> Person | None:
-        return self._places.get(place)
+    def count_held(self, claimant: Claimant) -> int:
+        return self._counts[claimant]
 
-    def has_room(self, person: Person) -> bool:
-        """Whether there is a free place for ``person``."""
-        kept = 0 if person.acts else self._size // 4
-        return not self._has_all(person) and len(self._places) < self._size - kept
+    def get_holder(self, item: Item) -> Claimant | None:
+        return self._holders.get(item)
 
-    def take(self, place: Place, person: Person) -> Place | None:
-        """Give ``person`` a free place. Returns the place that was taken from somebody else for this, if any. Raise
-        `Full`."""
-        gone = None
-        if self._has_all(person):
-            gone = self._of_own(person)
-        elif not self.has_room(person):
-            giver = self._giver(person)
-            gone = next(one for one in reversed(self._places) if self._places[one] == giver)
-        if gone is not None:
-            self.leave(gone)
-        self.give(place, person)
-        return gone
+    def has_capacity(self, claimant: Claimant) -> bool:
+        """Return whether ``claimant`` can add an item without evicting another."""
+        reserved = 0 if claimant.can_write else self._size // 4
+        return not self._is_at_limit(claimant) and len(self._holders) < self._size - reserved
 
-    def give(self, place: Place, person: Person) -> None:
-        """Give this place to ``person``, whoever had it."""
-        self.leave(place)
-        self._places[place] = person
-        self._held[person] += 1
+    def acquire(self, item: Item, claimant: Claimant) -> Item | None:
+        """Add an item, and return the item that was evicted for it, if any.
 
-    def leave(self, place: Place) -> None:
-        """Return a place. Does nothing if nobody has it."""
-        person = self._places.pop(place, None)
-        if person is not None:
-            self._held[person] -= 1
-            if not self._held[person]:
-                del self._held[person]
+        Raises:
+            CapacityError: There is no capacity, and no other item qualifies for eviction.
+        """
+        evicted = None
+        if self._is_at_limit(claimant):
+            evicted = self._pick_shared_item(claimant)
+        elif not self.has_capacity(claimant):
+            victim = self._pick_claimant_to_evict(claimant)
+            evicted = next(held for held, holder in reversed(self._holders.items()) if holder == victim)
+        if evicted is not None:
+            self.release(evicted)
+        self.assign(item, claimant)
+        return evicted
 
-    def trim(self) -> list[Place]:
-        """Take back what people have beyond the ``limits``, and return it."""
-        gone = []
-        for person in [one for one in self._held if one.name in self.limits]:
-            while self._held[person] > self.limits[person.name]:
-                gone.append(self._of_own(person, give=True))
-                self.leave(gone[-1])
-        return gone
+    def assign(self, item: Item, claimant: Claimant) -> None:
+        """Count an item against ``claimant``, regardless of limits and of its previous holder."""
+        self.release(item)
+        self._holders[item] = claimant
+        self._counts[claimant] += 1
 
-    def _has_all(self, person: Person) -> bool:
-        """Whether ``person`` has as many places as one person may."""
-        return self._held[person] >= self.limits.get(person.name, self._each)
+    def release(self, item: Item) -> None:
+        """Remove an item if it is present."""
+        claimant = self._holders.pop(item, None)
+        if claimant is not None:
+            self._counts[claimant] -= 1
+            if not self._counts[claimant]:
+                del self._counts[claimant]
 
-    def _of_own(self, person: Person, give: bool = False) -> Place:
-        """The newest place of the login that has the most places of ``person``. Without ``give``, raise `Full` if the
-        login that asks has about as many."""
-        logins = {place: holder.login for place, holder in self._places.items() if holder == person}
-        held = Counter(logins.values())
-        most = max(held, key=held.__getitem__, default="")
-        if not give and held[most] <= held[person.login] + 1:
-            raise Full(own=True)
-        return next(place for place in reversed(logins) if logins[place] == most)
+    def trim(self) -> list[Item]:
+        """Evict and return the items that exceed `user_limits`."""
+        evicted = []
+        for claimant in [holder for holder in self._counts if holder.name in self.user_limits]:
+            while self._counts[claimant] > self.user_limits[claimant.name]:
+                item = self._pick_shared_item(claimant, force=True)
+                self.release(item)
+                evicted.append(item)
+        return evicted
 
-    def _giver(self, person: Person) -> Person:
-        """Who gives a place back to ``person``. Raise `Full` where nobody has to."""
-        own = self._held[person]
-        others = {other: held for other, held in self._held.items() if person.acts or not other.acts}
-        most = max(others, key=others.__getitem__, default=person)
-        if self._held[most] > own + 1:
-            return most
-        where = crowd((other.address for other in others), person.address)
-        most = max((other for other in others if other.address == where), key=others.__getitem__)
-        if self._held[most] > own:
-            return most
-        raise Full
+    def _is_at_limit(self, claimant: Claimant) -> bool:
+        return self._counts[claimant] >= self.user_limits.get(claimant.name, self._max_per_user)
+
+    def _pick_shared_item(self, claimant: Claimant, force: bool = False) -> Item:
+        """Return the newest item of the login that holds the most items of ``claimant``.
+
+        Raises:
+            CapacityError: The requesting login holds about as many, and ``force`` is false.
+        """
+        logins = {item: holder.login for item, holder in self._holders.items() if holder == claimant}
+        counts = Counter(logins.values())
+        top_login = max(counts, key=counts.__getitem__, default="")
+        if not force and counts[top_login] <= counts[claimant.login] + 1:
+            raise CapacityError(user_limit_reached=True)
+        return next(item for item in reversed(logins) if logins[item] == top_login)
+
+    def _pick_claimant_to_evict(self, claimant: Claimant) -> Claimant:
+        """Return the claimant that loses an item to ``claimant``, or raise `CapacityError`."""
+        own_count = self._counts[claimant]
+        candidates = [other for other in self._counts if claimant.can_write or not other.can_write]
+        victim = max(candidates, key=self.count_held, default=claimant)
+        if self._counts[victim] > own_count + 1:
+            return victim
+        address = find_busiest_address((other.address for other in candidates), claimant.address)
+        victim = max((other for other in candidates if other.address == address), key=self.count_held)
+        if self._counts[victim] > own_count:
+            return victim
+        raise CapacityError
 
 
-class Turns:
-    """Lets people do something, ``size`` at a time, while up to ``waiting`` others wait.
+class FairQueue:
+    """Limit concurrent work, and queue the rest fairly.
 
-    People with fewer turns that run or wait go first, then smaller work, then people from addresses where fewer wait.
-    One person can have at most half of the places, and a tenth of the queue, so that nobody waits long because of
-    somebody else.
+    The queue prefers claimants with fewer running or waiting tickets, then smaller work, then addresses with fewer
+    waiting tickets. One claimant can use at most half of the running slots and a tenth of the queue.
     """
 
-    def __init__(self, size: int, waiting: int) -> None:
-        self._busy = Pool[Turn](size, max(1, size // 2))
-        self._waiting = Pool[Turn](waiting, max(1, waiting // 10))
-        self._numbers = count()
+    def __init__(self, max_running: int, max_waiting: int) -> None:
+        self._running = FairPool[Ticket](max_running, max(1, max_running // 2))
+        self._waiting = FairPool[Ticket](max_waiting, max(1, max_waiting // 10))
+        self._sequence = count()
 
-    def take(self, person: Person, weight: int = 0) -> Turn:
-        """Wait in line with this much work. The caller must enter the turn or give it up. Raise `Full` if too many
-        wait."""
-        own = self._busy.held(person) + self._waiting.held(person)
-        crowd = sum(turn.person.address == person.address for turn in self._waiting)
-        turn = Turn(self, person, (own, weight, crowd, next(self._numbers)))
-        gone = self._waiting.take(turn, person)
-        if gone is not None:
-            gone.give_up()
-        self._go_on()
-        return turn
+    def enqueue(self, claimant: Claimant, weight: int = 0) -> Ticket:
+        """Queue work of the size ``weight``. The caller must enter or release the ticket.
 
-    def leave(self, turn: Turn) -> None:
-        self._waiting.leave(turn)
-        self._busy.leave(turn)
-        self._go_on()
+        Raises:
+            CapacityError: The queue is full.
+        """
+        own_count = self._running.count_held(claimant) + self._waiting.count_held(claimant)
+        address_count = sum(ticket.claimant.address == claimant.address for ticket in self._waiting)
+        ticket = Ticket(self, claimant, (own_count, weight, address_count, next(self._sequence)))
+        evicted = self._waiting.acquire(ticket, claimant)
+        if evicted is not None:
+            evicted.evict()
+        self._admit_waiting()
+        return ticket
 
-    def _go_on(self) -> None:
-        while able := [turn for turn in self._waiting if self._busy.has_room(turn.person) and not turn.begun.done()]:
-            turn = min(able, key=lambda one: one.rank)
-            self._waiting.leave(turn)
-            self._busy.give(turn, turn.person)
-            turn.begun.set_result(None)
+    def release(self, ticket: Ticket) -> None:
+        self._waiting.release(ticket)
+        self._running.release(ticket)
+        self._admit_waiting()
+
+    def _admit_waiting(self) -> None:
+        while eligible := [ticket for ticket in self._waiting if self._can_admit(ticket)]:
+            ticket = min(eligible, key=lambda candidate: candidate.rank)
+            self._waiting.release(ticket)
+            self._running.assign(ticket, ticket.claimant)
+            ticket.admitted.set_result(None)
+
+    def _can_admit(self, ticket: Ticket) -> bool:
+        return self._running.has_capacity(ticket.claimant) and not ticket.admitted.done()
 
 
-class Turn:
-    """One of `Turns`. Entering its context waits until it is time, and can raise `Full`. Leaving the context ends the
-    turn."""
+class Ticket:
+    """A position in a `FairQueue`.
 
-    def __init__(self, turns: Turns, person: Person, rank: tuple[int, ...]) -> None:
-        self.person, self.rank = person, rank
-        self.begun: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        self._turns = turns
+    Entering the context waits for admission, and raises `CapacityError` if the ticket is evicted first. Leaving the
+    context releases the slot.
+    """
 
-    def give_up(self) -> None:
-        """Stop waiting. Does nothing if the turn has begun."""
-        if not self.begun.done():
-            self.begun.set_exception(Full())
+    def __init__(self, queue: FairQueue, claimant: Claimant, rank: tuple[int, ...]) -> None:
+        self.claimant = claimant
+        self.rank = rank
+        self.admitted: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        self._queue = queue
+
+    def evict(self) -> None:
+        """Fail the wait with `CapacityError`, unless the ticket has already been admitted."""
+        if not self.admitted.done():
+            self.admitted.set_exception(CapacityError())
+
+    def release(self) -> None:
+        self._queue.release(self)
 
     async def __aenter__(self) -> None:
         try:
-            await self.begun
+            await self.admitted
         except BaseException:
-            self.leave()
+            self.release()
             raise
 
     async def __aexit__(self, *_: object) -> None:
-        self.leave()
-
-    def leave(self) -> None:
-        self._turns.leave(self)
+        self.release()

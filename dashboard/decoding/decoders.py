@@ -9,13 +9,13 @@ import time
 
 import msgspec
 
-from dashboard.core.sharing import Person
+from dashboard.core.sharing import Claimant
 from dashboard.decoding import messages, plugins
 from dashboard.decoding.builtin import BUILTIN, RAW
 from dashboard.decoding.layers import AUTO, Costly, Decoded, Layers
 from dashboard.decoding.worker_pool import SMALL, Ended, Workers
 
-NOBODY = Person("")
+NOBODY = Claimant("")
 
 TIME = 2.0
 """Seconds that a worker can take for one znode."""
@@ -39,7 +39,7 @@ class Decoders:
         self._ended: dict[str, float] = {}
         """When a plug-in did not end last, by name."""
 
-    async def decode(self, data: bytes, path: str, wanted: str = AUTO, person: Person = NOBODY) -> Decoded:
+    async def decode(self, data: bytes, path: str, wanted: str = AUTO, person: Claimant = NOBODY) -> Decoded:
         """Decode ``data`` of the znode at ``path``, with the decoder of this name or with the best one.
 
         Small and simple data are decoded here, if no plug-in is installed. Raise `dashboard.core.sharing.Full`
@@ -67,7 +67,7 @@ class Decoders:
         # As it is, at least.
         return self._warned(Layers(BUILTIN, data, path, quick=True).read(RAW.name), blamed)
 
-    async def listed(self, person: Person = NOBODY) -> list[messages.Described]:
+    async def listed(self, person: Claimant = NOBODY) -> list[messages.Described]:
         """All decoders, and the problems of plug-ins. Raise `Full` or `Ended`."""
         if not await self._names():
             return [messages.Described(decoder.name, decoder.label) for decoder in BUILTIN]

@@ -9,7 +9,7 @@ import sys
 from asyncio.subprocess import DEVNULL, PIPE, Process
 from typing import TypeVar
 
-from dashboard.core.sharing import Person, Turns
+from dashboard.core.sharing import Claimant, FairQueue
 from dashboard.decoding import messages
 
 WORKERS = 2
@@ -45,13 +45,13 @@ class Workers:
 
     def __init__(self, seconds: float) -> None:
         self._seconds = seconds
-        self._turns = Turns(WORKERS, WAITING)
+        self._turns = FairQueue(WORKERS, WAITING)
         self._resting: dict[Process, asyncio.TimerHandle] = {}
 
-    async def ask(self, question: messages.Question, answer: type[Answer], person: Person) -> Answer:
+    async def ask(self, question: messages.Question, answer: type[Answer], person: Claimant) -> Answer:
         """Let a worker answer ``person``. Raise `Full` if too many people ask, and `Ended` if there is no answer."""
         weight = len(question.data) // SMALL if isinstance(question, messages.Decode) else 0
-        async with self._turns.take(person, weight):
+        async with self._turns.enqueue(person, weight):
             process = await self._worker()
             try:
                 found = await self._answered(process, question, answer)

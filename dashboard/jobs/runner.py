@@ -10,7 +10,7 @@ from uuid import uuid4
 
 from dashboard.accounts import audit_log
 from dashboard.accounts.audit_log import Result
-from dashboard.core.sharing import Full, Turn, Turns
+from dashboard.core.sharing import CapacityError, FairQueue, Ticket
 from dashboard.jobs.context import Asking, Cancelled, JobContext, Lost, Outcome, Stopped
 from dashboard.jobs.store import ended, to_stop, touched
 from dashboard.live.bridge_connection import CallFailed
@@ -26,7 +26,7 @@ ALIVE = 3.0
 WORKER = uuid4().hex
 """The id of this process."""
 
-turns = Turns(10, 80)
+turns = FairQueue(10, 80)
 """Jobs of this process that can run at a time, and that can wait."""
 
 CROWDED = Problem("too-many", "The job queue is full. Nothing was changed.", "Try again when a job has finished.")
@@ -45,14 +45,14 @@ class JobWork(Protocol):
     def close(self) -> None: ...
 
 
-def begin(job: Job, asking: Asking, make: Callable[[JobContext], JobWork], turn: Turn) -> None:
+def begin(job: Job, asking: Asking, make: Callable[[JobContext], JobWork], turn: Ticket) -> None:
     """Run a job whose row exists, when it is its turn. It continues if the person disconnects."""
     task = asyncio.create_task(_carry_out(job, JobContext(asking), make, turn))
     _under_way.add(task)
     task.add_done_callback(_under_way.discard)
 
 
-async def _carry_out(job: Job, context: JobContext, make: Callable[[JobContext], JobWork], turn: Turn) -> None:
+async def _carry_out(job: Job, context: JobContext, make: Callable[[JobContext], JobWork], turn: Ticket) -> None:
     task = make(context)
     pacing = asyncio.create_task(_pace(job, context, turn))
     try:
@@ -68,13 +68,13 @@ async def _carry_out(job: Job, context: JobContext, make: Callable[[JobContext],
         logger.exception("Could not save the result of job %s (%s): %s", job.pk, outcome.state, outcome.words)
 
 
-async def _outcome(job: Job, task: JobWork, context: JobContext, turn: Turn) -> Outcome:
+async def _outcome(job: Job, task: JobWork, context: JobContext, turn: Ticket) -> Outcome:
     try:
-        context.words = "" if turn.begun.done() else "Queued"
+        context.words = "" if turn.admitted.done() else "Queued"
         async with turn:
             context.words = ""
             return await task.run()
-    except Full:
+    except CapacityError:
         if context.cancelling:
             return Outcome("cancelled", "Canceled before it started. Nothing was changed.")
         return Outcome("failed", "Nothing was changed.", CROWDED)
@@ -99,7 +99,7 @@ async def _looked(task: JobWork) -> str:
         return "The current state is unknown because the cluster is unreachable."
 
 
-async def _pace(job: Job, context: JobContext, turn: Turn) -> None:
+async def _pace(job: Job, context: JobContext, turn: Ticket) -> None:
     """Write how far the job is, hear whether it is to stop."""
     shown: tuple[int, int | None, str] | None = None
     at = 0.0
@@ -112,7 +112,7 @@ async def _pace(job: Job, context: JobContext, turn: Turn) -> None:
                 await touched(job.pk, *now)
             if await to_stop(job.pk):
                 context.cancelling = True
-                turn.give_up()
+                turn.evict()
         except Exception:
             logger.exception("Could not save the progress of job %s", job.pk)
         await asyncio.sleep(PACE)

@@ -12,9 +12,9 @@ from typing import Any, Protocol
 import msgspec
 
 from dashboard.accounts import viewers
-from dashboard.core.sharing import Full, Person, Pool, Turns
+from dashboard.core.sharing import CapacityError, Claimant, FairPool, FairQueue
 from dashboard.live.bridge_connection import BridgeConnection, BridgeFrame, CallFailed
-from dashboard.live.open_page import HubCounters, OpenPage
+from dashboard.live.open_page import BrowserConnection, HubCounters
 from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import Message, Ms, Problem
 from zkbridge.protocol.calls import ALLOWED, READS
@@ -35,94 +35,94 @@ from zkbridge.protocol.patch import Json, apply_patch
 from zkbridge.protocol.topics import InvalidTopicError, parse_topic
 
 
-class Watching(Protocol):
+class MonitoredHub(Protocol):
     """What the board needs from a cluster's hub."""
 
     def start(self) -> None: ...
-    def condition(self) -> ClusterCondition: ...
+    def get_condition(self) -> ClusterCondition: ...
 
 
-class Board:
+class ClusterBoard:
     """Shows the state of all clusters to all pages. There is one in each web process. If there is only one cluster, it
     does nothing."""
 
     def __init__(self) -> None:
-        self._hubs: dict[str, Watching] = {}
+        self._hubs: dict[str, MonitoredHub] = {}
         self._titles: list[ClusterTitle] = []
 
-    def add(self, cluster: Cluster, hub: Watching) -> None:
+    def add(self, cluster: Cluster, hub: MonitoredHub) -> None:
         self._hubs[cluster.name] = hub
         self._titles.append(ClusterTitle(cluster.name, cluster.title, cluster.label))
 
     @property
-    def several(self) -> bool:
+    def has_multiple_clusters(self) -> bool:
         return len(self._hubs) > 1
 
-    def titles(self, visible: Collection[str]) -> list[ClusterTitle]:
+    def get_titles(self, visible: Collection[str]) -> list[ClusterTitle]:
         """The ``visible`` clusters by name; empty if there is only one."""
         found = [title for title in self._titles if title.name in visible]
         return found if len(found) > 1 else []
 
-    def states(self, visible: Collection[str]) -> dict[str, ClusterCondition]:
+    def get_states(self, visible: Collection[str]) -> dict[str, ClusterCondition]:
         """The states of these clusters, whether or not a page shows them."""
-        found = {title.name: self._hubs[title.name] for title in self.titles(visible)}
+        found = {title.name: self._hubs[title.name] for title in self.get_titles(visible)}
         for hub in found.values():
             hub.start()
-        return {name: hub.condition() for name, hub in found.items()}
+        return {name: hub.get_condition() for name, hub in found.items()}
 
 
-class Shown:
+class CachedTopic:
     """A topic that pages show, or that was requested a short time ago.
 
     ``turn``: how many topics the person had who requested it. If the bridge has much to do, it computes topics with a
     low turn first.
     """
 
-    def __init__(self, turn: int = 0) -> None:
-        self.turn = turn
-        self.pages: set[OpenPage] = set()
+    def __init__(self, priority: int = 0) -> None:
+        self.priority = priority
+        self.subscribers: set[BrowserConnection] = set()
         self.value: Json | None = None
         self.epoch = 0
         self.seq = 0
         self.snapshot = ""
         """The latest value encoded, '' until a page needs it."""
-        self.unwatched_since: float | None = None
+        self.unused_since: float | None = None
 
 
-CLASS = "classroom"
+CLASSROOM_TOPIC = "classroom"
 """The topic that phones of a class follow."""
 
-ANSWERS = 2.5
+PHONE_ASLEEP_SECONDS = 2.5
 """Seconds within which the page of a phone must have acknowledged something. Otherwise the phone is asleep."""
 
-BEAT = 1.0
-GRACE = 5.0
+HEARTBEAT_INTERVAL_SECONDS = 1.0
+TOPIC_GRACE_SECONDS = 5.0
 """Seconds for which a topic is kept after its last page has left, because people often come back."""
 
-WINDOW_GRACE = 1.0
+CHILDREN_GRACE_SECONDS = 1.0
 """The same for lists of children. Fast scrolling leaves dozens of them behind in a second, and the bridge would compute
 each of them twenty times a second."""
 
-SILENT = 30.0
+ACK_TIMEOUT_SECONDS = 30.0
 """Seconds without an acknowledgement after which a page's socket is closed. Each beat asks for one."""
 
-LOOK = 0.01
+POLL_INTERVAL_SECONDS = 0.01
 """Seconds between two checks whether a value has come."""
 
-MAX_PAGES, MAX_TOPICS, MAX_SEARCHES = 4_000, 4_000, 800
-MAX_USER_PAGES, MAX_USER_TOPICS, MAX_USER_SEARCHES = USER_QUOTA
+MAX_CONNECTIONS, MAX_TOPICS, MAX_SEARCHES = 4_000, 4_000, 800
+MAX_USER_CONNECTIONS, MAX_USER_TOPICS, MAX_USER_SEARCHES = USER_QUOTA
 """Limits for all users of this process, and for one user in all processes together (`dashboard.core.sharing`).
 A topic that
 several people look at counts once. Topics without parameters do not count, because there are few of them and every page
 needs them."""
 
-MAX_CALLS, WAITING_CALLS = 24, 1_000
+MAX_RUNNING_CALLS, MAX_WAITING_CALLS = 24, 1_000
 """Calls that can run at a time, and that can wait. The bridge accepts 32 from a hub, because some continue after the
 hub has given them up."""
 
-TOO_SLOW, CROWDED = 4008, 4013
+CLOSE_TOO_SLOW, CLOSE_CONNECTION_LIMIT = 4008, 4013
 
-STATUS = "status"
+STATUS_TOPIC = "status"
 """The topic with the state of a cluster. If there are several clusters, it is always followed."""
 
 logger = logging.getLogger(__name__)
@@ -134,33 +134,33 @@ class Hub:
     """The topics, pages and calls of one cluster. Pages use `join`, `subscribe` and `leave`. HTTP views use `call`.
     Everything runs in the event loop that used it first."""
 
-    def __init__(self, cluster: Cluster, board: Board | None = None) -> None:
-        self._name, self._board, self.counters = cluster.name, board or Board(), HubCounters()
-        self._connection = BridgeConnection(cluster, self._take, self._on_bridge)
+    def __init__(self, cluster: Cluster, board: ClusterBoard | None = None) -> None:
+        self._name, self._board, self.counters = cluster.name, board or ClusterBoard(), HubCounters()
+        self._bridge = BridgeConnection(cluster, self._on_frame, self._on_bridge_state)
         self._tasks: list[asyncio.Task[None]] = []
-        self._pages: set[OpenPage] = set()
-        self._places = Pool[OpenPage](MAX_PAGES, MAX_USER_PAGES)
-        self._topics = Pool[str](MAX_TOPICS, MAX_USER_TOPICS)
-        self._searches = Pool[str](MAX_SEARCHES, MAX_USER_SEARCHES)
-        self._calls = Turns(MAX_CALLS, WAITING_CALLS)
-        self._shown: dict[str, Shown] = {}
-        self._bridge = Hello("", cluster.title, 0)
-        self._offset: Ms = 0
-        self._elsewhere = 0
+        self._browsers: set[BrowserConnection] = set()
+        self._browser_slots = FairPool[BrowserConnection](MAX_CONNECTIONS, MAX_USER_CONNECTIONS)
+        self._topic_slots = FairPool[str](MAX_TOPICS, MAX_USER_TOPICS)
+        self._search_slots = FairPool[str](MAX_SEARCHES, MAX_USER_SEARCHES)
+        self._call_queue = FairQueue(MAX_RUNNING_CALLS, MAX_WAITING_CALLS)
+        self._cache: dict[str, CachedTopic] = {}
+        self._bridge_hello = Hello("", cluster.title, 0)
+        self._clock_offset_ms: Ms = 0
+        self._remote_browser_count = 0
         """Pages of this cluster on other web processes."""
-        self._since = self.clock()
+        self._bridge_state_since_ms = self.now_ms()
 
-    def clock(self) -> Ms:
+    def now_ms(self) -> Ms:
         """The bridge's clock, according to its last beat."""
-        return time.time() * 1000 + self._offset
+        return time.time() * 1000 + self._clock_offset_ms
 
     def start(self) -> None:
         """Start in the running event loop, on first use."""
         if not self._tasks:
-            if self._board.several:
-                self._shown.setdefault(STATUS, Shown())
-                self._connection.subscribe(STATUS)
-            works = (self._connection.run(), self._beats(), self._tell_awake())
+            if self._board.has_multiple_clusters:
+                self._cache.setdefault(STATUS_TOPIC, CachedTopic())
+                self._bridge.subscribe(STATUS_TOPIC)
+            works = (self._bridge.run(), self._tick_forever(), self._report_awake_phones())
             self._tasks = [asyncio.create_task(work) for work in works]
 
     async def stop(self) -> None:
@@ -174,361 +174,378 @@ class Hub:
         method: str,
         params: dict[str, Any],
         by: str,
-        before: Callable[[], Awaitable[None]] | None = None,
+        before_send: Callable[[], Awaitable[None]] | None = None,
     ) -> dict[str, Any]:
         """Send an action to the bridge, once. Raise `CallFailed` if it did not succeed. ``before`` is awaited when it
         is the call's turn. If it raises, the call is not sent."""
         self.start()
-        await self._connection.until_known()
-        with self.counters.called(method):
+        await self._bridge.until_known()
+        with self.counters.count_call(method):
             try:
-                async with self._calls.take(
+                async with self._call_queue.enqueue(
                     viewers.get_quota_identity(by, can_act=method in ALLOWED or method not in READS)
                 ):
-                    if before is not None:
-                        await before()
-                    return await self._connection.call(method, params, by)
-            except Full:
-                raise CallFailed(_BUSY) from None
+                    if before_send is not None:
+                        await before_send()
+                    return await self._bridge.call(method, params, by)
+            except CapacityError:
+                raise CallFailed(_TOO_MANY_CALLS) from None
 
     @property
-    def run(self) -> str:
+    def run_id(self) -> str:
         """The id of the bridge's run; '' until it is known."""
-        return self._bridge.run
+        return self._bridge_hello.run
 
-    def bridge(self) -> str:
+    def get_bridge_state(self) -> str:
         """The state of the bridge: 'up', 'unresponsive' or 'down'."""
         self.start()
-        return self._connection.state
+        return self._bridge.state
 
-    async def heard(self, patience: float) -> str:
-        """Like `bridge`, but waits until the state is known, because a new web process does not know it yet. After
-        ``patience`` seconds it is 'unresponsive'."""
+    async def wait_for_bridge_state(self, timeout_seconds: float) -> str:
+        """Wait until the state is known. After
+        the timeout it is unresponsive."""
         self.start()
         try:
-            async with asyncio.timeout(patience):
-                await self._connection.until_known()
+            async with asyncio.timeout(timeout_seconds):
+                await self._bridge.until_known()
         except TimeoutError:
             return "unresponsive"
-        return self._connection.state
+        return self._bridge.state
 
-    def addresses(self) -> dict[str, str]:
+    def get_bridge_addresses(self) -> dict[str, str]:
         """If there are several bridges: the state of each, by its address: 'up', 'down' or 'unknown'."""
-        found = self._connection.addresses
+        found = self._bridge.addresses
         return found if len(found) > 1 else {}
 
     @property
-    def pages(self) -> int:
-        return len(self._pages)
+    def browser_count(self) -> int:
+        return len(self._browsers)
 
-    async def glance(self, keys: Sequence[str], patience: float) -> dict[str, Json]:
+    async def fetch_topics(self, keys: Sequence[str], timeout_seconds: float) -> dict[str, Json]:
         """The current values of these topics. Those that do not come within ``patience`` seconds are left out, and all
-        if the bridge is not up. The topics end after `GRACE`."""
-        end = time.monotonic() + patience
+        if the bridge is not up. The topics end after `TOPIC_GRACE_SECONDS`."""
+        end = time.monotonic() + timeout_seconds
         self.start()
         for key in keys:
-            shown = self._shown.get(key) or self._begin(key)
-            if not shown.pages and not self._is_kept(key):
-                shown.unwatched_since = time.monotonic()
+            topic = self._cache.get(key) or self._open_topic(key)
+            if not topic.subscribers and not self._is_pinned(key):
+                topic.unused_since = time.monotonic()
         while True:
-            found = {key: self._shown.get(key) for key in keys}
+            found = {key: self._cache.get(key) for key in keys}
             known = {key: one.value for key, one in found.items() if one is not None and one.value is not None}
             late = time.monotonic() >= end
-            if self._connection.state == "up" and (late or len(known) == len(keys)):
+            if self._bridge.state == "up" and (late or len(known) == len(keys)):
                 return known
-            if late or (self._connection.known and self._connection.state != "up"):
+            if late or (self._bridge.known and self._bridge.state != "up"):
                 return {}
-            await asyncio.sleep(LOOK)
+            await asyncio.sleep(POLL_INTERVAL_SECONDS)
 
-    def condition(self) -> ClusterCondition:
+    def get_condition(self) -> ClusterCondition:
         """The state of the cluster in one word."""
-        if self._connection.state == "down" and self._connection.known:
+        if self._bridge.state == "down" and self._bridge.known:
             return "down"
-        if self._connection.state == "unresponsive":
+        if self._bridge.state == "unresponsive":
             return "stale"
-        shown = self._shown.get(STATUS)
-        value = shown.value if shown is not None else None
-        return value["state"] if isinstance(value, dict) and self._connection.known else "connecting"
+        topic = self._cache.get(STATUS_TOPIC)
+        value = topic.value if topic is not None else None
+        return value["state"] if isinstance(value, dict) and self._bridge.known else "connecting"
 
     # pages
 
-    def join(self, page: OpenPage) -> None:
-        """Add a page. It gets `Hello` and the state of the bridge. Call `leave` at the end. Raise `Full`."""
-        gone = self._places.take(page, page.person)
-        if gone is not None:
-            self._turn_out(gone)
+    def join(self, browser: BrowserConnection) -> None:
+        """Add a page. It gets `Hello` and the state of the bridge. Call `leave` at the end. Raise `CapacityError`."""
+        evicted = self._browser_slots.acquire(browser, browser.claimant)
+        if evicted is not None:
+            self._evict(evicted)
         self.start()
-        self._pages.add(page)
-        page.counters = self.counters
-        self.greet(page)
-        if self._connection.known:
-            page.push(self._beat(page.clusters, page.role), time.monotonic())
+        self._browsers.add(browser)
+        browser.counters = self.counters
+        self.send_hello(browser)
+        if self._bridge.known:
+            browser.push(self._encode_heartbeat(browser.clusters, browser.role), time.monotonic())
 
-    def _turn_out(self, page: OpenPage) -> None:
-        self.leave(page)
-        page.end(CROWDED, "connection limit reached, and this user has the most connections")
+    def _evict(self, browser: BrowserConnection) -> None:
+        self.leave(browser)
+        browser.close(CLOSE_CONNECTION_LIMIT, "connection limit reached, and this user has the most connections")
 
-    def greet(self, page: OpenPage) -> None:
+    def send_hello(self, browser: BrowserConnection) -> None:
         """Tell the page its user and its bridge. This is called at first, and when one of them has changed."""
         hello = msgspec.structs.replace(
-            self._bridge,
-            at=self.clock(),
-            role=page.role,
-            user=page.user,
-            permissions=list(page.may),
-            read_only=page.read_only,
+            self._bridge_hello,
+            at=self.now_ms(),
+            role=browser.role,
+            user=browser.user,
+            permissions=list(browser.permission_names),
+            read_only=browser.read_only,
             name=self._name,
-            clusters=self._board.titles(page.clusters),
+            clusters=self._board.get_titles(browser.clusters),
         )
-        page.push(_text(hello), time.monotonic())
+        browser.push(_encode(hello), time.monotonic())
 
-    def leave(self, page: OpenPage) -> None:
-        self._pages.discard(page)
-        self._places.leave(page)
-        for key in list(page.topics):
-            self.unsubscribe(page, key)
+    def leave(self, browser: BrowserConnection) -> None:
+        self._browsers.discard(browser)
+        self._browser_slots.release(browser)
+        for key in list(browser.topics):
+            self.unsubscribe(browser, key)
 
-    def subscribe(self, page: OpenPage, key: str) -> None:
+    def subscribe(self, browser: BrowserConnection, key: str) -> None:
         """Start a topic for a page, or start it again. Raise `InvalidTopicError`."""
-        person = page.person
-        shown = self._shown.get(key) or self._begin(key, self._make_room(key, person))
-        if self._pool(key).held(person) + 1 < shown.turn:
+        claimant = browser.claimant
+        topic = self._cache.get(key) or self._open_topic(key, self._reserve_slot(key, claimant))
+        if self._get_slots(key).count_held(claimant) + 1 < topic.priority:
             # The topic counts for a person who has many topics open. Count it for this person instead: then it is
             # computed earlier, and does not end when the other person needs room.
-            self._pool(key).give(key, person)
-            shown.turn = self._pool(key).held(person)
-            self._connection.subscribe(key, shown.turn)
-        page.topics.add(key)
-        shown.pages.add(page)
-        shown.unwatched_since = None
-        self._refresh(page, key)
+            self._get_slots(key).assign(key, claimant)
+            topic.priority = self._get_slots(key).count_held(claimant)
+            self._bridge.subscribe(key, topic.priority)
+        browser.topics.add(key)
+        topic.subscribers.add(browser)
+        topic.unused_since = None
+        self._send_snapshot(browser, key)
 
-    def _make_room(self, key: str, person: Person) -> int:
+    def _reserve_slot(self, key: str, claimant: Claimant) -> int:
         """Find a place for a topic that nobody shows yet. This may end another topic. Returns its turn at the
         bridge."""
         if not parse_topic(key).parameters:
             return 0
-        pool = self._pool(key)
-        if pool.held(person) and not pool.has_room(person):
+        pool = self._get_slots(key)
+        if pool.count_held(claimant) and not pool.has_capacity(claimant):
             # Topics that this person closed a short time ago are still kept. End the oldest of them first.
             closed = (
-                one for one in pool if pool.holder(one) == person and self._shown[one].unwatched_since is not None
+                one for one in pool if pool.get_holder(one) == claimant and self._cache[one].unused_since is not None
             )
             if (oldest := next(closed, None)) is not None:
-                self._drop(oldest)
+                self._close_topic(oldest)
         try:
-            gone = pool.take(key, person)
-        except Full as full:
-            raise InvalidTopicError(_ENOUGH if full.own else _NO_ROOM) from None
-        if gone is not None:
-            self._end(gone, _text(ErrorFrame(_GAVE_WAY, gone)))
-        return pool.held(person)
+            evicted = pool.acquire(key, claimant)
+        except CapacityError as full:
+            raise InvalidTopicError(
+                _USER_SUBSCRIPTION_LIMIT if full.user_limit_reached else _SERVER_SUBSCRIPTION_LIMIT
+            ) from None
+        if evicted is not None:
+            self._fail_topic(evicted, _encode(ErrorFrame(_SUBSCRIPTION_EVICTED, evicted)))
+        return pool.count_held(claimant)
 
-    def _pool(self, key: str) -> Pool[str]:
-        return self._searches if is_search(key) else self._topics
+    def _get_slots(self, key: str) -> FairPool[str]:
+        return self._search_slots if is_search(key) else self._topic_slots
 
-    def _begin(self, key: str, turn: int = 0) -> Shown:
-        self._shown[key] = shown = Shown(turn)
-        self._connection.subscribe(key, turn)
-        return shown
+    def _open_topic(self, key: str, priority: int = 0) -> CachedTopic:
+        self._cache[key] = topic = CachedTopic(priority)
+        self._bridge.subscribe(key, priority)
+        return topic
 
-    def unsubscribe(self, page: OpenPage, key: str) -> None:
-        pool = self._pool(key)
-        shown = self._shown.get(key)
-        page.topics.discard(key)
-        page.missed.discard(key)
-        if shown is None:
+    def unsubscribe(self, browser: BrowserConnection, key: str) -> None:
+        pool = self._get_slots(key)
+        topic = self._cache.get(key)
+        browser.topics.discard(key)
+        browser.missed_topics.discard(key)
+        if topic is None:
             return
-        shown.pages.discard(page)
-        if shown.pages and pool.holder(key) == page.person:
-            pool.give(key, min((other.person for other in shown.pages), key=pool.held))
-        elif not shown.pages and is_search(key):
-            self._drop(key)  # it costs the bridge more than other topics
-        elif not shown.pages and shown.unwatched_since is None and not self._is_kept(key):
-            shown.unwatched_since = time.monotonic()
+        topic.subscribers.discard(browser)
+        if topic.subscribers and pool.get_holder(key) == browser.claimant:
+            pool.assign(key, min((other.claimant for other in topic.subscribers), key=pool.count_held))
+        elif not topic.subscribers and is_search(key):
+            self._close_topic(key)  # it costs the bridge more than other topics
+        elif not topic.subscribers and topic.unused_since is None and not self._is_pinned(key):
+            topic.unused_since = time.monotonic()
 
-    def ack(self, page: OpenPage, n: int) -> None:
+    def ack(self, browser: BrowserConnection, frame_count: int) -> None:
         """Store a page's acknowledgement. Raise ValueError if it is not possible."""
-        if page.ack(n, time.monotonic()):
-            for key in list(page.missed):
-                page.missed.discard(key)
-                self._refresh(page, key)
+        if browser.ack(frame_count, time.monotonic()):
+            for key in list(browser.missed_topics):
+                browser.missed_topics.discard(key)
+                self._send_snapshot(browser, key)
 
-    def tell(self, page: OpenPage, problem: Problem, topic: str = "") -> None:
-        page.push(_text(ErrorFrame(problem, topic)), time.monotonic())
+    def send_error(self, browser: BrowserConnection, problem: Problem, topic: str = "") -> None:
+        browser.push(_encode(ErrorFrame(problem, topic)), time.monotonic())
 
-    def _refresh(self, page: OpenPage, key: str) -> None:
+    def _send_snapshot(self, browser: BrowserConnection, key: str) -> None:
         """Send the whole value to a page. If there is no value yet, it is sent when it comes. If the page is behind, it
         is sent when the page has caught up."""
-        shown = self._shown[key]
-        if page.behind_since is not None:
-            page.missed.add(key)
-        elif shown.value is not None:
-            if not shown.snapshot:
-                shown.snapshot = _text(Snapshot(key, shown.epoch, shown.seq, shown.value))
-            page.push(shown.snapshot, time.monotonic())
+        topic = self._cache[key]
+        if browser.behind_since is not None:
+            browser.missed_topics.add(key)
+        elif topic.value is not None:
+            if not topic.snapshot:
+                topic.snapshot = _encode(Snapshot(key, topic.epoch, topic.seq, topic.value))
+            browser.push(topic.snapshot, time.monotonic())
 
     # the bridge
 
-    def _take(self, frame: BridgeFrame, text: str) -> None:
+    def _on_frame(self, frame: BridgeFrame, text: str) -> None:
         if isinstance(frame, Delta):
-            self._take_delta(frame, text)
+            self._on_delta(frame, text)
         elif isinstance(frame, Snapshot):
-            shown = self._shown.get(frame.topic)
-            if shown is not None:
+            topic = self._cache.get(frame.topic)
+            if topic is not None:
                 assert isinstance(frame.data, dict)
-                shown.value, shown.epoch, shown.seq, shown.snapshot = frame.data, frame.epoch, frame.seq, text
-                self._send(frame.topic, shown, text)
+                topic.value, topic.epoch, topic.seq, topic.snapshot = frame.data, frame.epoch, frame.seq, text
+                self._broadcast(frame.topic, topic, text)
         elif isinstance(frame, Heartbeat):
-            self._offset, self._elsewhere = frame.at - time.time() * 1000, frame.viewers
+            self._clock_offset_ms, self._remote_browser_count = frame.at - time.time() * 1000, frame.viewers
         elif isinstance(frame, Limits):
-            self._limit(frame.users)
+            self._apply_user_limits(frame.users)
         elif isinstance(frame, Hello):
-            self._limit({})
-            self._offset = frame.at - time.time() * 1000
-            known, self._bridge = self._bridge, frame
+            self._apply_user_limits({})
+            self._clock_offset_ms = frame.at - time.time() * 1000
+            known, self._bridge_hello = self._bridge_hello, frame
             # The old values belong to the old connection. The bridge sends a new snapshot of each topic by itself.
-            for shown in self._shown.values():
-                shown.value, shown.snapshot = None, ""
+            for topic in self._cache.values():
+                topic.value, topic.snapshot = None, ""
             if known.run != frame.run:
-                for page in self._pages:
-                    self.greet(page)
+                for browser in self._browsers:
+                    self.send_hello(browser)
         elif isinstance(frame, ErrorFrame):
-            self._take_trouble(frame, text)
+            self._on_topic_error(frame, text)
 
-    def _limit(self, people: dict[str, QuotaUsage]) -> None:
+    def _apply_user_limits(self, people: dict[str, QuotaUsage]) -> None:
         """These people have as many places as one person may, in all web processes together. Take back what they may no
         longer have in this one."""
-        for at, pool in enumerate((self._places, self._topics, self._searches)):
-            pool.limits = {name: places[at] for name, places in people.items()}
-        for page in self._places.trim():
-            self._turn_out(page)
-        for key in (*self._topics.trim(), *self._searches.trim()):
-            self._end(key, _text(ErrorFrame(_GAVE_WAY, key)))
+        for at, pool in enumerate((self._browser_slots, self._topic_slots, self._search_slots)):
+            pool.user_limits = {name: places[at] for name, places in people.items()}
+        for browser in self._browser_slots.trim():
+            self._evict(browser)
+        for key in (*self._topic_slots.trim(), *self._search_slots.trim()):
+            self._fail_topic(key, _encode(ErrorFrame(_SUBSCRIPTION_EVICTED, key)))
 
-    def _people(self) -> dict[str, QuotaUsage]:
+    def _get_usage(self) -> dict[str, QuotaUsage]:
         """What people have open in this process."""
         found: dict[str, list[int]] = {}
-        for at, pool in enumerate((self._places, self._topics, self._searches)):
-            for person, places in pool.people.items():
-                found.setdefault(person.name, [0, 0, 0])[at] = places
+        for at, pool in enumerate((self._browser_slots, self._topic_slots, self._search_slots)):
+            for claimant, places in pool.counts.items():
+                found.setdefault(claimant.name, [0, 0, 0])[at] = places
         return {name: (pages, topics, searches) for name, (pages, topics, searches) in found.items()}
 
-    def _take_delta(self, frame: Delta, text: str) -> None:
-        shown = self._shown.get(frame.topic)
-        if shown is None or shown.value is None:
+    def _on_delta(self, frame: Delta, text: str) -> None:
+        topic = self._cache.get(frame.topic)
+        if topic is None or topic.value is None:
             return
-        if (frame.epoch, frame.seq) != (shown.epoch, shown.seq + 1):
-            logger.error("Topic %s skipped from seq %d to %d", frame.topic[:200], shown.seq, frame.seq)
-            shown.value, shown.snapshot = None, ""
-            self._connection.subscribe(frame.topic, shown.turn)
+        if (frame.epoch, frame.seq) != (topic.epoch, topic.seq + 1):
+            logger.error("Topic %s skipped from seq %d to %d", frame.topic[:200], topic.seq, frame.seq)
+            topic.value, topic.snapshot = None, ""
+            self._bridge.subscribe(frame.topic, topic.priority)
             return
         assert isinstance(frame.patch, dict)
-        shown.value, shown.seq, shown.snapshot = apply_patch(shown.value, frame.patch), frame.seq, ""
-        self._send(frame.topic, shown, text)
+        topic.value, topic.seq, topic.snapshot = apply_patch(topic.value, frame.patch), frame.seq, ""
+        self._broadcast(frame.topic, topic, text)
 
-    def _take_trouble(self, frame: ErrorFrame, text: str) -> None:
+    def _on_topic_error(self, frame: ErrorFrame, text: str) -> None:
         if not is_search(frame.topic):  # searches are private, so they are not logged
             logger.warning("The bridge reported a problem with topic %r: %s", frame.topic[:200], frame.problem.message)
-        shown = self._shown.get(frame.topic)
-        if shown is None:
+        topic = self._cache.get(frame.topic)
+        if topic is None:
             return
         if frame.problem.code != "failed":
-            self._end(frame.topic, text)
+            self._fail_topic(frame.topic, text)
         else:
-            for page in shown.pages:
-                page.push(text, time.monotonic())
+            for browser in topic.subscribers:
+                browser.push(text, time.monotonic())
 
-    def _end(self, key: str, text: str) -> None:
+    def _fail_topic(self, key: str, text: str) -> None:
         """End a topic on all pages. The frame ``text`` says why."""
-        for page in self._shown[key].pages:
-            page.push(text, time.monotonic())
-            page.topics.discard(key)
-            page.missed.discard(key)
-        self._drop(key)
+        for browser in self._cache[key].subscribers:
+            browser.push(text, time.monotonic())
+            browser.topics.discard(key)
+            browser.missed_topics.discard(key)
+        self._close_topic(key)
 
-    def _send(self, key: str, shown: Shown, text: str) -> None:
+    def _broadcast(self, key: str, topic: CachedTopic, text: str) -> None:
         now = time.monotonic()
-        for page in shown.pages:
-            if page.behind_since is None:
-                page.push(text, now)
+        for browser in topic.subscribers:
+            if browser.behind_since is None:
+                browser.push(text, now)
             else:
-                page.missed.add(key)
+                browser.missed_topics.add(key)
 
-    def _on_bridge(self, state: str) -> None:
+    def _on_bridge_state(self, state: str) -> None:
         """The connection is 'up', 'unresponsive' or 'down' from now on."""
         logger.info("Bridge state: %s", state)
         if state == "down":
-            self._limit({})  # nobody says now what people have open elsewhere
-        self._since = self.clock()
-        self._beat_all(time.monotonic())
+            self._apply_user_limits({})  # nobody says now what people have open elsewhere
+        self._bridge_state_since_ms = self.now_ms()
+        self._send_heartbeats(time.monotonic())
 
     # time
 
-    async def _beats(self) -> None:
+    async def _tick_forever(self) -> None:
         while True:
-            await asyncio.sleep(BEAT)
-            self.step(time.monotonic())
+            await asyncio.sleep(HEARTBEAT_INTERVAL_SECONDS)
+            self.tick(time.monotonic())
 
-    async def _tell_awake(self) -> None:
+    async def _report_awake_phones(self) -> None:
         """Say once a second whose pages answer, while somebody shows the class. The lab lets other phones fall
         asleep."""
         while True:
-            await asyncio.sleep(BEAT)
-            shown = self._shown.get(CLASS)
-            if shown is not None and self._connection.state == "up":
+            await asyncio.sleep(HEARTBEAT_INTERVAL_SECONDS)
+            topic = self._cache.get(CLASSROOM_TOPIC)
+            if topic is not None and self._bridge.state == "up":
                 now = time.monotonic()
-                logins = sorted({page.user for page in shown.pages if page.silent(now) < ANSWERS})
+                logins = sorted(
+                    {
+                        browser.user
+                        for browser in topic.subscribers
+                        if browser.seconds_without_ack(now) < PHONE_ASLEEP_SECONDS
+                    }
+                )
                 with contextlib.suppress(CallFailed):  # it is said again soon
-                    await self._connection.call("phone.heard", {"logins": logins}, "")
+                    await self._bridge.call("phone.heard", {"logins": logins}, "")
 
-    def step(self, now: float) -> None:
+    def tick(self, now: float) -> None:
         """Send a beat, end topics that nobody shows, and close silent pages."""
-        self._beat_all(now)
-        for key, shown in list(self._shown.items()):
-            grace = WINDOW_GRACE if key.startswith("children?") else GRACE
-            if shown.unwatched_since is not None and now - shown.unwatched_since > grace:
-                self._drop(key)
-        for page in self._pages:
-            if page.silent(now) > SILENT and page.close_code is None:
-                logger.warning("Closing a WebSocket of %s that stopped reading", page.user or "an anonymous user")
-                self.counters.closed += 1
-                page.end(TOO_SLOW, "frames are not being acknowledged")
+        self._send_heartbeats(now)
+        for key, topic in list(self._cache.items()):
+            grace = CHILDREN_GRACE_SECONDS if key.startswith("children?") else TOPIC_GRACE_SECONDS
+            if topic.unused_since is not None and now - topic.unused_since > grace:
+                self._close_topic(key)
+        for browser in self._browsers:
+            if browser.seconds_without_ack(now) > ACK_TIMEOUT_SECONDS and browser.close_code is None:
+                logger.warning("Closing a WebSocket of %s that stopped reading", browser.user or "an anonymous user")
+                self.counters.closed_as_slow += 1
+                browser.close(CLOSE_TOO_SLOW, "frames are not being acknowledged")
 
-    def _drop(self, key: str) -> None:
-        self._shown.pop(key, None)
-        self._pool(key).leave(key)
-        self._connection.unsubscribe(key)
+    def _close_topic(self, key: str) -> None:
+        self._cache.pop(key, None)
+        self._get_slots(key).release(key)
+        self._bridge.unsubscribe(key)
 
-    def _is_kept(self, key: str) -> bool:
+    def _is_pinned(self, key: str) -> bool:
         """Whether a topic is followed even if no page shows it."""
-        return key == STATUS and self._board.several
+        return key == STATUS_TOPIC and self._board.has_multiple_clusters
 
-    def _beat(self, visible: Collection[str], role: str) -> str:
+    def _encode_heartbeat(self, visible: Collection[str], role: str) -> str:
         beat = Heartbeat(
-            self.clock(),
-            self._connection.state,
-            self._since,
-            viewers=len(self._pages) + self._elsewhere,
-            states=self._board.states(visible),
-            command="" if self._bridge.run else f"{CLI_COMMAND} bridge --cluster {self._name}",
-            bridges_down=[at for at, state in self.addresses().items() if state == "down"] if role == "admin" else [],
+            self.now_ms(),
+            self._bridge.state,
+            self._bridge_state_since_ms,
+            viewers=len(self._browsers) + self._remote_browser_count,
+            states=self._board.get_states(visible),
+            command="" if self._bridge_hello.run else f"{CLI_COMMAND} bridge --cluster {self._name}",
+            bridges_down=[at for at, state in self.get_bridge_addresses().items() if state == "down"]
+            if role == "admin"
+            else [],
         )
-        return _text(beat)
+        return _encode(beat)
 
-    def _beat_all(self, now: float) -> None:
-        self._connection.present(len(self._pages), self._people())
-        if not self._connection.known:
+    def _send_heartbeats(self, now: float) -> None:
+        self._bridge.present(len(self._browsers), self._get_usage())
+        if not self._bridge.known:
             return
-        texts = {kind: self._beat(*kind) for kind in {(page.clusters, page.role) for page in self._pages}}
-        for page in self._pages:
-            page.push(texts[page.clusters, page.role], now)
+        texts = {
+            kind: self._encode_heartbeat(*kind)
+            for kind in {(browser.clusters, browser.role) for browser in self._browsers}
+        }
+        for browser in self._browsers:
+            browser.push(texts[browser.clusters, browser.role], now)
 
 
-_BUSY = Problem("too-many", "Too many requests are pending, so nothing was done.", "Try again shortly.")
-_ENOUGH = Problem("too-many", "You have reached your subscription limit.", "Close some tabs and try again.")
-_NO_ROOM = Problem("too-many", "The server has reached its subscription limit.", "Try again in a minute.")
-_GAVE_WAY = Problem(
+_TOO_MANY_CALLS = Problem("too-many", "Too many requests are pending, so nothing was done.", "Try again shortly.")
+_USER_SUBSCRIPTION_LIMIT = Problem(
+    "too-many", "You have reached your subscription limit.", "Close some tabs and try again."
+)
+_SERVER_SUBSCRIPTION_LIMIT = Problem(
+    "too-many", "The server has reached its subscription limit.", "Try again in a minute."
+)
+_SUBSCRIPTION_EVICTED = Problem(
     "too-many",
     "The server has reached its subscription limit, and you have the most subscriptions.",
     "Close some tabs and try again.",
@@ -539,5 +556,5 @@ def is_search(key: str) -> bool:
     return key.startswith("search?")
 
 
-def _text(frame: Message) -> str:
+def _encode(frame: Message) -> str:
     return _encoder.encode(frame).decode()

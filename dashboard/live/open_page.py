@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from typing import Any, Literal
 
 from dashboard.accounts import permissions, viewers
-from dashboard.core.sharing import Person
+from dashboard.core.sharing import Claimant
 from dashboard.live.bridge_connection import CallFailed
 
 OTHER = "other"
@@ -23,15 +23,15 @@ class HubCounters:
         self.frames = 0
         self.bytes = 0
         """Bytes of all frames that were sent to pages."""
-        self.behind = 0
+        self.fell_behind = 0
         """How many times a page fell behind. It then gets no frames of topics until it has caught up."""
-        self.closed = 0
+        self.closed_as_slow = 0
         """Pages that were closed because they stopped reading."""
         self.calls: Counter[tuple[str, str]] = Counter()
         """Calls by method and result. The result is 'ok' or the code of the problem."""
 
     @contextmanager
-    def called(self, method: str) -> Iterator[None]:
+    def count_call(self, method: str) -> Iterator[None]:
         """Count a call by its result."""
         outcome = "unknown"
         try:
@@ -44,17 +44,17 @@ class HubCounters:
             self.calls[method, outcome] += 1
 
 
-BEHIND_FRAMES = 64
-BEHIND_BYTES = 512 * 1024
+MAX_UNACKED_FRAMES = 64
+MAX_UNACKED_BYTES = 512 * 1024
 """Frames and bytes that can be unacknowledged. With more, the page is behind, and gets no more frames of topics."""
 
-CAUGHT_UP = 8
+CAUGHT_UP_FRAMES = 8
 """A page that was behind has caught up when only this many frames are unacknowledged."""
 
 Send = Callable[[str], Coroutine[Any, Any, None]]
 
 
-class OpenPage:
+class BrowserConnection:
     """The frames for one page, in order. ``send`` and ``close`` belong to the consumer, which must also await `run`.
 
     The hub calls `push`, which never waits. It writes at once if ``send`` does not wait, which is always true with
@@ -65,7 +65,7 @@ class OpenPage:
     role: Literal["", "viewer", "operator", "admin"] = ""
     user = ""
     address = ""
-    may: tuple[str, ...] = ()
+    permission_names: tuple[str, ...] = ()
     read_only = False
     clusters: frozenset[str] = frozenset()
     """The names of all clusters that its user may look at."""
@@ -74,7 +74,7 @@ class OpenPage:
         self.counters = HubCounters()
         """The counters of the hub, once the page has joined."""
         self.topics: set[str] = set()
-        self.missed: set[str] = set()
+        self.missed_topics: set[str] = set()
         self.behind_since: float | None = None
         self.close_code: tuple[int, str] | None = None
         self._send = send
@@ -90,9 +90,9 @@ class OpenPage:
         self._wake = asyncio.Event()
 
     @property
-    def person(self) -> Person:
+    def claimant(self) -> Claimant:
         return viewers.get_quota_identity(
-            self.user, self.address, can_act=not permissions.READ_PERMISSIONS.issuperset(self.may)
+            self.user, self.address, can_act=not permissions.READ_PERMISSIONS.issuperset(self.permission_names)
         )
 
     def push(self, text: str, now: float) -> None:
@@ -106,41 +106,41 @@ class OpenPage:
         self._bytes += len(text)
         self._outbox.append(text)
         self._write()
-        if self.behind_since is None and (len(self._sizes) > BEHIND_FRAMES or self._bytes > BEHIND_BYTES):
+        if self.behind_since is None and (len(self._sizes) > MAX_UNACKED_FRAMES or self._bytes > MAX_UNACKED_BYTES):
             self.behind_since = now
-            self.counters.behind += 1
+            self.counters.fell_behind += 1
 
-    def ack(self, n: int, now: float) -> bool:
+    def ack(self, frame_count: int, now: float) -> bool:
         """Store an acknowledgement. True if the page was behind and has caught up, so that it needs new snapshots.
 
         Raise ValueError if the count is not possible.
         """
-        if not self._acked <= n <= self._sent:
+        if not self._acked <= frame_count <= self._sent:
             raise ValueError(
-                f"cannot acknowledge {n} frames: {self._sent} were sent and {self._acked} already acknowledged"
+                f"cannot acknowledge {frame_count} frames: {self._sent} were sent and {self._acked} acknowledged"
             )
-        for _ in range(n - self._acked):
+        for _ in range(frame_count - self._acked):
             self._bytes -= self._sizes.popleft()
-        if n > self._acked:
+        if frame_count > self._acked:
             self._owes_since = now
-        self._acked = n
-        if self.behind_since is not None and len(self._sizes) <= CAUGHT_UP:
+        self._acked = frame_count
+        if self.behind_since is not None and len(self._sizes) <= CAUGHT_UP_FRAMES:
             self.behind_since = None
             return True
         return False
 
-    def silent(self, now: float) -> float:
+    def seconds_without_ack(self, now: float) -> float:
         """For how many seconds the page has had frames to acknowledge, and has acknowledged none."""
         return now - self._owes_since if self._sizes else 0.0
 
-    def end(self, code: int, reason: str) -> None:
+    def close(self, code: int, reason: str) -> None:
         """Close the socket after the waiting frames. The first reason counts."""
         if self.close_code is None:
             self.close_code = (code, reason)
             self._wake.set()
 
     async def run(self) -> None:
-        """Write what waits until `end` or cancellation. Raise what ``send`` raised."""
+        """Write what waits until `close` or cancellation. Raise what ``send`` raised."""
         while True:
             if self._waiting is not None:
                 await self._waiting

@@ -234,7 +234,7 @@ def chosen(*, config: str, zookeeper: str, **others: Any) -> tuple[Cluster, ...]
     if file:
         reject_cluster_options({"zookeeper": zookeeper, **others}, "--config")
         clusters.reject_variables_beside_file(os.environ)
-        found = clusters.read(Path(file))
+        found = clusters.read_config_file(Path(file))
         if config:
             check_environment(found)
     else:
@@ -307,7 +307,7 @@ def examine(cluster: Cluster, file: str) -> None:
                 key = "urls_env" if cluster.notifications.urls_env else "urls_file"
                 raise BadSetting(f"notifications.{key}", str(bad)) from None
         attempt(cluster)
-        clusters.with_redis(cluster, file)
+        clusters.resolve_redis_url(cluster, file)
     except connect_string.BadHosts as bad:
         if not file:
             raise

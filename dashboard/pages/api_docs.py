@@ -21,5 +21,5 @@ async def page(request: HttpRequest, user: User, rights: ClusterPermissions) -> 
     try:
         assets = load_assets(settings.STATIC_ROOT, "api_docs")
     except NotBuilt as error:
-        return errors.door(request, "unbuilt.html", {"why": str(error)}, status=503)
+        return errors.render_public_page(request, "unbuilt.html", {"why": str(error)}, status=503)
     return render(request, "api_docs.html", {"assets": assets})

@@ -26,11 +26,13 @@ async def alive(request: HttpRequest) -> JsonResponse:
 async def ready(request: HttpRequest) -> JsonResponse:
     """503 only if the database cannot be used. Without a bridge, pages still say what is wrong, so they must be
     reached."""
-    known = [(cluster, hub) for cluster, hub in clusters.hubs(request) if not cluster.private]
-    stored, *states = await asyncio.gather(_check.state(), *(hub.heard(FIRST_WORD) for _, hub in known))
+    known = [(cluster, hub) for cluster, hub in clusters.get_hubs(request) if not cluster.private]
+    stored, *states = await asyncio.gather(_check.state(), *(hub.wait_for_bridge_state(FIRST_WORD) for _, hub in known))
     bridges = {cluster.name: state for (cluster, _), state in zip(known, states, strict=True)}
     # Without the addresses themselves, because anybody may ask.
-    each = {cluster.name: list(hub.addresses().values()) for cluster, hub in known if hub.addresses()}
+    each = {
+        cluster.name: list(hub.get_bridge_addresses().values()) for cluster, hub in known if hub.get_bridge_addresses()
+    }
     told = {
         "web": "up",
         "database": stored,
@@ -43,7 +45,7 @@ async def ready(request: HttpRequest) -> JsonResponse:
 @require_safe
 async def heard(request: HttpRequest) -> JsonResponse:
     """200 if the bridge of at least one cluster is heard, and otherwise 503."""
-    states = await asyncio.gather(*(hub.heard(FIRST_WORD) for _, hub in clusters.hubs(request)))
+    states = await asyncio.gather(*(hub.wait_for_bridge_state(FIRST_WORD) for _, hub in clusters.get_hubs(request)))
     best = next(state for state in ("up", "unresponsive", "down") if state in states)
     return JsonResponse({"web": "up", "bridge": best}, status=200 if best == "up" else 503)
 

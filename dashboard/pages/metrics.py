@@ -19,7 +19,7 @@ from prometheus_client.registry import Collector
 
 from dashboard.accounts import audit_log, permissions, token_auth
 from dashboard.core import clusters, errors
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 from dashboard.live.open_page import OTHER, HubCounters
 from dashboard.pages import cluster_metrics
 from zkbridge.protocol.calls import PERMISSIONS, PROBLEM_STATUS, READS
@@ -47,14 +47,14 @@ def families(hubs: Hubs) -> Iterator[Metric]:
         counters: HubCounters = getattr(hub, "counters", None) or HubCounters()
         label = [cluster.name]
         pages.add_metric(label, getattr(hub, "pages", 0))
-        up.add_metric(label, float(hub is not None and hub.bridge() == "up"))
-        for address, state in (hub.addresses() if hub is not None else {}).items():
+        up.add_metric(label, float(hub is not None and hub.get_bridge_state() == "up"))
+        for address, state in (hub.get_bridge_addresses() if hub is not None else {}).items():
             if state != "unknown":
                 addresses.add_metric([*label, address], float(state == "up"))
         frames.add_metric(label, counters.frames)
         sent.add_metric(label, counters.bytes)
-        behind.add_metric(label, counters.behind)
-        closed.add_metric(label, counters.closed)
+        behind.add_metric(label, counters.fell_behind)
+        closed.add_metric(label, counters.closed_as_slow)
         for (method, outcome), count in _known(counters).items():
             calls.add_metric([*label, method, outcome], count)
     yield from (pages, up, addresses, frames, sent, behind, closed, calls)
@@ -86,8 +86,8 @@ Hubs = Sequence[tuple[Cluster, Any]]
 async def metrics(request: HttpRequest) -> HttpResponse:
     """All clusters that the person or token may read; below /c/NAME only this one."""
     try:
-        hubs = await _permitted(await _who(request), clusters.hubs(request))
-    except Refused as refused:
+        hubs = await _permitted(await _who(request), clusters.get_hubs(request))
+    except RequestError as refused:
         return _refusal(refused)
     values = await asyncio.gather(*(_glance(hub) for _, hub in hubs))
     told = [(cluster.name, found) for (cluster, _), found in zip(hubs, values, strict=True)]
@@ -106,7 +106,7 @@ class _Families(Collector):
 
 
 async def _glance(hub: Any) -> dict[str, Any]:
-    found: dict[str, Any] = await hub.glance(cluster_metrics.TOPICS, PATIENCE) if hub is not None else {}
+    found: dict[str, Any] = await hub.fetch_topics(cluster_metrics.TOPICS, PATIENCE) if hub is not None else {}
     return found
 
 
@@ -114,30 +114,30 @@ async def _who(request: HttpRequest) -> AbstractBaseUser:
     token = token_auth.get_bearer_token(request)
     if token is not None:
         return await token_auth.authenticate(request, token)
-    user, _, _ = await permissions.load_session_access(request.session, clusters.of(request))
+    user, _, _ = await permissions.load_session_access(request.session, clusters.get_cluster(request))
     if not user.is_authenticated:
-        raise Refused(errors.problem("not-authenticated"))
+        raise RequestError(errors.make_problem("not-authenticated"))
     return user
 
 
 async def _permitted(user: AbstractBaseUser, hubs: Hubs) -> Hubs:
-    """Those of ``hubs`` whose clusters ``user`` may read; raise `Refused` where there is none."""
+    """Those of ``hubs`` whose clusters ``user`` may read; raise `RequestError` where there is none."""
     found = []
     for cluster, hub in hubs:
         if NEEDS in (await permissions.get_permissions(permissions.copy_for_cluster(user, cluster))).cluster_wide:
             found.append((cluster, hub))
     if not found:
-        raise Refused(permissions.missing_permission_problem(user, NEEDS))
+        raise RequestError(permissions.missing_permission_problem(user, NEEDS))
     return found
 
 
-def _refusal(refused: Refused) -> HttpResponse:
+def _refusal(refused: RequestError) -> HttpResponse:
     """In plain words: whoever scrapes shows them in a list of targets."""
     problem = refused.problem
     text = f"{problem.message} {problem.hint}\n"
     response = HttpResponse(text, content_type="text/plain; charset=utf-8", status=errors.HTTP_STATUS[problem.code])
     if problem.code == "not-authenticated":
         response["WWW-Authenticate"] = "Bearer"
-    if refused.wait:
-        response["Retry-After"] = str(refused.wait)
+    if refused.retry_after_seconds:
+        response["Retry-After"] = str(refused.retry_after_seconds)
     return response

@@ -16,7 +16,7 @@ from django.views.decorators.http import require_http_methods
 from dashboard.accounts import api_tokens, login, open_sockets, rate_limit, users
 from dashboard.accounts.permissions import ClusterPermissions, User
 from dashboard.core import devices
-from dashboard.core.sharing import Full
+from dashboard.core.sharing import CapacityError
 from dashboard.pages.views import for_people, show
 
 logger = logging.getLogger(__name__)
@@ -85,7 +85,7 @@ async def _know(request: HttpRequest, user: AbstractUser) -> None:
         )
     try:
         known = await login.verify_credentials(name, request.POST.get("current", ""), address)
-    except Full:
+    except CapacityError:
         raise BadPassword("Too many sign-ins are in progress. Try again in a few seconds.", 503) from None
     if known != user:
         logger.warning("Incorrect current password for %s from %s", name, address)

@@ -14,7 +14,7 @@ from dashboard.accounts.administration import MANAGE_USERS, LastAdministratorErr
 from dashboard.accounts.permissions import ClusterPermissions, User
 from dashboard.accounts.users import ROLES, UserChangeError
 from dashboard.core import errors
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 from dashboard.pages.tokens import GROUPS
 from dashboard.pages.views import for_people, show
 from zkbridge.protocol.calls import PERMISSIONS, VIEW
@@ -28,13 +28,13 @@ TEXTS, NUMBERS = ("name", "role", "password", "permission", "prefix", "cluster")
 async def page(request: HttpRequest, user: User, rights: ClusterPermissions) -> HttpResponse:
     try:
         manager = await sync_to_async(UserAdministration)(user, request.META.get("REMOTE_ADDR") or "")
-    except Refused as refused:
-        return errors.answer(request, refused.problem)
+    except RequestError as refused:
+        return errors.error_response(request, refused.problem)
     if request.method != "POST":
         return await _page(request, manager, user, rights, {"done": request.GET.get("done", "")})
     act, given = request.POST.get("do", ""), _given(request)
     if act not in administration.ACTIONS:
-        return errors.answer(request, "bad-request")
+        return errors.error_response(request, "bad-request")
     try:
         await sync_to_async(manager.perform)(act, given, "force" in request.POST)
     except LastAdministratorError as alone:
@@ -66,7 +66,7 @@ async def _page(
     kind, name = ("users", who) if who is not None else ("groups", group)
     one = next((one for one in everything[kind] if one["name"] == name), None)
     if name is not None and one is None:
-        return errors.answer(request, "not-found")
+        return errors.error_response(request, "not-found")
     if kind == "users" and one:
         everything["tokens"] = [token for token in everything["tokens"] if token["user"] == name]
     shown = {

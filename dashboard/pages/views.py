@@ -24,21 +24,21 @@ PATIENCE = 0.5
 @require_safe
 async def page(request: HttpRequest) -> HttpResponse:
     """The shell for people who have joined. Others learn how to join."""
-    cluster, known = clusters.of(request), [one for one, _ in clusters.hubs(request)]
+    cluster, known = clusters.get_cluster(request), [one for one, _ in clusters.get_hubs(request)]
     user, rights, visible = await permissions.load_session_access(request.session, cluster, known)
     if not user.is_authenticated:
-        return errors.door(request, "join.html", status=401)
+        return errors.render_public_page(request, "join.html", status=401)
     if told := csrf.deliver_missing_token(request):
         return told
     if cluster.name not in visible:
         other = next((one.name for one in known if one.name in visible), "")
         if other:  # the root is the first cluster's, and they may look at another one
-            return HttpResponseRedirect(clusters.place(other) + request.path_info)
-        return errors.answer(request, permissions.no_access_problem(cluster))
+            return HttpResponseRedirect(clusters.get_url_prefix(other) + request.path_info)
+        return errors.error_response(request, permissions.no_access_problem(cluster))
     try:
         assets = load_assets(settings.STATIC_ROOT, "main")
     except NotBuilt as error:
-        return errors.door(request, "unbuilt.html", {"why": str(error)}, status=503)
+        return errors.render_public_page(request, "unbuilt.html", {"why": str(error)}, status=503)
     role = permissions.get_role(user, rights)
     shown = {"has_password": user.has_usable_password(), "cluster": cluster, "role": role}
     return render(request, "page.html", {"assets": assets, **shown})
@@ -48,15 +48,15 @@ async def page(request: HttpRequest) -> HttpResponse:
 async def phone(request: HttpRequest) -> HttpResponse:
     """The page with which a phone takes part in a class."""
     if not (await request.auser()).is_authenticated:
-        return errors.door(request, "join.html", status=401)
-    return _phone(request, "" if csrf.SEED in request.session else csrf.begin(request))
+        return errors.render_public_page(request, "join.html", status=401)
+    return _phone(request, "" if csrf.SEED_SESSION_KEY in request.session else csrf.issue_token(request))
 
 
 @require_safe
 async def take_part(request: HttpRequest, token: str) -> HttpResponse:
     """The viewers' link, for phones. The answer is already the page, because hundreds open it at once."""
     return await access_links.handle_link(
-        request, token, AccessLink.Role.VIEWER, lambda joined: _phone(joined, csrf.begin(joined)), "phone"
+        request, token, AccessLink.Role.VIEWER, lambda joined: _phone(joined, csrf.issue_token(joined)), "phone"
     )
 
 
@@ -65,7 +65,7 @@ def _phone(request: HttpRequest, token: str = "") -> HttpResponse:
     try:
         assets = load_assets(settings.STATIC_ROOT, "phone")
     except NotBuilt as error:
-        return errors.door(request, "unbuilt.html", {"why": str(error)}, status=503)
+        return errors.render_public_page(request, "unbuilt.html", {"why": str(error)}, status=503)
     return render(request, "phone.html", {"assets": assets, "token": token})
 
 
@@ -82,14 +82,16 @@ def for_people(needs: str = "") -> Callable[[View], View]:
     def decorated(view: View) -> View:
         @functools.wraps(view)
         async def entered(request: HttpRequest, **captured: Any) -> HttpResponse:
-            user, rights, _ = await permissions.load_session_access(request.session, clusters.of(request))
+            user, rights, _ = await permissions.load_session_access(request.session, clusters.get_cluster(request))
             if not user.is_authenticated:
                 return await login.render_form(request, login.safe_next_url(request.get_full_path()), status=401)
             if told := csrf.deliver_missing_token(request):
                 return told
             if needs and needs not in rights.cluster_wide:
                 words = f"This page requires the {needs} permission."
-                return errors.answer(request, errors.problem("not-permitted", words, "Ask an administrator."))
+                return errors.error_response(
+                    request, errors.make_problem("not-permitted", words, "Ask an administrator.")
+                )
             return await view(request, user, rights, **captured)
 
         return entered
@@ -110,8 +112,8 @@ async def show(
         assets = load_assets(settings.STATIC_ROOT, "pages")
     except NotBuilt:
         assets = Assets()
-    cluster, hub = clusters.of(request), getattr(request, "scope", {}).get("hub")
-    known = await hub.glance(("status",), PATIENCE) if hub is not None and rights.can_view else {}
+    cluster, hub = clusters.get_cluster(request), getattr(request, "scope", {}).get("hub")
+    known = await hub.fetch_topics(("status",), PATIENCE) if hub is not None and rights.can_view else {}
     shown = {
         "assets": assets,
         "title": cluster.title if rights.can_view else "",

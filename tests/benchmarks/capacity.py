@@ -20,7 +20,7 @@ from typing import ClassVar
 import msgspec
 import psutil
 
-from dashboard.live.hub import MAX_USER_PAGES
+from dashboard.live.hub import MAX_USER_CONNECTIONS
 from tests.benchmarks.crowd import RATE, Crowd, sent
 from tests.benchmarks.figures import Figure, percentile
 from tests.benchmarks.running import Part, Rounds, main
@@ -97,7 +97,7 @@ def carried(web_processes: int) -> list[Step]:
         for port in ports[1:]:
             servers.append(stack.launch_web(port).pid)
             wait_listening(servers[-1])
-        cookies = sessions(stack, STEPS[-1] // MAX_USER_PAGES)
+        cookies = sessions(stack, STEPS[-1] // MAX_USER_CONNECTIONS)
 
         async def fed() -> list[Step]:
             bridge = FakeBridge(stack.folder / "bridge.sock")

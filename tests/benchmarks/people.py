@@ -31,7 +31,7 @@ def main(count: int) -> None:
             client = Client()
             client.force_login(user, "django.contrib.auth.backends.ModelBackend")
             session = client.session
-            session[csrf.SEED] = "known"  # without one, the first page would only store it
+            session[csrf.SEED_SESSION_KEY] = "known"  # without one, the first page would only store it
             session.save()
             cookies.append("; ".join(f"{name}={cookie.value}" for name, cookie in client.cookies.items()))
         get_user_model().objects.update(last_login=timezone.now() - timedelta(hours=1))  # not just now

@@ -12,7 +12,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from dashboard.core.sharing import Full, Person
+from dashboard.core.sharing import CapacityError, Claimant
 from dashboard.decoding import messages, worker_pool
 from dashboard.decoding.decoders import Decoders
 from tests.decoding.samples import GZIP, PLAIN
@@ -48,13 +48,13 @@ async def test_workers_are_few_and_used_again(decoders: Decoders) -> None:
 async def test_too_many_are_refused(decoders: Decoders) -> None:
     """Of one person; somebody else is served all the same."""
     most = worker_pool.WORKERS // 2 + worker_pool.WAITING // 10
-    ann, bob = Person("ann"), Person("bob")
+    ann, bob = Claimant("ann"), Claimant("bob")
     await decoders.decode(GZIP, "/a")
     many = [asyncio.create_task(decoders.decode(GZIP, "/a", person=ann)) for _ in range(most + 3)]
     await asyncio.sleep(0)
     assert (await decoders.decode(GZIP, "/a", person=bob)).decoder == "json"
     found = await asyncio.gather(*many, return_exceptions=True)
-    assert sum(isinstance(one, Full) for one in found) == 3
+    assert sum(isinstance(one, CapacityError) for one in found) == 3
     assert sum(not isinstance(one, BaseException) and one.decoder == "json" for one in found) == most
 
 
@@ -62,9 +62,9 @@ async def test_small_data_go_before_large_ones_whoever_asks(decoders: Decoders) 
     """For somebody who has joined twenty times looks like twenty people."""
     large = b"".join(b"k%d: [a, b]\n" % n for n in range(4_000))
     await decoders.decode(GZIP, "/a")
-    many = [asyncio.create_task(decoders.decode(large, "/a", "yaml", Person(f"again-{n}"))) for n in range(20)]
+    many = [asyncio.create_task(decoders.decode(large, "/a", "yaml", Claimant(f"again-{n}"))) for n in range(20)]
     await asyncio.sleep(0)
-    assert (await decoders.decode(GZIP, "/a", person=Person("ann"))).decoder == "json"
+    assert (await decoders.decode(GZIP, "/a", person=Claimant("ann"))).decoder == "json"
     assert sum(one.done() for one in many) <= 2 * worker_pool.WORKERS
     assert all(found.language == "yaml" for found in await asyncio.gather(*many))
 

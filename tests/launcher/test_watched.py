@@ -36,7 +36,7 @@ def test_it_is_read_as_it_was_written_by_its_owner_alone(tmp_path: Path) -> None
     both = watched((ONE, TWO), Path("/run"))
     path = write(tmp_path, both)
     assert stat.S_IMODE(path.stat().st_mode) == 0o600 and list(tmp_path.iterdir()) == [path]
-    assert clusters.read(path) == tuple(one.cluster for one in both)
+    assert clusters.read_config_file(path) == tuple(one.cluster for one in both)
     assert set(json.loads(path.read_text())) == {"clusters"}
 
 

@@ -14,7 +14,7 @@ import msgspec
 from websockets.asyncio.server import Server, ServerConnection, unix_serve
 from websockets.exceptions import ConnectionClosed
 
-from dashboard.live.open_page import OpenPage
+from dashboard.live.open_page import BrowserConnection
 from zkbridge.protocol.base import Message
 from zkbridge.protocol.frames import Call, Heartbeat, Hello, HubFrame, Result, Subscribe, Unsubscribe
 from zkbridge.protocol.patch import apply_patch
@@ -105,7 +105,7 @@ class Page:
         self.closed: int | None = None
         self.gate = asyncio.Event()
         self.gate.set()
-        self.opened = OpenPage(self._receive, self._close)
+        self.opened = BrowserConnection(self._receive, self._close)
         self.opened.user = f"viewer-{next(_NUMBERS)}"
         self.opened.clusters = frozenset({"one", "two"})
         self.task = asyncio.create_task(self.opened.run())

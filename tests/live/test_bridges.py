@@ -16,9 +16,9 @@ import pytest
 import pytest_asyncio
 from websockets.asyncio.server import ServerConnection, serve
 
-from dashboard.core.sharing import Full
+from dashboard.core.sharing import CapacityError
 from dashboard.live import bridge_connection
-from dashboard.live.hub import MAX_USER_PAGES, MAX_USER_SEARCHES, Hub
+from dashboard.live.hub import MAX_USER_CONNECTIONS, MAX_USER_SEARCHES, Hub
 from tests.live.support import SCALE, Page, until
 from tests.runtime.test_subscriptions import ClusterState
 from tests.zookeeper.certificates import Authority
@@ -98,14 +98,14 @@ async def test_another_bridge_takes_over_and_pages_are_not_told_that_one_is_gone
     hub.subscribe(page.opened, "status")
     await until("the first bridge is heard", lambda: "status" in page.values)
     first = page.values["status"]
-    assert (await hub.call("node.add", {}, "ada"))["by"] == hub.run
+    assert (await hub.call("node.add", {}, "ada"))["by"] == hub.run_id
     await asyncio.sleep(1.1)  # a connection that did not last is no reason to hurry
     await servers[0].close()
     await until("the other one is heard", lambda: page.values["status"] != first)
-    assert (await hub.call("node.add", {}, "ada"))["by"] == hub.run
+    assert (await hub.call("node.add", {}, "ada"))["by"] == hub.run_id
     assert {frame.get("bridge", "up") for frame in page.frames if frame["type"] == "heartbeat"} == {"up"}
     await servers[1].close()
-    await until("both are gone", lambda: hub.bridge() == "down")
+    await until("both are gone", lambda: hub.get_bridge_state() == "down")
 
 
 async def test_all_web_processes_use_the_bridge_that_has_answered_longest(folder: Path, authority: Authority) -> None:
@@ -115,12 +115,12 @@ async def test_all_web_processes_use_the_bridge_that_has_answered_longest(folder
     hubs = [Hub(on(bridges, *ports)) for _ in range(2)]
 
     def all_use(run: str) -> bool:
-        return [hub.run for hub in hubs] == [run, run]
+        return [hub.run_id for hub in hubs] == [run, run]
 
     hubs[0].start()
-    await until("the first one is used", lambda: hubs[0].run == f"run-{ports[0]}")
+    await until("the first one is used", lambda: hubs[0].run_id == f"run-{ports[0]}")
     await first.close()
-    await until("the second one is used", lambda: hubs[0].run == f"run-{ports[1]}")
+    await until("the second one is used", lambda: hubs[0].run_id == f"run-{ports[1]}")
     first = await start(folder, "again", bridges, ports[0])
     hubs[1].start()
     await until("all use the second one", lambda: all_use(f"run-{ports[1]}"))
@@ -143,10 +143,10 @@ async def test_a_bridge_that_has_just_begun_takes_nothing_over_whatever_its_cloc
     second = await start(folder, "second", bridges, ports[1], late=3_600)
     hub = Hub(on(bridges, *ports))
     hub.start()
-    await until("both answer", lambda: [*hub.addresses().values()] == ["up", "up"])
-    assert hub.run == "first"
+    await until("both answer", lambda: [*hub.get_bridge_addresses().values()] == ["up", "up"])
+    assert hub.run_id == "first"
     await first.close()
-    await until("the second one is used", lambda: hub.run == "second")
+    await until("the second one is used", lambda: hub.run_id == "second")
     await hub.stop()
     await second.close()
 
@@ -154,7 +154,7 @@ async def test_a_bridge_that_has_just_begun_takes_nothing_over_whatever_its_cloc
 async def test_a_web_process_that_was_paused_itself_keeps_its_bridge(both: tuple[Hub, list[StreamServer]]) -> None:
     hub, _ = both
     page = Page()
-    await hub.heard(5 * SCALE)
+    await hub.wait_for_bridge_state(5 * SCALE)
     hub.join(page.opened)
     time.sleep(HEARTBEAT_TIMEOUT_SECONDS + 0.1)  # noqa: ASYNC251 - as if the machine had no time for it
     await until("more beats", lambda: len(page.of("heartbeat")) > 3)
@@ -170,12 +170,12 @@ async def test_the_end_of_a_bridge_that_is_not_in_use_is_told(
     admin.opened.role = "admin"
     for page in (admin, viewer):
         hub.join(page.opened)
-    await until("both are up", lambda: [*hub.addresses().values()] == ["up", "up"])
+    await until("both are up", lambda: [*hub.get_bridge_addresses().values()] == ["up", "up"])
     await servers[1].close()
-    await until("one is gone", lambda: [*hub.addresses().values()] == ["up", "down"])
-    _, address = hub.addresses()
+    await until("one is gone", lambda: [*hub.get_bridge_addresses().values()] == ["up", "down"])
+    _, address = hub.get_bridge_addresses()
     await until("the admin is told", lambda: admin.of("heartbeat")[-1].get("bridges_down") == [address])
-    assert not any("bridges_down" in beat for beat in viewer.of("heartbeat")) and hub.bridge() == "up"
+    assert not any("bridges_down" in beat for beat in viewer.of("heartbeat")) and hub.get_bridge_state() == "up"
     await until("it was tried again", lambda: "Connect call failed" in caplog.text)
     await asyncio.sleep(2 * bridge_connection.LAST_RETRY)
     assert caplog.text.count("Connect call failed") == 1
@@ -195,9 +195,9 @@ async def test_bridges_that_accept_connections_and_say_nothing_are_passed_over(
             last = await start(folder, "run", bridges, ports[2])
             hub = Hub(on(bridges, *ports))
             hub.start()
-            await until("the last one is heard", lambda: hub.bridge() == "up", 20)
+            await until("the last one is heard", lambda: hub.get_bridge_state() == "up", 20)
             await last.close()
-            await until("all are gone", lambda: hub.bridge() == "down", 20)
+            await until("all are gone", lambda: hub.get_bridge_state() == "down", 20)
             await hub.stop()
 
 
@@ -236,7 +236,7 @@ async def test_nobody_without_a_valid_certificate_gets_a_byte(
         hub.start()
         refused = f"Rejected the web process at 127.0.0.1: {bridge}" if bridge else ""
         await until("the logs say why", lambda: web in caplog.text and refused in caplog.text)
-        assert hub.bridge() == "down"
+        assert hub.get_bridge_state() == "down"
         await hub.stop()
     await server.close()
 
@@ -256,7 +256,7 @@ async def test_strangers_who_show_no_certificate_do_not_keep_a_web_process_out(
 
     try:
         hubs[0].start()
-        await until("a web process is connected", lambda: hubs[0].bridge() == "up")
+        await until("a web process is connected", lambda: hubs[0].get_bridge_state() == "up")
         began = time.monotonic()
         for _ in range(publisher.UNFINISHED + 20):
             strangers.append(await asyncio.open_connection("127.0.0.1", port))
@@ -264,8 +264,8 @@ async def test_strangers_who_show_no_certificate_do_not_keep_a_web_process_out(
         if time.monotonic() - began < publisher.HANDSHAKE:  # after that, all of them are
             assert ended() == 20 and all(reader.at_eof() for reader, _ in strangers[:20])
         hubs[1].start()
-        await until("another one is connected", lambda: hubs[1].bridge() == "up")
-        assert hubs[0].bridge() == "up"
+        await until("another one is connected", lambda: hubs[1].get_bridge_state() == "up")
+        assert hubs[0].get_bridge_state() == "up"
     finally:
         for _, writer in strangers:
             writer.close()
@@ -279,7 +279,7 @@ async def test_certificates_are_renewed_while_a_bridge_runs(folder: Path, author
     server = await start(folder, "run", certified(authority, lasting=timedelta(days=-1)), port)
     hub = Hub(on(certified(authority), port))  # the same file, now with another certificate
     hub.start()
-    await until("it is connected", lambda: hub.bridge() == "up")
+    await until("it is connected", lambda: hub.get_bridge_state() == "up")
     await hub.stop()
     await server.close()
 
@@ -342,16 +342,16 @@ async def test_nobody_has_more_in_all_web_processes_than_one_person_may(folder: 
         hub.join(page.opened)
         return page
 
-    await asyncio.gather(*(hub.heard(5 * SCALE) for hub in hubs))
-    greedy = [[opened(hub, "greedy") for _ in range(MAX_USER_PAGES)] for hub in hubs[:2]]
+    await asyncio.gather(*(hub.wait_for_bridge_state(5 * SCALE) for hub in hubs))
+    greedy = [[opened(hub, "greedy") for _ in range(MAX_USER_CONNECTIONS)] for hub in hubs[:2]]
     for hub, pages in zip(hubs, greedy, strict=False):
         for number in range(MAX_USER_SEARCHES):
             hub.subscribe(pages[0].opened, f"search?q={number}")
-    ann, half = opened(hubs[0], "ann"), MAX_USER_PAGES // 2
-    await until("half of them are closed", lambda: [hub.pages for hub in hubs] == [half + 1, half, 0], 2.5)
+    ann, half = opened(hubs[0], "ann"), MAX_USER_CONNECTIONS // 2
+    await until("half of them are closed", lambda: [hub.browser_count for hub in hubs] == [half + 1, half, 0], 2.5)
     assert {len(pages[0].opened.topics) for pages in greedy} == {MAX_USER_SEARCHES // 2}
     assert {page.closed for pages in greedy for page in pages[:half]} == {None}
-    with pytest.raises(Full):
+    with pytest.raises(CapacityError):
         opened(hubs[0], "greedy")
     for page in greedy[1][:half]:
         hubs[1].leave(page.opened)
@@ -359,7 +359,7 @@ async def test_nobody_has_more_in_all_web_processes_than_one_person_may(folder: 
     def has_room() -> bool:
         try:
             return bool(opened(hubs[0], "greedy"))
-        except Full:
+        except CapacityError:
             return False
 
     await until("there is room again", has_room)

@@ -17,10 +17,10 @@ from django.conf import settings
 from django.contrib.auth.models import User
 from django.core.exceptions import ImproperlyConfigured
 
-from dashboard.asgi import compose
+from dashboard.asgi import create_application
 from dashboard.decoding.decoders import Decoders
-from dashboard.live.consumer import NOT_HERE
-from dashboard.live.hub import Board, Hub
+from dashboard.live.consumer import CLOSE_FORBIDDEN
+from dashboard.live.hub import ClusterBoard, Hub
 from dashboard.models import Grant
 from dashboard.urls import check
 from tests.live.support import FakeBridge, Page, until
@@ -38,7 +38,7 @@ class Both:
 
     def __init__(self, folder: Path) -> None:
         self.bridges = [FakeBridge(folder / f"{cluster.name}.sock") for cluster in (ONE, TWO)]
-        board = Board()
+        board = ClusterBoard()
         places = []
         for cluster in (ONE, TWO):
             own = msgspec.structs.replace(cluster, socket=str(folder / f"{cluster.name}.sock"))
@@ -46,7 +46,7 @@ class Both:
         for place in places:
             board.add(*place)
         self.hubs = [hub for _, hub in places]
-        self.app = compose(places, [ORIGIN], Decoders())
+        self.app = create_application(places, [ORIGIN], Decoders())
 
 
 @pytest_asyncio.fixture
@@ -92,7 +92,7 @@ async def test_how_a_cluster_does_is_followed_when_no_page_shows_it(both: Both) 
     both.hubs[0].subscribe(page.opened, "status")
     await until("the bridge is asked once", lambda: both.bridges[0].asked == ["status"])
     both.hubs[0].unsubscribe(page.opened, "status")
-    both.hubs[0].step(10**9)
+    both.hubs[0].tick(10**9)
     await both.bridges[0].send(Snapshot("status", 1, 1, {"state": "live"}))
     await until("it is told all the same", lambda: states(page).get("one") == "live")
     assert not both.bridges[0].ended
@@ -144,7 +144,7 @@ async def test_each_cluster_is_shown_to_those_alone_who_may_look_at_it(both: Bot
     for path, status in (("/znodes", 302), ("/c/one/znodes", 403), ("/api/me", 403), ("/c/two/api/me", 200)):
         assert (await get(both.app, path, cookie))[0] == status, path
     refused = Socket(both.hubs[0], cookie, app=both.app)
-    assert (await refused.connect())[0] and await refused.closed() == NOT_HERE
+    assert (await refused.connect())[0] and await refused.closed() == CLOSE_FORBIDDEN
     shown = Socket(both.hubs[0], cookie, path="/c/two/live", app=both.app)
     assert (await shown.connect())[0]
     assert "clusters" not in await shown.frame("hello")
@@ -171,7 +171,7 @@ async def test_requests_are_of_the_cluster_of_their_address(both: Both) -> None:
 @pytest.mark.usefixtures("database")
 async def test_a_proxy_may_remove_the_path_of_all_addresses_or_pass_it_on(both: Both, settings: Any) -> None:
     settings.PREFIX, cookie = "/zoo", await join()
-    app = compose([(ONE, both.hubs[0]), (TWO, both.hubs[1])], [ORIGIN], Decoders())
+    app = create_application([(ONE, both.hubs[0]), (TWO, both.hubs[1])], [ORIGIN], Decoders())
     for path, root in (("/", "/zoo"), ("/c/two/", "/zoo/c/two")):
         for sent in (path, f"/zoo{path}"):
             assert b'<html lang="en" data-home="/zoo">' in (await get(app, sent, cookie))[1]
@@ -195,7 +195,7 @@ async def test_health_is_true_from_the_first_answer_on_and_outlives_one_of_two_b
 
     assert await health() == (200, "up"), "nobody has asked before"
     await both.bridges[0].stop()
-    await until("the loss is known", lambda: both.hubs[0].bridge() == "down")
+    await until("the loss is known", lambda: both.hubs[0].get_bridge_state() == "down")
     assert [await health(path) for path in ("/healthz", "/c/one/healthz", "/c/two/healthz")] == [
         (200, "up"),
         (503, "down"),
@@ -204,21 +204,21 @@ async def test_health_is_true_from_the_first_answer_on_and_outlives_one_of_two_b
     status, body = await get(both.app, "/readyz")
     assert status == 200 and msgspec.json.decode(body)["bridges"] == {"one": "down", "two": "up"}
     await both.bridges[1].stop()
-    await until("the loss is known", lambda: both.hubs[1].bridge() == "down")
+    await until("the loss is known", lambda: both.hubs[1].get_bridge_state() == "down")
     assert await health() == (503, "down")
 
 
 @pytest.mark.usefixtures("database")
 async def test_a_stranger_does_not_read_the_names_of_private_clusters(both: Both) -> None:
     hidden = msgspec.structs.replace(TWO, private=True)
-    app = compose([(ONE, both.hubs[0]), (hidden, both.hubs[1])], [ORIGIN], Decoders())
+    app = create_application([(ONE, both.hubs[0]), (hidden, both.hubs[1])], [ORIGIN], Decoders())
     assert msgspec.json.decode((await get(app, "/readyz"))[1])["bridges"] == {"one": "up"}
 
 
 async def test_health_does_not_call_a_bridge_gone_that_is_there_and_says_nothing(socket_path: Path) -> None:
     hub = Hub(Cluster("here", title="here", socket=str(socket_path)))
     async with await asyncio.start_unix_server(lambda reader, writer: None, str(socket_path)):
-        assert await hub.heard(0.1) == "unresponsive"
+        assert await hub.wait_for_bridge_state(0.1) == "unresponsive"
         await hub.stop()
 
 

@@ -19,12 +19,12 @@ from django.utils import timezone
 from msgspec.structs import replace
 
 from dashboard.accounts.permissions import OPERATORS
-from dashboard.asgi import compose
+from dashboard.asgi import create_application
 from dashboard.core import csrf
-from dashboard.core.sharing import Pool
+from dashboard.core.sharing import FairPool
 from dashboard.decoding.decoders import Decoders
 from dashboard.live import consumer
-from dashboard.live.consumer import NOT_HERE, OTHER_ORIGIN, is_ours
+from dashboard.live.consumer import CLOSE_FORBIDDEN, CLOSE_FORBIDDEN_ORIGIN, is_allowed_origin
 from dashboard.live.hub import Hub
 from tests.live.support import SCALE, FakeBridge, until
 from zkbridge.protocol.calls import METHODS, VIEW
@@ -53,7 +53,7 @@ class Socket(WebsocketCommunicator):
             headers.append((b"cookie", f"{settings.SESSION_COOKIE_NAME}={cookie}".encode()))
         if origin is not None:
             headers.append((b"origin", origin.encode()))
-        app = app or compose([(settings.CLUSTERS[0], hub)], [ORIGIN], Decoders())
+        app = app or create_application([(settings.CLUSTERS[0], hub)], [ORIGIN], Decoders())
         super().__init__(app, path, headers)
 
     async def frame(self, *kinds: str) -> dict[str, Any]:
@@ -93,14 +93,14 @@ def join(name: str = "ann", *, operator: bool = False) -> str:
     client = Client()
     client.force_login(user)
     session = client.session
-    session[csrf.SEED] = SEED
+    session[csrf.SEED_SESSION_KEY] = SEED
     session.save()
     return client.cookies[settings.SESSION_COOKIE_NAME].value
 
 
 @pytest_asyncio.fixture
 async def opened(hub: Hub, bridge: FakeBridge) -> AsyncIterator[Socket]:
-    await until("the bridge is up", lambda: hub._connection.state == "up")
+    await until("the bridge is up", lambda: hub._bridge.state == "up")
     socket = Socket(hub, await join())
     assert (await socket.connect())[0]
     yield socket
@@ -113,7 +113,7 @@ async def test_who_may_look_at_the_cluster_no_more_is_told_so(opened: Socket) ->
     await sync_to_async(user.user_permissions.clear)()
     await opened.say('{"op": "subscribe", "topic": "status"}')
     assert (await opened.frame("error"))["problem"]["code"] == "not-permitted"
-    assert await opened.closed() == NOT_HERE
+    assert await opened.closed() == CLOSE_FORBIDDEN
 
 
 async def test_hello_says_who_it_is(opened: Socket) -> None:
@@ -128,10 +128,10 @@ async def test_a_page_whose_frame_cannot_be_sent_is_closed(
     async def broken(*_: object, **__: object) -> None:
         raise RuntimeError("too long a frame")
 
-    monkeypatch.setattr(consumer.PageConsumer, "send", broken)
+    monkeypatch.setattr(consumer.LiveConsumer, "send", broken)
     socket = Socket(hub, await join())
     await socket.connect()
-    assert await socket.closed() == consumer.BROKEN
+    assert await socket.closed() == consumer.CLOSE_INTERNAL_ERROR
 
 
 async def test_an_operator_may_act(hub: Hub, bridge: FakeBridge) -> None:
@@ -186,8 +186,8 @@ async def test_other_origins_are_refused_before_anything_else(hub: Hub, origin: 
     socket = Socket(hub, await join(), origin=origin)
     assert (await socket.connect())[0]
     assert "ZOOSCOPE_ORIGINS" in (await socket.frame())["problem"]["hint"]
-    assert await socket.closed() == OTHER_ORIGIN
-    assert not hub._pages
+    assert await socket.closed() == CLOSE_FORBIDDEN_ORIGIN
+    assert not hub._browsers
 
 
 @pytest.mark.parametrize(
@@ -203,7 +203,7 @@ async def test_other_origins_are_refused_before_anything_else(hub: Hub, origin: 
 )
 def test_only_the_port_may_be_another_and_only_where_the_page_asks_there(origin: str, host: str, ours: bool) -> None:
     """As through a tunnel, or where a port is mapped."""
-    assert is_ours(origin, host, [ORIGIN]) is ours
+    assert is_allowed_origin(origin, host, [ORIGIN]) is ours
 
 
 async def test_other_paths_are_refused(hub: Hub) -> None:
@@ -215,18 +215,18 @@ async def test_who_has_not_joined_is_told_so_and_closed(hub: Hub, cookie: str) -
     socket = Socket(hub, cookie)
     assert (await socket.connect())[0]
     assert (await socket.frame())["problem"]["code"] == "not-authenticated"
-    assert await socket.closed() == consumer.NOT_JOINED
-    assert not hub._pages
+    assert await socket.closed() == consumer.CLOSE_NOT_AUTHENTICATED
+    assert not hub._browsers
 
 
 async def test_too_many_pages_of_one_user(hub: Hub, bridge: FakeBridge) -> None:
-    hub._places = Pool(10, each=2)
+    hub._browser_slots = FairPool(10, max_per_user=2)
     cookie = await join()
     pages = [Socket(hub, cookie) for _ in range(3)]
     for page in pages:
         assert (await page.connect())[0]
     assert (await pages[2].frame())["problem"]["code"] == "too-many"
-    assert await pages[2].closed() == consumer.CROWDED
+    assert await pages[2].closed() == consumer.CLOSE_CONNECTION_LIMIT
     other = Socket(hub, await join("bob"))
     await other.connect()
     assert (await other.frame())["type"] == "hello"
@@ -285,22 +285,22 @@ async def test_binary_frames_are_refused(opened: Socket) -> None:
 
 
 async def test_repeated_malformed_frames_close(opened: Socket) -> None:
-    for _ in range(consumer.MAX_BAD + 1):
+    for _ in range(consumer.MAX_MALFORMED_FRAMES + 1):
         await opened.say("{")
-    assert await opened.closed() == consumer.BAD_FRAMES
+    assert await opened.closed() == consumer.CLOSE_MALFORMED_FRAMES
 
 
 async def test_a_frame_too_large_closes(opened: Socket) -> None:
     await opened.frame()
     await opened.say('{"op":"subscribe","topic":"' + "é" * 33_000 + '"}')
     assert (await opened.frame())["problem"]["code"] == "too-large"
-    assert await opened.closed() == consumer.TOO_LARGE
+    assert await opened.closed() == consumer.CLOSE_FRAME_TOO_LARGE
 
 
 async def test_a_flood_closes(opened: Socket, bridge: FakeBridge) -> None:
     for _ in range(1_000):
         await opened.say('{"op":"subscribe","topic":"status"}')
-    assert await opened.closed() == consumer.TOO_MANY
+    assert await opened.closed() == consumer.CLOSE_RATE_LIMITED
     assert bridge.asked == ["status"]
 
 
@@ -309,28 +309,28 @@ async def test_signing_out_ends_the_socket(opened: Socket, hub: Hub) -> None:
     await opened.frame()
     await sync_to_async(Session.objects.all().delete)()
     assert (await opened.frame())["problem"]["code"] == "not-authenticated"
-    assert await opened.closed() == consumer.NOT_JOINED
-    assert not hub._pages
+    assert await opened.closed() == consumer.CLOSE_NOT_AUTHENTICATED
+    assert not hub._browsers
 
 
 async def test_signing_out_ends_the_sessions_sockets_at_once_and_no_others(hub: Hub, bridge: FakeBridge) -> None:
     """Without the page asking anything, and long before the next look at who it is."""
-    app = compose([(settings.CLUSTERS[0], hub)], [ORIGIN], Decoders())
+    app = create_application([(settings.CLUSTERS[0], hub)], [ORIGIN], Decoders())
     cookie, other = await join(), await join("bob")
     pages = [Socket(hub, key, app=app) for key in (cookie, cookie, other)]
     for page in pages:
         await page.connect()
         await page.frame("hello")
     jar = f"{settings.SESSION_COOKIE_NAME}={cookie}"
-    headers = [(b"host", b"testserver"), (b"cookie", jar.encode()), (b"x-csrftoken", csrf.token_of(SEED).encode())]
+    headers = [(b"host", b"testserver"), (b"cookie", jar.encode()), (b"x-csrftoken", csrf.derive_token(SEED).encode())]
     answer = await HttpCommunicator(app, "POST", "/logout", headers=headers).get_response(5 * SCALE)
     assert answer["status"] == 303
     for page in pages[:2]:
         assert (await page.frame("error"))["problem"]["code"] == "not-authenticated"
-        assert await page.closed() == consumer.NOT_JOINED
+        assert await page.closed() == consumer.CLOSE_NOT_AUTHENTICATED
     await pages[2].say('{"op":"subscribe","topic":"nonsense"}')
     assert (await pages[2].frame("error"))["problem"]["code"] == "unknown-topic"
-    assert [viewer.user for viewer in hub._pages] == ["bob"]
+    assert [viewer.user for viewer in hub._browsers] == ["bob"]
     await pages[2].disconnect()
 
 
@@ -338,7 +338,7 @@ async def test_an_open_page_says_that_its_user_was_seen(hub: Hub, bridge: FakeBr
     cookies = [await join(name) for name in ("ann", "bob")]
     await User.objects.filter(username="ann").aupdate(last_login="2020-01-01T00:00Z")
     await User.objects.filter(username="bob").aupdate(last_login=None)  # as for somebody who has never logged in
-    app = compose([(settings.CLUSTERS[0], hub)], [ORIGIN], Decoders())
+    app = create_application([(settings.CLUSTERS[0], hub)], [ORIGIN], Decoders())
     pages = [Socket(hub, cookie, app=app) for cookie in cookies]
     for page in pages:
         await page.connect()
@@ -353,16 +353,16 @@ async def test_an_open_page_says_that_its_user_was_seen(hub: Hub, bridge: FakeBr
 async def test_a_session_that_expires_ends_its_page(
     hub: Hub, bridge: FakeBridge, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(consumer, "CHECK", 0.1)
+    monkeypatch.setattr(consumer, "REAUTHORIZE_INTERVAL_SECONDS", 0.1)
     socket = Socket(hub, await join())
     await socket.connect()
     await socket.frame()
     await sync_to_async(Session.objects.update)(expire_date=timezone.now())
-    assert await socket.closed() == consumer.NOT_JOINED
+    assert await socket.closed() == consumer.CLOSE_NOT_AUTHENTICATED
 
 
 async def test_a_new_role_is_told(hub: Hub, bridge: FakeBridge, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(consumer, "CHECK", 0.1)
+    monkeypatch.setattr(consumer, "REAUTHORIZE_INTERVAL_SECONDS", 0.1)
     socket = Socket(hub, await join())
     await socket.connect()
     assert (await socket.frame("hello"))["role"] == "viewer"
@@ -374,7 +374,7 @@ async def test_a_new_role_is_told(hub: Hub, bridge: FakeBridge, monkeypatch: pyt
     while (await socket.frame("hello"))["role"] != "operator":
         pass
     await socket.disconnect()
-    await until("it left", lambda: not hub._pages)
+    await until("it left", lambda: not hub._browsers)
 
 
 async def test_a_database_that_fails_ends_no_socket_at_once(
@@ -388,9 +388,9 @@ async def test_a_database_that_fails_ends_no_socket_at_once(
 
     await opened.frame()
     monkeypatch.setattr(consumer.permissions, "load_session_access", broken)
-    monkeypatch.setattr(consumer, "CHECK", 0.01)
+    monkeypatch.setattr(consumer, "REAUTHORIZE_INTERVAL_SECONDS", 0.01)
     await until("it was looked several times", lambda: len(asked) > 3)
     await opened.say('{"op":"subscribe","topic":"nonsense"}')
     assert (await opened.frame())["problem"]["code"] == "unknown-topic"
-    monkeypatch.setattr(consumer, "UNCHECKED", 0)
-    assert await opened.closed() == consumer.NOT_JOINED
+    monkeypatch.setattr(consumer, "MAX_UNVERIFIED_SECONDS", 0)
+    assert await opened.closed() == consumer.CLOSE_NOT_AUTHENTICATED

@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
-from dashboard.core.sharing import Pool
+from dashboard.core.sharing import FairPool
 from dashboard.live import bridge_connection as line
 from dashboard.live import hub as hubs
 from dashboard.live.bridge_connection import CallFailed
-from dashboard.live.hub import MAX_USER_SEARCHES, SILENT, TOO_SLOW, Hub
-from dashboard.live.open_page import BEHIND_BYTES, BEHIND_FRAMES
+from dashboard.live.hub import ACK_TIMEOUT_SECONDS, CLOSE_TOO_SLOW, MAX_USER_SEARCHES, Hub
+from dashboard.live.open_page import MAX_UNACKED_BYTES, MAX_UNACKED_FRAMES
 from tests.live.support import FakeBridge, Page, until
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.frames import (
@@ -29,7 +29,7 @@ from zkbridge.protocol.topics import InvalidTopicError
 
 
 async def up(hub: Hub) -> None:
-    await until("the bridge is up", lambda: hub._connection.state == "up")
+    await until("the bridge is up", lambda: hub._bridge.state == "up")
 
 
 async def shown(bridge: FakeBridge, hub: Hub, page: Page, value: dict[str, Any] | None = None) -> None:
@@ -45,7 +45,7 @@ async def shown(bridge: FakeBridge, hub: Hub, page: Page, value: dict[str, Any] 
 async def test_hello_first_then_how_the_bridge_is(bridge: FakeBridge, hub: Hub) -> None:
     await up(hub)
     page = Page()
-    page.opened.role, page.opened.user, page.opened.may = "operator", "ann", ("node.kill",)
+    page.opened.role, page.opened.user, page.opened.permission_names = "operator", "ann", ("node.kill",)
     hub.join(page.opened)
     await until("two frames", lambda: len(page.frames) >= 2)
     hello, beat = page.frames[:2]
@@ -110,7 +110,7 @@ async def test_a_page_that_does_not_acknowledge_is_set_aside_and_gets_one_snapsh
             hub.ack(quick.opened, len(quick.frames))
     await until("the quick page has all", lambda: quick.values["status"] == {"a": 305})
     assert slow.opened.behind_since is not None
-    assert len(slow.of("delta")) <= BEHIND_FRAMES + 1
+    assert len(slow.of("delta")) <= MAX_UNACKED_FRAMES + 1
     before = len(slow.of("snapshot"))
     hub.ack(slow.opened, len(slow.frames))
     await until("the slow page has caught up", lambda: slow.values["status"] == {"a": 305})
@@ -126,8 +126,8 @@ async def test_a_page_that_does_not_read_costs_a_bounded_amount(bridge: FakeBrid
     for n in range(6, 46):
         await bridge.send(Delta("status", 1, n, {"a": f"{n}" * 20_000}))
     await until("it is behind", lambda: page.opened.behind_since is not None)
-    await until("all came", lambda: hub._shown["status"].seq == 45)
-    assert sum(len(text) for text in page.opened._outbox) <= BEHIND_BYTES + 100_000
+    await until("all came", lambda: hub._cache["status"].seq == 45)
+    assert sum(len(text) for text in page.opened._outbox) <= MAX_UNACKED_BYTES + 100_000
 
 
 async def test_a_page_that_stays_behind_is_closed(bridge: FakeBridge, hub: Hub) -> None:
@@ -136,10 +136,10 @@ async def test_a_page_that_stays_behind_is_closed(bridge: FakeBridge, hub: Hub) 
     for n in range(6, 100):
         await bridge.send(Delta("status", 1, n, {"a": n}))
     await until("it is behind", lambda: page.opened.behind_since is not None)
-    hub.step(time.monotonic() + SILENT - 1)
+    hub.tick(time.monotonic() + ACK_TIMEOUT_SECONDS - 1)
     assert page.closed is None
-    hub.step(time.monotonic() + SILENT + 1)
-    await until("it is closed", lambda: page.closed == TOO_SLOW)
+    hub.tick(time.monotonic() + ACK_TIMEOUT_SECONDS + 1)
+    await until("it is closed", lambda: page.closed == CLOSE_TOO_SLOW)
 
 
 async def test_a_page_that_falls_silent_is_closed_though_nothing_happens(bridge: FakeBridge, hub: Hub) -> None:
@@ -147,11 +147,11 @@ async def test_a_page_that_falls_silent_is_closed_though_nothing_happens(bridge:
     await shown(bridge, hub, silent)
     hub.join(reading.opened)
     began = time.monotonic()
-    hub.step(began + SILENT - 1)
+    hub.tick(began + ACK_TIMEOUT_SECONDS - 1)
     await until("a beat", lambda: reading.of("heartbeat"))
-    reading.opened.ack(len(reading.frames), began + SILENT - 1)
-    hub.step(began + SILENT + 1)
-    await until("it is closed", lambda: silent.closed == TOO_SLOW)
+    reading.opened.ack(len(reading.frames), began + ACK_TIMEOUT_SECONDS - 1)
+    hub.tick(began + ACK_TIMEOUT_SECONDS + 1)
+    await until("it is closed", lambda: silent.closed == CLOSE_TOO_SLOW)
     assert silent.opened.behind_since is None and reading.closed is None
 
 
@@ -269,15 +269,15 @@ async def test_the_last_viewer_of_a_topic_ends_it_after_a_grace(bridge: FakeBrid
     page = Page()
     await shown(bridge, hub, page)
     hub.leave(page.opened)
-    hub.step(time.monotonic() + hubs.GRACE - 1)
+    hub.tick(time.monotonic() + hubs.TOPIC_GRACE_SECONDS - 1)
     again = Page()
     hub.join(again.opened)
     hub.subscribe(again.opened, "status")
     await until("the value was kept", lambda: again.values.get("status") == {"a": 1})
-    hub.step(time.monotonic() + hubs.GRACE + 1)
+    hub.tick(time.monotonic() + hubs.TOPIC_GRACE_SECONDS + 1)
     assert bridge.ended == []
     hub.unsubscribe(again.opened, "status")
-    hub.step(time.monotonic() + hubs.GRACE + 1)
+    hub.tick(time.monotonic() + hubs.TOPIC_GRACE_SECONDS + 1)
     await until("the bridge was told", lambda: bridge.ended == ["status"])
 
 
@@ -287,9 +287,9 @@ async def test_a_window_that_was_scrolled_past_ends_soon(bridge: FakeBridge, hub
     hub.subscribe(page.opened, window)
     await until("the bridge was asked", lambda: window in bridge.asked)
     hub.unsubscribe(page.opened, window)
-    hub.step(time.monotonic() + hubs.WINDOW_GRACE - 0.5)
+    hub.tick(time.monotonic() + hubs.CHILDREN_GRACE_SECONDS - 0.5)
     assert bridge.ended == []
-    hub.step(time.monotonic() + hubs.WINDOW_GRACE + 0.5)
+    hub.tick(time.monotonic() + hubs.CHILDREN_GRACE_SECONDS + 0.5)
     await until("the bridge was told", lambda: bridge.ended == [window])
 
 
@@ -300,7 +300,7 @@ async def test_topics_are_checked(bridge: FakeBridge, hub: Hub) -> None:
     for key in ("nonsense", "children?path=%2F..", "status?a=b", "znode?path=%2Fa%00"):
         with pytest.raises(InvalidTopicError):
             hub.subscribe(page.opened, key)
-    assert "nonsense" not in hub._shown
+    assert "nonsense" not in hub._cache
 
 
 async def test_trouble_with_a_topic_reaches_its_pages_only(bridge: FakeBridge, hub: Hub) -> None:
@@ -312,7 +312,7 @@ async def test_trouble_with_a_topic_reaches_its_pages_only(bridge: FakeBridge, h
     await bridge.send(Delta("status", 1, 6, {"a": 2}))
     await until("it goes on", lambda: page.values["status"] == {"a": 2})
     await bridge.send(ErrorFrame(Problem("too-many", "Too many topics."), "status"))
-    await until("ended", lambda: "status" not in hub._shown)
+    await until("ended", lambda: "status" not in hub._cache)
     assert page.opened.topics == set() and other.of("error") == []
 
 
@@ -401,12 +401,12 @@ async def test_one_has_few_searches_and_the_bridge_hears_at_once_when_one_ends(b
 
 
 async def test_a_glance_at_topics_takes_them_as_they_are_and_does_not_stay(bridge: FakeBridge, hub: Hub) -> None:
-    glance = asyncio.create_task(hub.glance(("status", "ensemble"), 10.0))
+    glance = asyncio.create_task(hub.fetch_topics(("status", "ensemble"), 10.0))
     await until("the bridge was asked", lambda: {"status", "ensemble"} <= set(bridge.asked))
     await bridge.send(Snapshot("status", 1, 5, {"a": 1}))
     await bridge.send(Snapshot("ensemble", 1, 6, {"b": 2}))
     assert await glance == {"status": {"a": 1}, "ensemble": {"b": 2}}
-    hub.step(time.monotonic() + hubs.GRACE + 1)
+    hub.tick(time.monotonic() + hubs.TOPIC_GRACE_SECONDS + 1)
     await until("they were let go of", lambda: {"status", "ensemble"} <= set(bridge.ended))
 
 
@@ -414,14 +414,14 @@ async def test_a_glance_has_what_comes_in_time_and_nothing_of_a_bridge_that_is_g
     bridge: FakeBridge, hub: Hub
 ) -> None:
     await up(hub)
-    glance = asyncio.create_task(hub.glance(("status", "ensemble"), 0.5))
+    glance = asyncio.create_task(hub.fetch_topics(("status", "ensemble"), 0.5))
     await until("the bridge was asked", lambda: "status" in bridge.asked)
     await bridge.send(Snapshot("status", 1, 5, {"a": 1}))
     assert await glance == {"status": {"a": 1}}
     await bridge.stop()
-    await until("it is gone", lambda: hub.bridge() == "down")
+    await until("it is gone", lambda: hub.get_bridge_state() == "down")
     begun = time.monotonic()
-    assert await hub.glance(("status",), 30.0) == {}
+    assert await hub.fetch_topics(("status",), 30.0) == {}
     assert time.monotonic() - begun < 5
 
 
@@ -442,7 +442,7 @@ async def test_frames_and_calls_are_counted(bridge: FakeBridge, hub: Hub) -> Non
 
 async def test_one_who_wants_all_topics_keeps_nobody_from_theirs(bridge: FakeBridge, hub: Hub) -> None:
     """What every page needs is always served; of the rest, whoever has the most open makes room."""
-    hub._topics = Pool(100, each=100)
+    hub._topic_slots = FairPool(100, max_per_user=100)
     await up(hub)
     greedy = [Page() for _ in range(3)]
     for n, page in enumerate(greedy):
@@ -464,7 +464,7 @@ async def test_one_who_wants_all_topics_keeps_nobody_from_theirs(bridge: FakeBri
 
 
 async def test_topics_that_were_closed_make_room_for_new_ones(bridge: FakeBridge, hub: Hub) -> None:
-    hub._topics = Pool(100, each=10)
+    hub._topic_slots = FairPool(100, max_per_user=10)
     await up(hub)
     page = Page()
     hub.join(page.opened)
@@ -472,7 +472,7 @@ async def test_topics_that_were_closed_make_room_for_new_ones(bridge: FakeBridge
         hub.subscribe(page.opened, f"znode?path=%2F{n}")
         if n >= 5:
             hub.unsubscribe(page.opened, f"znode?path=%2F{n}")
-    assert page.of("error") == [] and len(hub._shown) <= 11
+    assert page.of("error") == [] and len(hub._cache) <= 11
     for n in range(5):
         hub.subscribe(page.opened, f"znode?path=%2Fmore-{n}")
     with pytest.raises(InvalidTopicError):
@@ -480,7 +480,7 @@ async def test_topics_that_were_closed_make_room_for_new_ones(bridge: FakeBridge
 
 
 async def test_a_page_of_who_has_the_most_makes_room_for_others(bridge: FakeBridge, hub: Hub) -> None:
-    hub._places = Pool(4, each=4)
+    hub._browser_slots = FairPool(4, max_per_user=4)
     await up(hub)
     greedy = [Page() for _ in range(3)]
     for page in greedy:
@@ -488,8 +488,8 @@ async def test_a_page_of_who_has_the_most_makes_room_for_others(bridge: FakeBrid
         hub.join(page.opened)
     other = Page()
     hub.join(other.opened)
-    await until("it was closed", lambda: greedy[-1].closed == hubs.CROWDED)
-    assert other.closed is None and hub.pages == 3
+    await until("it was closed", lambda: greedy[-1].closed == hubs.CLOSE_CONNECTION_LIMIT)
+    assert other.closed is None and hub.browser_count == 3
 
 
 async def test_calls_of_one_leave_room_for_those_of_others(bridge: FakeBridge, hub: Hub) -> None:
@@ -497,9 +497,9 @@ async def test_calls_of_one_leave_room_for_those_of_others(bridge: FakeBridge, h
     bridge.answer = lambda call: Result(call.id, {}) if call.by != "greedy" else None
     await up(hub)
     many = [asyncio.create_task(hub.call("znode.read", {}, "greedy")) for _ in range(90)]
-    await until("as many are asked as may be", lambda: len(bridge.calls) == hubs.MAX_CALLS // 2)
+    await until("as many are asked as may be", lambda: len(bridge.calls) == hubs.MAX_RUNNING_CALLS // 2)
     assert await hub.call("znode.read", {}, "ann") == {}
-    assert len(bridge.calls) == hubs.MAX_CALLS // 2 + 1
+    assert len(bridge.calls) == hubs.MAX_RUNNING_CALLS // 2 + 1
     for one in many:
         one.cancel()
     await asyncio.gather(*many, return_exceptions=True)

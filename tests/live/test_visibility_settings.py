@@ -22,7 +22,7 @@ async def test_bridge_must_enforce_the_configured_paths(
     hub.start()
     page = Page()
     try:
-        assert await hub.heard(5) == state
+        assert await hub.wait_for_bridge_state(5) == state
         hub.join(page.opened)
         await until("the browser is greeted", lambda: page.of("hello"))
         assert not {"hidden", "redacted"} & page.of("hello")[0].keys()

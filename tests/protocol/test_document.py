@@ -89,25 +89,25 @@ def test_every_code_with_its_status() -> None:
 
 def test_close_codes_and_limits() -> None:
     for code in (
-        consumer.NOT_JOINED,
-        consumer.BAD_FRAMES,
-        consumer.TOO_LARGE,
-        consumer.CROWDED,
-        consumer.TOO_MANY,
-        hub.TOO_SLOW,
+        consumer.CLOSE_NOT_AUTHENTICATED,
+        consumer.CLOSE_MALFORMED_FRAMES,
+        consumer.CLOSE_FRAME_TOO_LARGE,
+        consumer.CLOSE_CONNECTION_LIMIT,
+        consumer.CLOSE_RATE_LIMITED,
+        hub.CLOSE_TOO_SLOW,
     ):
         assert re.search(rf"^\| {code} \|", SECTIONS["Codes"], re.MULTILINE), code
     rules = SECTIONS["Rules"]
     assert f"{MAX_BROWSER_FRAME_BYTES:,} bytes" in rules
-    assert f"more than {open_page.BEHIND_FRAMES} frames or {open_page.BEHIND_BYTES // 1024} KiB" in rules
-    assert f"all but {open_page.CAUGHT_UP} frames" in rules and f"After {hub.SILENT:g} s" in rules
+    assert f"more than {open_page.MAX_UNACKED_FRAMES} frames or {open_page.MAX_UNACKED_BYTES // 1024} KiB" in rules
+    assert f"all but {open_page.CAUGHT_UP_FRAMES} frames" in rules and f"After {hub.ACK_TIMEOUT_SECONDS:g} s" in rules
     for most, each, what in (
-        (hub.MAX_PAGES, hub.MAX_USER_PAGES, "connections"),
+        (hub.MAX_CONNECTIONS, hub.MAX_USER_CONNECTIONS, "connections"),
         (hub.MAX_TOPICS, hub.MAX_USER_TOPICS, "topics with parameters"),
         (hub.MAX_SEARCHES, hub.MAX_USER_SEARCHES, "searches"),
     ):
         assert f"{each} {what} per user, {most:,} per web process" in rules
-    assert consumer.MAX_BAD + 1 == 9 and "ninth malformed frame" in rules
+    assert consumer.MAX_MALFORMED_FRAMES + 1 == 9 and "ninth malformed frame" in rules
 
 
 def test_the_example_is_a_possible_conversation() -> None:

@@ -9,4 +9,4 @@ from tests.support.patience import SECONDS
 
 __all__ = ["application"]
 
-hub.SILENT = SECONDS
+hub.ACK_TIMEOUT_SECONDS = SECONDS

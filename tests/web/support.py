@@ -49,21 +49,21 @@ class FakeHub:
         self.gate.set()
         self.first = asyncio.Event()
         self.state = "up"
-        self.run = "run"
+        self.run_id = "run"
         self.bridges: dict[str, str] = {}
         self.topics: dict[str, Any] = {}
-        """Topics and their values, for `glance`."""
+        """Topics and their values, for `fetch_topics`."""
 
-    def bridge(self) -> str:
+    def get_bridge_state(self) -> str:
         return self.state
 
-    def addresses(self) -> dict[str, str]:
+    def get_bridge_addresses(self) -> dict[str, str]:
         return self.bridges
 
-    async def heard(self, patience: float) -> str:
+    async def wait_for_bridge_state(self, timeout_seconds: float) -> str:
         return self.state
 
-    async def glance(self, keys: Sequence[str], patience: float) -> dict[str, Any]:
+    async def fetch_topics(self, keys: Sequence[str], timeout_seconds: float) -> dict[str, Any]:
         return {key: self.topics[key] for key in keys if key in self.topics} if self.state == "up" else {}
 
     def fails(self, code: str, method: str = "") -> None:
@@ -82,9 +82,11 @@ class FakeHub:
         async with asyncio.timeout(10 * SCALE):
             await self.first.wait()
 
-    async def call(self, method: str, params: dict[str, Any], by: str, before: Before | None = None) -> dict[str, Any]:
-        if before is not None:
-            await before()
+    async def call(
+        self, method: str, params: dict[str, Any], by: str, before_send: Before | None = None
+    ) -> dict[str, Any]:
+        if before_send is not None:
+            await before_send()
         self.calls.append((method, params, by))
         self.first.set()
         await self.gate.wait()

@@ -6,9 +6,9 @@ import pytest
 from django.test import AsyncClient
 
 from dashboard import asgi
-from dashboard.core.addresses import client, customer, networks
+from dashboard.core.addresses import get_client_address, get_client_network, parse_networks
 
-PROXIES = networks("10.0.0.0/8, 2001:db8::1")
+PROXIES = parse_networks("10.0.0.0/8, 2001:db8::1")
 
 
 @pytest.mark.parametrize(
@@ -28,7 +28,7 @@ PROXIES = networks("10.0.0.0/8, 2001:db8::1")
     ],
 )
 def test_only_what_trusted_proxies_wrote_is_believed(peer: str, forwarded: list[bytes], found: str) -> None:
-    assert client(peer, forwarded, PROXIES) == found
+    assert get_client_address(peer, forwarded, PROXIES) == found
 
 
 @pytest.mark.parametrize(
@@ -41,7 +41,7 @@ def test_only_what_trusted_proxies_wrote_is_believed(peer: str, forwarded: list[
     ],
 )
 def test_a_customer_has_one_address_or_one_network(address: str, found: str) -> None:
-    assert customer(address) == found
+    assert get_client_network(address) == found
 
 
 def test_a_proxy_that_is_not_listed_is_named_once(caplog: pytest.LogCaptureFixture) -> None:

@@ -19,7 +19,7 @@ def test_a_file_of_clusters_and_where_their_sockets_are(tmp_path: Path) -> None:
     assert [cluster.socket for cluster in found] == ["/run/a.sock", f"{tmp_path}/b.socket"]
     as_json = tmp_path / "z.json"
     as_json.write_text('{"clusters": {"a": {"zookeeper": "zk"}}}')
-    assert clusters.read(as_json) == (Cluster("a", "zk", "a"),)
+    assert clusters.read_config_file(as_json) == (Cluster("a", "zk", "a"),)
 
 
 def test_without_a_file_there_is_the_one_of_the_environment() -> None:
@@ -36,19 +36,19 @@ def test_without_a_file_there_is_the_one_of_the_environment() -> None:
         ("z.json", b"{", "is not valid JSON."),
         ("z.json", b"[" * 200_000, "is not valid JSON."),
         ("z.json", b"[]", "must contain a JSON object."),
-        ("z.toml", b"#" * (clusters.LARGEST + 1), "bytes, but the limit is 1048576."),
+        ("z.toml", b"#" * (clusters.MAX_CONFIG_FILE_BYTES + 1), "bytes, but the limit is 1048576."),
     ],
 )
 def test_a_file_that_cannot_be_read_is_named(name: str, content: bytes | None, words: str, tmp_path: Path) -> None:
     if content is not None:
         (tmp_path / name).write_bytes(content)
     with pytest.raises(ConfigError) as caught:
-        clusters.read(tmp_path / name)
+        clusters.read_config_file(tmp_path / name)
     assert str(caught.value).startswith(str(tmp_path / name)) and str(caught.value).endswith(words)
 
 
 def test_a_request_is_about_the_cluster_of_its_address_else_the_first() -> None:
     request = RequestFactory().get("/")
-    assert clusters.of(request) == settings.CLUSTERS[0]
+    assert clusters.get_cluster(request) == settings.CLUSTERS[0]
     request.scope = {"cluster": Cluster("other")}  # type: ignore[attr-defined]
-    assert clusters.of(request).name == "other"
+    assert clusters.get_cluster(request).name == "other"

@@ -13,8 +13,8 @@ from asgiref.sync import sync_to_async
 from django.conf import settings
 
 from dashboard.accounts import access_links
-from dashboard.asgi import compose
-from dashboard.core.addresses import networks
+from dashboard.asgi import create_application
+from dashboard.core.addresses import parse_networks
 from dashboard.decoding.decoders import Decoders
 from dashboard.live import hub as hubs
 from dashboard.live.hub import Hub
@@ -72,11 +72,11 @@ async def test_three_hundred_get_in_and_work(
     hub: Hub, bridge: FakeBridge, decoders: Decoders, monkeypatch: pytest.MonkeyPatch, behind: str
 ) -> None:
     proxied = behind == "one reverse proxy"
-    monkeypatch.setattr(settings, "PROXIES", networks(PROXY) if proxied else ())
-    monkeypatch.setattr(hubs, "SILENT", 600.0)  # these pages acknowledge nothing
+    monkeypatch.setattr(settings, "PROXIES", parse_networks(PROXY) if proxied else ())
+    monkeypatch.setattr(hubs, "ACK_TIMEOUT_SECONDS", 600.0)  # these pages acknowledge nothing
     bridge.answer = lambda call: Result(call.id, msgspec.to_builtins(WHOLE))
-    await until("the bridge is up", lambda: hub.bridge() == "up")
-    app = compose([(settings.CLUSTERS[0], hub)], [ORIGIN], decoders)
+    await until("the bridge is up", lambda: hub.get_bridge_state() == "up")
+    app = create_application([(settings.CLUSTERS[0], hub)], [ORIGIN], decoders)
     link = f"/invite/{await sync_to_async(access_links.create_link)(access_links.Role.VIEWER)}"
 
     await asyncio.gather(*(Browser(hub, HERE).get(link) for _ in range(60)))  # type: ignore[arg-type]
@@ -90,7 +90,7 @@ async def test_three_hundred_get_in_and_work(
         *(one.open(link, "status", "children?path=%2F", own) for one, own in zip(students, wanted, strict=True))
     )
     await until("all was asked for", lambda: {*wanted} <= {*bridge.asked}, 20)
-    assert {viewer.address for viewer in hub._pages} == {HERE, *homes}
+    assert {viewer.address for viewer in hub._browsers} == {HERE, *homes}
     await bridge.send(Snapshot("status", 1, 1, {"state": "live"}))
     for student, own in zip(students, wanted, strict=True):
         await bridge.send(Snapshot(own, 1, 1, {"exists": True}))

@@ -10,7 +10,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from dashboard.core.sharing import Turns
+from dashboard.core.sharing import FairQueue
 from dashboard.decoding.decoders import Decoders
 from tests.decoding.samples import GZIP, PLAIN
 from tests.web.support import Browser, FakeHub, Person, problem
@@ -105,7 +105,7 @@ async def test_a_decoder_that_is_none_is_told(viewer: Person, decoders: Decoders
 
 
 async def test_too_many_are_told(viewer: Person, hub: FakeHub, decoders: Decoders) -> None:
-    decoders._workers._turns = Turns(1, 0)
+    decoders._workers._turns = FairQueue(1, 0)
     holds(hub, data=GZIP)
     response = await viewer.browser.get("/api/decoded?path=%2Fa")
     assert (response.status_code, problem(response)) == (409, "too-many")

@@ -17,7 +17,7 @@ from ninja.errors import ValidationError, ValidationErrorContext
 from dashboard.api import api
 from dashboard.api.schemas import PASSED_ON
 from dashboard.core.errors import HTTP_STATUS
-from dashboard.core.middleware import largest
+from dashboard.core.middleware import get_max_body_bytes
 from tests.web.support import Browser, FakeHub, Person, problem
 
 
@@ -120,7 +120,7 @@ async def test_a_body_with_much_that_is_wrong_is_soon_refused(operator: Person, 
 
     with mock.patch.object(api, "validation_error_from_error_contexts", counting):
         for verb, address in routes:
-            response = await operator.send(verb, address, wrong(shape, largest(address) - 1_000))
+            response = await operator.send(verb, address, wrong(shape, get_max_body_bytes(address) - 1_000))
             assert problem(response) in ("bad-request", "too-large"), address
     assert errors and max(errors) < 15_000 and not hub.calls
 

@@ -12,7 +12,7 @@ from django.contrib.auth import get_user_model
 from django.contrib.auth.models import Group
 
 from dashboard.accounts import permissions
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 from dashboard.models import AuditEntry, Job
 from tests.web.support import HERE, FakeHub, Person, on_cluster, problem
 from zkbridge.protocol.calls import CHANGES, LONG
@@ -28,7 +28,7 @@ async def refusal(name: str, path: str, *, below: bool = False) -> str:
     await user.groups.aset([await Group.objects.aget(name="admins")])
     try:
         await permissions.check(user, name, path, recursive=below)
-    except Refused as refused:
+    except RequestError as refused:
         assert "hush" not in refused.problem.message
         return refused.problem.code
     return ""

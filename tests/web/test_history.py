@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from dashboard.api import history as module
 from dashboard.api.history import streams
-from dashboard.core.sharing import Pool
+from dashboard.core.sharing import FairPool
 from dashboard.jobs.export_format import Reader
 from tests.web.support import Browser, FakeHub, Person, on_cluster, problem
 from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, AclEntry, SubtreeEntry
@@ -106,7 +106,7 @@ async def test_a_stream_goes_on_after_an_id_and_ends_with_the_bridge(
 
 
 async def test_a_person_has_a_few_streams(viewer: Person, hub: FakeHub, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(module, "streams", Pool(4, 1))
+    monkeypatch.setattr(module, "streams", FairPool(4, 1))
     hub.outcome = msgspec.to_builtins(History([]))
     first = await viewer.browser.get("/api/history/stream?path=/a")
     assert first.status_code == 200

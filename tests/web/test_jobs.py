@@ -17,7 +17,7 @@ from django.utils import timezone
 
 from dashboard.accounts.viewers import VIEWERS
 from dashboard.core import sharing
-from dashboard.core.sharing import Turns
+from dashboard.core.sharing import FairQueue
 from dashboard.jobs import delete, runner, store
 from dashboard.models import AuditEntry, Grant, Job
 from tests.jobs.forest import Forest
@@ -255,7 +255,7 @@ async def test_a_job_is_written_with_its_audit_rows_or_not_at_all(database: None
 
 
 async def test_as_many_as_may_wait(operator: Person, hub: Forest, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(runner, "turns", Turns(1, 0))
+    monkeypatch.setattr(runner, "turns", FairQueue(1, 0))
     response = await operator.post("/api/jobs/delete", DELETE)
     assert (response.status_code, problem(response)) == (409, "too-many") and hub.steps == []
     [row] = await audit_rows()
@@ -266,8 +266,8 @@ async def test_as_many_as_may_wait(operator: Person, hub: Forest, monkeypatch: p
 async def test_a_job_waits_for_its_turn_and_can_be_cancelled_meanwhile(
     operator: Person, hub: Forest, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(runner, "turns", turns := Turns(1, 20))
-    async with turns.take(sharing.Person("somebody else", acts=True)):
+    monkeypatch.setattr(runner, "turns", turns := FairQueue(1, 20))
+    async with turns.enqueue(sharing.Claimant("somebody else", can_write=True)):
         first, second = [(await operator.post("/api/jobs/delete", DELETE)).json()["job"]["id"] for _ in range(2)]
         await operator.post(f"/api/jobs/{second}/cancel")
         cancelled = await ended(operator, second)
@@ -280,12 +280,12 @@ async def test_a_job_waits_for_its_turn_and_can_be_cancelled_meanwhile(
 async def test_jobs_of_many_who_look_leave_room_for_who_may_act(
     operator: Person, hub: Forest, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(runner, "turns", turns := Turns(4, 40))
-    looking = [turns.take(sharing.Person(f"viewer-{n}")) for n in range(20)]
+    monkeypatch.setattr(runner, "turns", turns := FairQueue(4, 40))
+    looking = [turns.enqueue(sharing.Claimant(f"viewer-{n}")) for n in range(20)]
     assert (await finished(operator, "/api/jobs/delete", DELETE))["state"] == "done"
-    assert sum(turn.begun.done() for turn in looking) == 3
+    assert sum(turn.admitted.done() for turn in looking) == 3
     for turn in looking:
-        turn.leave()
+        turn.release()
 
 
 async def test_only_ones_own_jobs_are_seen(operator: Person, viewer: Person, hub: Forest) -> None:

@@ -15,8 +15,8 @@ from django.db import connection
 
 from dashboard.accounts import access_links, api_tokens, permissions, revision
 from dashboard.accounts.viewers import VIEWERS
-from dashboard.core.sharing import Person as Somebody
-from dashboard.core.sharing import Turns
+from dashboard.core.sharing import Claimant as Somebody
+from dashboard.core.sharing import FairQueue
 from dashboard.jobs import runner
 from dashboard.models import AccessLink, ApiToken, AuditEntry, Grant
 from tests.jobs.forest import Forest
@@ -102,8 +102,8 @@ async def test_a_job_goes_no_further_than_its_persons_rights(
 async def test_a_job_that_waited_for_its_turn_does_not_begin(
     operator: Person, hub: Forest, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(runner, "turns", turns := Turns(1, 20))
-    async with turns.take(Somebody("somebody else", acts=True)):
+    monkeypatch.setattr(runner, "turns", turns := FairQueue(1, 20))
+    async with turns.enqueue(Somebody("somebody else", can_write=True)):
         assert (await operator.post("/api/jobs/copy", COPY)).status_code == 202
         await sync_to_async(take_away)()
     assert (await last_job())["state"] == "failed" and hub.steps == []

@@ -14,7 +14,7 @@ from django.http import HttpResponse
 from django.utils import timezone
 
 from dashboard.accounts import login, rate_limit, users
-from dashboard.core.sharing import Full, Turns
+from dashboard.core.sharing import CapacityError, FairQueue
 from dashboard.models import RateLimitBucket
 from tests.web.support import Browser, FakeHub, Person, signed_in
 
@@ -96,12 +96,12 @@ async def test_a_name_that_there_is_not_takes_as_much_work(ann: Any, monkeypatch
 
 async def test_passwords_are_compared_in_turns(ann: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     """Who sends wrong ones by the dozen keeps nobody else waiting long."""
-    monkeypatch.setattr(login, "password_check_slots", Turns(1, 100))
+    monkeypatch.setattr(login, "password_check_slots", FairQueue(1, 100))
     many = [asyncio.create_task(login.verify_credentials("bob", "wrong", "192.0.2.1")) for _ in range(30)]
     await asyncio.sleep(0)
     assert await login.verify_credentials("ann", PASSWORD) == ann
     found = await asyncio.gather(*many, return_exceptions=True)
-    assert [type(one) for one in found] == [type(None)] * 11 + [Full] * 19
+    assert [type(one) for one in found] == [type(None)] * 11 + [CapacityError] * 19
 
 
 async def test_guessing_is_slowed_for_each_account_from_one_address(ann: Any, hub: FakeHub) -> None:

@@ -157,7 +157,7 @@ async def test_a_webhook_that_was_never_used_is_not_called_up(
 async def test_of_itself(operator: Person, hub: FakeHub) -> None:
     await operator.post("/api/tokens", {"name": "counted"})
     counters = hub.counters = HubCounters()  # type: ignore[attr-defined]
-    counters.frames, counters.bytes, counters.behind, counters.closed = 5, 900, 1, 2
+    counters.frames, counters.bytes, counters.fell_behind, counters.closed_as_slow = 5, 900, 1, 2
     counters.calls.update(
         {("node.kill", "ok"): 3, ("node.kill", "made-up"): 1, ("made.up", "ok"): 2, ("other", "x"): 1}
     )

@@ -124,7 +124,7 @@ async def test_every_changing_route_refuses_the_cookies_alone(operator: Person, 
 
 async def test_no_page_and_no_cookie_tells_the_csrf_token(operator: Person, viewer: Person) -> None:
     data = viewer.browser.cookies[settings.SESSION_COOKIE_NAME].value.split(":")[0]
-    assert csrf.SEED in (read := signing.b64_decode(data.encode()).decode()) and viewer.csrf not in read
+    assert csrf.SEED_SESSION_KEY in (read := signing.b64_decode(data.encode()).decode()) and viewer.csrf not in read
     for route, address in addresses().items():
         response = await operator.browser.get(address)
         if not response.streaming:
@@ -155,7 +155,7 @@ async def test_the_cookies_alone_make_no_token_and_change_no_password(operator: 
 
 async def test_who_signed_in_before_sessions_had_tokens_is_told_one_once(operator: Person, hub: FakeHub) -> None:
     store = SessionStore(operator.browser.cookies[settings.SESSION_COOKIE_NAME].value)
-    await store.apop(csrf.SEED)
+    await store.apop(csrf.SEED_SESSION_KEY)
     await store.asave()
     assert (await operator.post("/api/nodes")).status_code == 403
     operator.csrf, onward = signed_in(await operator.browser.get("/znodes?znode=%2Fa"))

@@ -15,7 +15,7 @@ from django.test.utils import CaptureQueriesContext
 
 from dashboard.accounts import permissions
 from dashboard.accounts.viewers import VIEWERS
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 from dashboard.models import Grant
 from tests.web.support import Person, on_cluster, problem
 from zkbridge.protocol.calls import PERMISSIONS, VIEW
@@ -43,7 +43,7 @@ async def refusal(user: Any, name: str, path: str, **options: Any) -> str:
     """The code that the check refuses with, '' where it does not."""
     try:
         await permissions.check(user, name, path, **options)
-    except Refused as refused:
+    except RequestError as refused:
         assert refused.problem.message.endswith(".") and refused.problem.hint, refused.problem
         return refused.problem.code
     return ""
@@ -235,7 +235,7 @@ async def test_an_installation_without_allow_changes_changes_nothing(monkeypatch
     await grant(user, "znode.set", "/a")
     assert set((await permissions.get_permissions(user)).names) == set(PERMISSIONS) - permissions.WRITE_PERMISSIONS
     for name in permissions.WRITE_PERMISSIONS:
-        with pytest.raises(Refused) as refused:
+        with pytest.raises(RequestError) as refused:
             await permissions.check(user, name, "/a")
         assert "--allow-changes" in refused.value.problem.message and refused.value.problem.code == "not-permitted"
     assert await refusal(user, "subtree.export", "/a", below=True) == ""

@@ -25,7 +25,7 @@ async def test_a_class_asks_once(viewer: Person, hub: FakeHub) -> None:
     assert packed["Content-Encoding"] == "gzip" and gzip.decompress(packed.content) == BODY
     assert len(hub.calls) == 1
     await viewer.browser.get("/api/recording?at=20")
-    hub.run = "another"  # which may hide more
+    hub.run_id = "another"  # which may hide more
     await viewer.browser.get("/api/recording?at=12")
     assert [asked["at"] for asked in hub.asked_for("recording.read")] == [12, 20, 12]
 

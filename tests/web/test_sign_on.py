@@ -22,7 +22,7 @@ from django.core.asgi import get_asgi_application
 from dashboard import asgi
 from dashboard.accounts import access_links, permissions, sso, users
 from dashboard.core import addresses
-from dashboard.core.errors import Refused
+from dashboard.core.errors import RequestError
 from dashboard.decoding.decoders import Decoders
 from dashboard.live import consumer
 from dashboard.live.hub import Hub
@@ -40,7 +40,7 @@ class Company:
     from."""
 
     def __init__(self, hub: Hub) -> None:
-        self.app = asgi.compose([(current.CLUSTERS[0], hub)], ["http://testserver"], Decoders())
+        self.app = asgi.create_application([(current.CLUSTERS[0], hub)], ["http://testserver"], Decoders())
         self.cookies: SimpleCookie = SimpleCookie()
         self.at = PROXY
         self.headers: list[tuple[bytes, bytes]] = []
@@ -91,7 +91,7 @@ async def company(
     database: None, settings: Any, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> AsyncIterator[Company]:
     settings.REMOTE_USER = "X-Forwarded-User"
-    settings.PROXIES = addresses.networks(PROXY)
+    settings.PROXIES = addresses.parse_networks(PROXY)
     settings.REMOTE_PASSWORD = "of the:proxy"  # noqa: S105
     settings.ROLES = {ADMINS: "admin", "zk-team": "operator", STAFF: "viewer"}
     settings.MIDDLEWARE = [*settings.MIDDLEWARE, "dashboard.core.middleware.remote_user"]
@@ -173,7 +173,7 @@ async def test_open_sockets_follow_the_groups(company: Company) -> None:
     company.named("ann")
     assert await company.role() == "not-permitted"
     assert (await frame(socket, "error"))["problem"]["code"] == "not-permitted"
-    assert (await socket.receive_output(5 * SCALE))["code"] == consumer.NOT_HERE
+    assert (await socket.receive_output(5 * SCALE))["code"] == consumer.CLOSE_FORBIDDEN
 
 
 async def test_a_first_request_counts_as_a_login_to_its_end(company: Company, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -268,7 +268,7 @@ async def test_released_account_is_claimed_by_one_sign_in_method(company: Compan
     await sync_to_async(users.set_password)("ann", None, "a test")
     company.named("ann", STAFF)
     assert await company.role() == "ann operator"
-    with pytest.raises(Refused):
+    with pytest.raises(RequestError):
         await sync_to_async(sso.claim_account)("ann", SsoAccount.Owner.OIDC)
 
 

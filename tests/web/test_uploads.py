@@ -11,8 +11,8 @@ import pytest
 
 from dashboard.api import auth
 from dashboard.api.uploads import Upload, UploadSpace
-from dashboard.core.errors import Refused
-from dashboard.core.sharing import Turns
+from dashboard.core.errors import RequestError
+from dashboard.core.sharing import FairQueue
 
 
 @pytest.fixture
@@ -65,21 +65,21 @@ async def test_files_that_never_end_give_way(room: UploadSpace) -> None:
 
 async def test_one_person_has_half_of_the_room(room: UploadSpace) -> None:
     kept = [await sent(room, "ann"), await sent(room, "ann")]
-    with pytest.raises(Refused, match="too-many"):
+    with pytest.raises(RequestError, match="too-many"):
         await sent(room, "ann", 1)
     assert len(kept) == 2 and await sent(room, "bob")
 
 
 async def test_a_file_has_its_room_until_nobody_reads_it(room: UploadSpace) -> None:
     kept = [await sent(room, who) for who in ("ann", "ann", "bob", "bob")]
-    with pytest.raises(Refused, match="too-many"):
+    with pytest.raises(RequestError, match="too-many"):
         await sent(room, "eve", 1)
     kept.pop()
     assert await sent(room, "eve")
 
 
 async def test_large_bodies_wait_in_the_network_for_their_turn(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(auth, "bodies", Turns(4, 40))
+    monkeypatch.setattr(auth, "bodies", FairQueue(4, 40))
     begun = asyncio.Queue[str]()
 
     async def read(who: str, *, ends: bool) -> None:

@@ -16,8 +16,8 @@ from django.conf import settings
 from dashboard.accounts import permissions
 from dashboard.api import actions
 from dashboard.core import clusters
-from dashboard.core.errors import Refused
-from dashboard.core.errors import problem as problem_of
+from dashboard.core.errors import RequestError
+from dashboard.core.errors import make_problem as problem_of
 from dashboard.models import AuditEntry
 from tests.web.support import SCALE, FakeHub, Person, problem
 
@@ -141,7 +141,7 @@ async def test_no_parent_is_made_that_one_may_not_make(
 ) -> None:
     async def check(user: object, name: str, path: str, *, below: bool = False) -> None:
         if not f"{path}/".startswith("/mine/"):
-            raise Refused(problem_of("not-permitted"))
+            raise RequestError(problem_of("not-permitted"))
 
     monkeypatch.setattr(permissions, "check", check)
     await operator.post("/api/znodes", {"path": "/mine/a/b", "parents": True})
@@ -304,7 +304,7 @@ async def test_a_key_is_of_one_change_of_one_cluster(
     assert problem(await operator.send(verb, address, other, headers=key)) == "bad-request"
     assert problem(await operator.send(verb, "/api/znodes?path=%2Fb", body, headers=key)) == "bad-request"
     elsewhere = msgspec.structs.replace(settings.CLUSTERS[0], name="elsewhere")
-    monkeypatch.setattr(clusters, "of", lambda request: elsewhere)
+    monkeypatch.setattr(clusters, "get_cluster", lambda request: elsewhere)
     assert problem(await operator.send(verb, address, body, headers=key)) == "bad-request"
     assert len(hub.asked_for("znode.set")) == 1
 

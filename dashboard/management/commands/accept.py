@@ -31,7 +31,9 @@ class Command(RunCommand):
 
     def handle(self, *, cluster: str, **_: Any) -> None:
         watched = settings.RUN / NAME
-        known = {one.name: one for one in (clusters.read(watched) if watched.exists() else settings.CLUSTERS)}
+        known = {
+            one.name: one for one in (clusters.read_config_file(watched) if watched.exists() else settings.CLUSTERS)
+        }
         if cluster not in known and (cluster or len(known) > 1):
             raise CommandError(f"Specify a cluster. Available: {', '.join(known)}.")
         chosen = known[cluster] if cluster else next(iter(known.values()))

@@ -100,7 +100,7 @@ class Command(ZooscopeCommand):
                     start.kept(found, data_dir),
                     found.learner,
                     ReadAlong(trace[0], Path(trace[1])) if trace is not None else None,
-                    clusters.with_redis(found).bridges,
+                    clusters.resolve_redis_url(found).bridges,
                 ).run()
 
             asyncio.run(main())

@@ -36,7 +36,7 @@ class Command(ZooscopeCommand):
             else:
                 daphne_arguments = ("-b", start.read_host(host), "-p", str(start.read_port(port)))
             for cluster in settings.CLUSTERS:
-                clusters.with_redis(cluster)
+                clusters.resolve_redis_url(cluster)
             database.check()
         except (BadOption, clusters.ConfigError, database.Unusable) as error:
             raise CommandError(str(error)) from None

@@ -14,7 +14,7 @@ import psutil
 import pytest
 import pytest_asyncio
 
-from dashboard.live.open_page import BEHIND_BYTES
+from dashboard.live.open_page import MAX_UNACKED_BYTES
 from tests import claims
 from tests.benchmarks.crowd import Page as Plain
 from tests.live.support import FakeBridge, until
@@ -96,7 +96,7 @@ async def test_twenty_pages_that_stop_reading(stack: Stack, bridge: FakeBridge) 
         lean, alone = web.memory_info().rss, sockets(web)
         silent = [await asyncio.to_thread(open_plain, stack) for _ in range(SILENT)]
         opened = time.monotonic()
-        await asyncio.sleep(2 * BEHIND_BYTES / (len(TOPICS) * len(FILL) / EVERY))
+        await asyncio.sleep(2 * MAX_UNACKED_BYTES / (len(TOPICS) * len(FILL) / EVERY))
         each = (web.memory_info().rss - lean) / SILENT
         assert sockets(web) == alone + SILENT
 
