@@ -25,7 +25,7 @@ from zkbridge.history.change_recorder import Kept, Recorder
 from zkbridge.history.frame_recorder import Recording
 from zkbridge.history.messages import FOUND, Read
 from zkbridge.lab.bridge_commands import LabCommands
-from zkbridge.lab.classroom.commands import phone_calls
+from zkbridge.lab.classroom.commands import build_classroom_handlers
 from zkbridge.lab.client import BridgeLab
 from zkbridge.lab.description import LabDescription
 from zkbridge.lab.scenarios.engine import staged
@@ -363,7 +363,7 @@ class Bridge:
             **self._commands.calls,
             **self._restarts.calls,
             **AlertCommands(self._monitoring, self._cluster_state.alert_monitor.alerts, self._hidden).calls,
-            **phone_calls(phones),
+            **build_classroom_handlers(phones),
         }
         lab_commands = LabCommands(self._cluster_state, client, self._write, clock, servers)
         return Dispatcher(lab_commands, calls, self._engine.calls, allowed)

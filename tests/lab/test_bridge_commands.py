@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from zkbridge.lab.bridge_commands import KILLS_COUNT, SIGNALS, LabCommands
+from zkbridge.lab.bridge_commands import ASSUME_DOWN_MS, SIGNALS, LabCommands
 from zkbridge.lab.client import LabError
 from zkbridge.model.process_log import Record
 from zkbridge.protocol.base import Message, Ms, Problem
@@ -374,7 +374,7 @@ async def test_a_server_that_is_wiped_counts_as_down_meanwhile(bench: Bench) -> 
 async def test_two_kills_in_a_row_count_before_the_probes_see_them(bench: Bench) -> None:
     assert (await bench.call("server.kill", id="3")).problem is None
     assert (await bench.refused("server.kill", id="2")).code == "would-lose-quorum"
-    bench.now += KILLS_COUNT
+    bench.now += ASSUME_DOWN_MS
     assert (await bench.call("server.kill", id="2")).problem is None
 
 

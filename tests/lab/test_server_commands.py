@@ -76,7 +76,7 @@ class World:
 
 @pytest.fixture(autouse=True)
 def quick(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(server_commands, "PAUSE", 0.001)
+    monkeypatch.setattr(server_commands, "POLL_INTERVAL_SECONDS", 0.001)
 
 
 async def refused(doing: Callable[[], object]) -> Problem:
@@ -103,14 +103,14 @@ async def test_a_connection_that_comes_back_is_waited_for(monkeypatch: pytest.Mo
     world = World()
     world.cut_off = 3
     assert (await world.server_commands.remove("3", world.ask))["version"] == "0x6"
-    monkeypatch.setattr(server_commands, "COMING_BACK", 0.01)
+    monkeypatch.setattr(server_commands, "RECONNECT_TIMEOUT_SECONDS", 0.01)
     world.cut_off, world.done = 1_000, []
     assert (await refused(lambda: world.server_commands.remove("3", world.ask))).code == "not-live" and world.done == []
 
 
 @pytest.mark.parametrize("state", ["", "exited"])
 async def test_one_that_does_not_follow_is_undone(state: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(server_commands, "STARTING", 0.05)
+    monkeypatch.setattr(server_commands, "SERVER_START_TIMEOUT_SECONDS", 0.05)
     world = World()
     world.heard, world.processes = [JoiningServer(reason="connection refused at its client port 2004")], {"4": state}
     problem = await refused(lambda: world.server_commands.add("participant", world.ask))
@@ -174,7 +174,7 @@ async def test_one_that_is_no_member_is_only_ended() -> None:
 
 @pytest.mark.parametrize("comes_back", [True, False])
 async def test_one_is_wiped(comes_back: bool, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(server_commands, "STARTING", 0.05)
+    monkeypatch.setattr(server_commands, "SERVER_START_TIMEOUT_SECONDS", 0.05)
     world = World()
     world.heard = [JoiningServer("follower")] if comes_back else [JoiningServer(reason="connection refused")]
     assert await world.server_commands.wipe("3", lambda: world.wipe_server("server-3")) == {"serving": comes_back}

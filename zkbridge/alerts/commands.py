@@ -10,7 +10,7 @@ import msgspec
 from zkbridge.alerts.notifier import MonitoringService
 from zkbridge.alerts.rules import describe
 from zkbridge.alerts.topic import Alerts
-from zkbridge.lab.bridge_commands import only
+from zkbridge.lab.bridge_commands import check_param_names
 from zkbridge.model.hidden import Hidden
 from zkbridge.protocol.alert_rules import InvalidRuleError, Rule, parse_rules
 from zkbridge.protocol.alerts import AlertRules, ChangeRules, EvaluateRule, RuleTestResult
@@ -30,7 +30,7 @@ class AlertCommands:
         }
 
     async def read(self, params: dict[str, Any]) -> Message:
-        only(params)
+        check_param_names(params)
         changed = self._monitoring.changed
         rules = {name: msgspec.to_builtins(rule) for name, rule in self._alerts.rules.items()}
         by, at = (changed.by, changed.at) if changed is not None else ("", None)

@@ -1,4 +1,4 @@
-"""Changes of the lab by people: its nodes, servers and links. Each is checked, recorded, and done once."""
+"""Bridge commands that control the lab's nodes, servers and links. Each is validated and recorded before it runs."""
 
 from __future__ import annotations
 
@@ -18,12 +18,11 @@ from zkbridge.protocol.groups import Diagram, Node
 from zkbridge.protocol.lab import Lab as LabTopic
 from zkbridge.protocol.topics import format_topic, parse_topic
 
-LONGEST = 3_600
-"""Seconds that a fault can last."""
+MAX_FAULT_SECONDS = 3_600
 
 
-def only(params: dict[str, Any], *allowed: str) -> None:
-    """Raise `CommandError` for a parameter that is not ``allowed``."""
+def check_param_names(params: dict[str, Any], *allowed: str) -> None:
+    """Reject parameters that are not in ``allowed``, and a ``force`` that is not a boolean."""
     for name in params.keys() - set(allowed):
         raise CommandError(
             "bad-request", f"Unknown parameter {name[:80]!r}.", f"Allowed: {', '.join(allowed) or 'none'}."
@@ -32,161 +31,175 @@ def only(params: dict[str, Any], *allowed: str) -> None:
         raise CommandError("bad-request", "The parameter 'force' must be true or false.")
 
 
-def end_of_link(params: dict[str, Any], name: str) -> str:
-    """The parameter ``name``: one end of a link."""
-    end = params.get(name)
-    if not isinstance(end, str) or not end or len(end) > 40:
+def read_endpoint(params: dict[str, Any], name: str) -> str:
+    """Return the parameter ``name``, which must be a link endpoint."""
+    endpoint = params.get(name)
+    if not isinstance(endpoint, str) or not endpoint or len(endpoint) > 40:
         raise CommandError(
             "bad-request",
             f"The parameter {name!r} is missing or is not a link endpoint.",
             "An endpoint looks like 'ensemble', 'server-2' or 'node-3'.",
         )
-    return end
+    return endpoint
 
 
-def seconds_of(params: dict[str, Any]) -> float | None:
+def read_seconds(params: dict[str, Any]) -> float | None:
     if params.get("seconds") is None:
         return None
-    seconds = figure(params, "seconds")
-    if not 1 <= seconds <= LONGEST:
-        raise CommandError("bad-request", f"The parameter 'seconds' must be a number from 1 to {LONGEST:,}.")
+    seconds = read_number(params, "seconds")
+    if not 1 <= seconds <= MAX_FAULT_SECONDS:
+        raise CommandError("bad-request", f"The parameter 'seconds' must be a number from 1 to {MAX_FAULT_SECONDS:,}.")
     return seconds
 
 
-def figure(params: dict[str, Any], name: str) -> float:
+def read_number(params: dict[str, Any], name: str) -> float:
     value = params[name]
     if not isinstance(value, int | float) or isinstance(value, bool) or not 0 <= value <= 1e9:
         raise CommandError("bad-request", f"The parameter {name!r} must be a non-negative number.")
     return value
 
 
-def ident_of(params: dict[str, Any]) -> str:
-    ident = params.get("id")
-    if not isinstance(ident, str) or not ident:
+def read_id(params: dict[str, Any]) -> str:
+    target_id = params.get("id")
+    if not isinstance(target_id, str) or not target_id:
         raise CommandError(
             "bad-request",
             "The parameter 'id' is missing or is not a string.",
             "Use the ID of a node, such as 'node-3', or of a server, such as '2'.",
         )
-    return ident
+    return target_id
 
 
-def printable(text: str) -> str:
+def sanitize_username(text: str) -> str:
     return "".join(character for character in text[:150] if character.isprintable())
 
 
-KILLS_COUNT = 15_000.0
-"""ms for which a server counts as down after it was stopped, killed or paused here, whatever the last probe said."""
+# A server that was stopped, killed or paused here counts as down for this long, regardless of the last probe.
+ASSUME_DOWN_MS = 15_000.0
 
-MOST_AT_ONCE = 40
-"""Nodes that can be added at once."""
+MAX_NODES_PER_CALL = 40
 
-HOW = ("latency", "jitter", "rate", "loss")
+SLOW_LINK_PARAMS = ("latency", "jitter", "rate", "loss")
 
 Signal = Literal["TERM", "KILL", "STOP", "CONT"]
 SIGNALS: dict[str, Signal] = {"stop": "TERM", "kill": "KILL", "pause": "STOP", "resume": "CONT"}
 
-_ENSEMBLE, _LAB = parse_topic("ensemble"), parse_topic("lab")
+_ENSEMBLE = parse_topic("ensemble")
+_LAB = parse_topic("lab")
 
 logger = logging.getLogger(__name__)
 
 
 class LabCommands:
-    """``lab`` is None if there is no lab. ``write`` adds a record to the lab's file before anything is done."""
+    """Validate lab commands and forward them to the supervisor.
+
+    Args:
+        lab: The supervisor client, or None if the cluster is not a lab.
+        write_record: Appends to the lab's process log. It is called before each action.
+    """
 
     def __init__(
         self,
         cluster_state: ClusterState,
         lab: LabClient | None,
-        write: Callable[[Record], None],
+        write_record: Callable[[Record], None],
         clock: Callable[[], Ms],
         servers: LabServerCommands | None = None,
     ) -> None:
         self._cluster_state = cluster_state
         self._lab = lab
         self._server_commands = servers
-        self._write = write
+        self._write_record = write_record
         self._clock = clock
-        self._killed: dict[str, Ms] = {}
+        self._downed_at_ms: dict[str, Ms] = {}
 
-    async def carry_out(self, call: Call) -> dict[str, Any]:
-        """Do what one of `METHODS` says, once. Raise `CommandError` or `LabError`."""
+    async def execute(self, call: Call) -> dict[str, Any]:
+        """Execute a call, without retrying.
+
+        Raises:
+            CommandError: The call is invalid or would lose the quorum.
+            LabError: The supervisor rejected the call or did not respond.
+        """
         kind, _, action = call.method.partition(".")
         if call.method == "node.add":
-            return await self._add(call)
+            return await self._add_nodes(call)
         if kind == "link":
-            return await self._link(call, action)
+            return await self._control_link(call, action)
         if call.method == "server.add":
-            only(call.params, "role")
-            self._need_lab()
-            return await self._lab_servers.add(str(call.params.get("role", "participant")), lambda: self._ask("", call))
+            check_param_names(call.params, "role")
+            self._require_lab()
+            return await self._required_server_commands.add(
+                str(call.params.get("role", "participant")), lambda: self._record_request("", call)
+            )
         if call.method == "lab.heal":
-            only(call.params)
-            lab = self._need_lab()
-            self._ask("", call)
-            self._killed.clear()
-            return dict(await lab.heal_all(printable(call.by)))
+            check_param_names(call.params)
+            lab = self._require_lab()
+            self._record_request("", call)
+            self._downed_at_ms.clear()
+            return dict(await lab.heal_all(sanitize_username(call.by)))
         if kind == "node":
-            await self._node(call, action)
+            await self._control_node(call, action)
             return {}
-        return await self._server(call, action)
+        return await self._control_server(call, action)
 
-    async def _add(self, call: Call) -> dict[str, Any]:
-        only(call.params, "count", "variant")
+    async def _add_nodes(self, call: Call) -> dict[str, Any]:
+        check_param_names(call.params, "count", "variant")
         count = call.params.get("count", 1)
-        if not isinstance(count, int) or isinstance(count, bool) or not 1 <= count <= MOST_AT_ONCE:
-            raise CommandError("bad-request", f"The parameter 'count' must be an integer from 1 to {MOST_AT_ONCE}.")
+        if not isinstance(count, int) or isinstance(count, bool) or not 1 <= count <= MAX_NODES_PER_CALL:
+            raise CommandError("bad-request", f"The parameter 'count' must be an integer from 1 to {MAX_NODES_PER_CALL}.")
         variant = call.params.get("variant", "")
         if not isinstance(variant, str):
             raise CommandError(
                 "bad-request", "The parameter 'variant' must be a string.", "The variants are 'chain' and 'herd'."
             )
-        lab = self._need_lab()
-        self._ask("", call)
+        lab = self._require_lab()
+        self._record_request("", call)
         ids = await lab.add_nodes(count, variant)
-        short = {"warning": f"{len(ids)} of {count} nodes were started."} if len(ids) < count else {}
-        return {"id": ids[0], "ids": ids} | short
+        warning = {"warning": f"{len(ids)} of {count} nodes were started."} if len(ids) < count else {}
+        return {"id": ids[0], "ids": ids} | warning
 
-    async def _link(self, call: Call, action: str) -> dict[str, Any]:
-        timed = () if action == "heal" else ("seconds",)
-        more = {"slow": HOW, "cut": ("force",)}.get(action, ())
-        only(call.params, "from", "to", "both", *timed, *more)
-        origin, to = end_of_link(call.params, "from"), end_of_link(call.params, "to")
+    async def _control_link(self, call: Call, action: str) -> dict[str, Any]:
+        duration_params = () if action == "heal" else ("seconds",)
+        extra_params = {"slow": SLOW_LINK_PARAMS, "cut": ("force",)}.get(action, ())
+        check_param_names(call.params, "from", "to", "both", *duration_params, *extra_params)
+        origin = read_endpoint(call.params, "from")
+        to = read_endpoint(call.params, "to")
         both = call.params.get("both", True)
         if not isinstance(both, bool):
             raise CommandError("bad-request", "The parameter 'both' must be true or false.")
-        seconds = seconds_of(call.params)
-        how = {name: figure(call.params, name) for name in HOW if name in call.params}
-        lab, by = self._need_lab(), printable(call.by)
+        seconds = read_seconds(call.params)
+        link_settings = {name: read_number(call.params, name) for name in SLOW_LINK_PARAMS if name in call.params}
+        lab = self._require_lab()
+        by = sanitize_username(call.by)
         if action == "cut" and call.params.get("force") is not True:
-            self._keep_together(origin, to, both)
-        self._ask("", call, f"{origin} {'and' if both else 'to'} {to}")
+            self._check_quorum_after_partition(origin, to, both)
+        self._record_request("", call, f"{origin} {'and' if both else 'to'} {to}")
         if action == "cut":
             return {"fault": await lab.cut(origin, to, both, seconds, by)}
         if action == "slow":
-            return {"fault": await lab.slow(origin, to, both, seconds, by, how)}
+            return {"fault": await lab.slow(origin, to, both, seconds, by, link_settings)}
         await lab.heal(origin, to, both, by)
         return {}
 
-    async def _node(self, call: Call, action: str) -> None:
-        only(call.params, "id", *(("seconds",) if action == "pause" else ()))
-        ident = ident_of(call.params)
-        group = self._cluster_state.group_of(ident)
-        stage = self._cluster_state.value(
+    async def _control_node(self, call: Call, action: str) -> None:
+        check_param_names(call.params, "id", *(("seconds",) if action == "pause" else ()))
+        node_id = read_id(call.params)
+        group = self._cluster_state.group_of(node_id)
+        diagram = self._cluster_state.value(
             parse_topic(format_topic("diagram", group=group) if group else "diagram"), self._clock()
         )
-        assert isinstance(stage, Diagram)
-        node = stage.nodes.get(ident)
+        assert isinstance(diagram, Diagram)
+        node = diagram.nodes.get(node_id)
         if node is None:
             raise CommandError(
-                "no-such-node", f"There is no node {ident[:80]!r}.", "It may have been removed. Check the diagram."
+                "no-such-node", f"There is no node {node_id[:80]!r}.", "It may have been removed. Check the diagram."
             )
         if action == "dismiss":
             if action not in node.actions:
                 raise CommandError("invalid-state", f"{node.name} is {node.state}. Only dead nodes can be dismissed.")
             if node.lab and self._lab is not None:
-                self._ask(ident, call)
-            self._cluster_state.dismiss(ident, self._clock())
+                self._record_request(node_id, call)
+            self._cluster_state.dismiss(node_id, self._clock())
             return
         if not node.lab:
             raise CommandError(
@@ -194,114 +207,132 @@ class LabCommands:
                 f"{node.name} was not started by a lab, so Zooscope cannot {action} it.",
                 "Do this on the node's own host.",
             )
-        lab = self._need_lab()
+        lab = self._require_lab()
         if action not in node.actions:
-            raise CommandError("invalid-state", f"{node.name} cannot be {_DONE[action]}: {_standing(node)}.")
-        seconds = seconds_of(call.params)
-        self._ask(ident, call)
+            raise CommandError(
+                "invalid-state", f"{node.name} cannot be {_PAST_PARTICIPLES[action]}: {_describe_state(node)}."
+            )
+        seconds = read_seconds(call.params)
+        self._record_request(node_id, call)
         if action == "start":
-            await lab.start_node(ident)
+            await lab.start_node(node_id)
         else:
-            await lab.signal(ident, SIGNALS[action], seconds, printable(call.by))
+            await lab.signal(node_id, SIGNALS[action], seconds, sanitize_username(call.by))
 
-    async def _server(self, call: Call, action: str) -> dict[str, Any]:
-        breaks = action in ("stop", "kill", "pause")
-        only(call.params, "id", *(("force", "seconds") if breaks else ("force",) if action == "wipe" else ()))
-        ident = ident_of(call.params)
-        lab = self._need_lab()
+    async def _control_server(self, call: Call, action: str) -> dict[str, Any]:
+        takes_down = action in ("stop", "kill", "pause")
+        check_param_names(
+            call.params, "id", *(("force", "seconds") if takes_down else ("force",) if action == "wipe" else ())
+        )
+        server_id = read_id(call.params)
+        lab = self._require_lab()
         ensemble = self._cluster_state.value(_ENSEMBLE, self._clock())
         assert isinstance(ensemble, Ensemble)
-        server = ensemble.servers.get(ident)
-        if server is None and action == "remove" and ident in ensemble.processes:
-            return await self._lab_servers.remove(ident, lambda: self._ask(f"server-{ident}", call))
+        server = ensemble.servers.get(server_id)
+        if server is None and action == "remove" and server_id in ensemble.processes:
+            return await self._required_server_commands.remove(
+                server_id, lambda: self._record_request(f"server-{server_id}", call)
+            )
         if server is None:
-            known = ", ".join(ensemble.servers) or "none yet"
-            raise CommandError("no-such-server", f"There is no server {ident[:80]!r}.", f"Servers: {known}.")
+            known_ids = ", ".join(ensemble.servers) or "none yet"
+            raise CommandError("no-such-server", f"There is no server {server_id[:80]!r}.", f"Servers: {known_ids}.")
         if action not in server.actions:
-            is_now = server.process or server.role
-            raise CommandError("invalid-state", f"Server {ident} cannot be {_DONE[action]}: it is {is_now}.")
-        seconds, name, by = seconds_of(call.params), f"server-{ident}", printable(call.by)
-        if (breaks or action == "wipe") and call.params.get("force") is not True:
-            self._keep_quorum(ensemble, server)
+            state = server.process or server.role
+            raise CommandError("invalid-state", f"Server {server_id} cannot be {_PAST_PARTICIPLES[action]}: it is {state}.")
+        seconds = read_seconds(call.params)
+        name = f"server-{server_id}"
+        by = sanitize_username(call.by)
+        if (takes_down or action == "wipe") and call.params.get("force") is not True:
+            self._check_quorum_without(ensemble, server)
         if action == "remove":
-            return await self._lab_servers.remove(ident, lambda: self._ask(name, call))
+            return await self._required_server_commands.remove(server_id, lambda: self._record_request(name, call))
         if action == "wipe":
 
             async def wipe() -> None:
-                self._ask(name, call)
-                await self._down(ident, lab.wipe_server(name))
+                self._record_request(name, call)
+                await self._take_down(server_id, lab.wipe_server(name))
 
-            done = await self._lab_servers.wipe(ident, wipe)
-            self._killed.pop(ident, None)
-            return done
-        self._ask(name, call)
-        if breaks:
-            await self._down(ident, lab.signal(name, SIGNALS[action], seconds, by))
+            result = await self._required_server_commands.wipe(server_id, wipe)
+            self._downed_at_ms.pop(server_id, None)
+            return result
+        self._record_request(name, call)
+        if takes_down:
+            await self._take_down(server_id, lab.signal(name, SIGNALS[action], seconds, by))
             return {}
         if action == "resume":
             await lab.signal(name, "CONT", None, by)
         else:
             await lab.start_server(name)
-        self._killed.pop(ident, None)
+        self._downed_at_ms.pop(server_id, None)
         return {}
 
-    async def _down(self, ident: str, doing: Awaitable[None]) -> None:
-        """Carry it out; the server counts as down at once, though no probe has missed it yet."""
-        self._killed[ident] = self._clock()
+    async def _take_down(self, server_id: str, operation: Awaitable[None]) -> None:
+        """Await ``operation``, and count the server as down immediately, before any probe has failed."""
+        self._downed_at_ms[server_id] = self._clock()
         try:
-            await doing
+            await operation
         except LabError as error:
             if error.problem.code != "unknown":
-                del self._killed[ident]
+                del self._downed_at_ms[server_id]
             raise
 
     @property
-    def _lab_servers(self) -> LabServerCommands:
+    def _required_server_commands(self) -> LabServerCommands:
         if self._server_commands is None:
             raise CommandError("no-lab", "This cluster is not a lab, so servers cannot be added or removed.")
         return self._server_commands
 
-    def _keep_quorum(self, ensemble: Ensemble, server: Server) -> None:
-        """Refuse to break a quorum."""
-        serving, cut, leader = self._serving(ensemble), self._cut(), ensemble.leader
-        rule, rest = Rule.of(ensemble.servers.values()), serving - {server.id}
-        left = rule.together(rest, leader, cut)
-        if server.id in serving and rule.holds(rule.together(serving, leader, cut)) and not rule.holds(left):
-            hear = " and connected to each other" if rule.holds(rest) else ""
+    def _check_quorum_without(self, ensemble: Ensemble, server: Server) -> None:
+        """Raise `Refused` if taking ``server`` down would lose the quorum."""
+        serving = self._serving_voters(ensemble)
+        partitions = self._partitioned_pairs()
+        leader = ensemble.leader
+        rule = Rule.of(ensemble.servers.values())
+        others = serving - {server.id}
+        remaining = rule.together(others, leader, partitions)
+        if (
+            server.id in serving
+            and rule.holds(rule.together(serving, leader, partitions))
+            and not rule.holds(remaining)
+        ):
+            qualifier = " and connected to each other" if rule.holds(others) else ""
             raise CommandError(
                 "would-lose-quorum",
-                f"Without server {server.id}, only {rule.counted(left)} of {rule.size} {rule.unit} would be up{hear}, "
+                f"Without server {server.id}, only {rule.counted(remaining)} of {rule.size} {rule.unit} would be up{qualifier}, "
                 f"and a quorum needs {rule.needs}. Writes would fail until a server is restarted.",
                 "Start another server first, or confirm to proceed anyway.",
             )
 
-    def _keep_together(self, origin: str, to: str, both: bool) -> None:
-        """Refuse to part servers so that no quorum is left."""
+    def _check_quorum_after_partition(self, origin: str, to: str, both: bool) -> None:
+        """Raise `Refused` if partitioning this link would lose the quorum."""
         ensemble = self._cluster_state.value(_ENSEMBLE, self._clock())
         assert isinstance(ensemble, Ensemble)
-        rule, servers = Rule.of(ensemble.servers.values()), [f"server-{ident}" for ident in ensemble.servers]
-        more = pairs(ways(origin, to, both, servers))
-        words = cost(rule, self._serving(ensemble), ensemble.leader, self._cut(), more)
-        if words:
-            raise CommandError("would-lose-quorum", words, "Heal another link first, or confirm to proceed anyway.")
+        rule = Rule.of(ensemble.servers.values())
+        servers = [f"server-{server_id}" for server_id in ensemble.servers]
+        new_partitions = pairs(ways(origin, to, both, servers))
+        warning = cost(rule, self._serving_voters(ensemble), ensemble.leader, self._partitioned_pairs(), new_partitions)
+        if warning:
+            raise CommandError("would-lose-quorum", warning, "Heal another link first, or confirm to proceed anyway.")
 
-    def _serving(self, ensemble: Ensemble) -> set[str]:
-        """Voters that serve. Those just ended or frozen count as down though no probe has missed them yet."""
+    def _serving_voters(self, ensemble: Ensemble) -> set[str]:
+        """Return the IDs of the serving voters, excluding those that were just stopped, killed or paused."""
         now = self._clock()
-        down = {ident for ident, at in self._killed.items() if now - at < KILLS_COUNT}
+        down = {
+            server_id for server_id, downed_at_ms in self._downed_at_ms.items() if now - downed_at_ms < ASSUME_DOWN_MS
+        }
         return {
             server.id
             for server in ensemble.servers.values()
             if server.voter and server.role in VOTING_ROLES and server.id not in down
         }
 
-    def _cut(self) -> frozenset[Pair]:
-        """Servers that do not hear each other, because links between them are cut."""
+    def _partitioned_pairs(self) -> frozenset[Pair]:
+        """Return the pairs of servers that a network partition separates."""
         lab = self._cluster_state.value(_LAB, self._clock())
         links = lab.links.values() if isinstance(lab, LabTopic) else ()
         return pairs((link.origin, link.to) for link in links if link.state == "cut")
 
-    def _need_lab(self) -> LabClient:
+    def _require_lab(self) -> LabClient:
         if self._lab is None:
             raise CommandError(
                 "no-lab",
@@ -310,19 +341,21 @@ class LabCommands:
             )
         return self._lab
 
-    def _ask(self, who: str, call: Call, to: str = "") -> None:
-        """Say in the lab's records what is about to be done; without that it is not done."""
-        record = Record(self._clock(), who or "lab", "asked", action=call.method, by=printable(call.by), to=to)
+    def _record_request(self, process_name: str, call: Call, to: str = "") -> None:
+        """Record the request in the process log. If that fails, raise `Refused` so that the action does not run."""
+        record = Record(
+            self._clock(), process_name or "lab", "asked", action=call.method, by=sanitize_username(call.by), to=to
+        )
         try:
-            self._write(record)
+            self._write_record(record)
         except OSError as error:
             raise CommandError(
                 "failed", f"This action cannot be recorded, so nothing was done: {error.strerror}."
             ) from error
-        logger.info("%s %s by %s", call.method, who, record.by)
+        logger.info("%s %s by %s", call.method, process_name, record.by)
 
 
-_DONE = {
+_PAST_PARTICIPLES = {
     "stop": "stopped",
     "kill": "killed",
     "pause": "paused",
@@ -333,8 +366,8 @@ _DONE = {
 }
 
 
-def _standing(node: Node) -> str:
-    """What a node is now, to say why an action makes no sense."""
+def _describe_state(node: Node) -> str:
+    """Describe the node's state, to explain why an action does not apply."""
     if node.state == "dead" or node.ended_at is not None:
         return f"its process has exited{f' ({node.cause})' if node.cause else ''}"
     return "it is not paused" if node.state == "alive" else f"it is {node.state}"

@@ -1,4 +1,4 @@
-"""The commands that other processes can send to the supervisor with `zkbridge.lab.client.LabClient`."""
+"""The supervisor's commands, which other processes send with `zkbridge.lab.client.LabClient`."""
 
 from __future__ import annotations
 
@@ -19,100 +19,97 @@ if TYPE_CHECKING:
     from zkbridge.lab.supervisor import LabSupervisor
 
 
-class ServerEnrolment:
-    """Adds, removes and wipes the servers of a lab: their files, their processes and their links.
-
-    It does not change who belongs to the ensemble.
-    """
+class ServerProvisioner:
+    """Add, remove and wipe the files, processes and links of lab servers, without changing ensemble membership."""
 
     def __init__(self, supervisor: LabSupervisor) -> None:
         self._supervisor = supervisor
 
     async def add(self, role: str, members: Iterable[str]) -> dict[str, str]:
-        """Start one more server, which knows ``members`` and follows them. It does not become a member."""
-        lab, lab_servers = self._supervisor, self._lab_servers()
+        """Start a server that follows the ensemble formed by ``members``. The server does not become a member."""
+        supervisor = self._supervisor
+        lab_servers = self._require_lab_servers()
         number, spec = lab_servers.add(role, members)
         name = f"server-{number}"
         try:
-            if lab.network is not None:
-                await lab.network.add_server(number, lab_servers.ensemble.ports[number - 1])
-                await lab.faults.joined()
-            lab.launch(lab_servers.program(number))
+            if supervisor.network is not None:
+                await supervisor.network.add_server(number, lab_servers.ensemble.ports[number - 1])
+                await supervisor.faults.joined()
+            supervisor.launch(lab_servers.program(number))
         except NoNetwork as error:
-            await self._drop(name)
+            await self._discard(name)
             raise CommandError("failed", f"{error} No server was started.", "See relay.log.") from None
         except CommandError:
-            await self._drop(name)
+            await self._discard(name)
             raise
         return {"name": name, "spec": spec}
 
     async def remove(self, name: str) -> str:
-        """End a server's process, and delete its files."""
-        self._lab_servers()
-        self._check(name)
-        with self._held(name):
+        """Stop a server's process and delete its files."""
+        self._require_lab_servers()
+        self._require_server(name)
+        with self._reserve(name):
             await self._supervisor.end(name)
             self._supervisor.forget(name)
-            await self._drop(name)
+            await self._discard(name)
         return name
 
     async def wipe(self, name: str) -> str:
-        """Delete the data of a server, and start it again."""
-        lab, lab_servers = self._supervisor, self._lab_servers()
-        self._check(name)
-        with self._held(name):
-            await lab.end(name)
+        """Stop a server, delete its data and restart it."""
+        supervisor = self._supervisor
+        lab_servers = self._require_lab_servers()
+        self._require_server(name)
+        with self._reserve(name):
+            await supervisor.end(name)
             lab_servers.wipe(number_of(name))
-            lab.restart(name)
+            supervisor.restart(name)
         return name
 
     @contextlib.contextmanager
-    def _held(self, name: str) -> Iterator[None]:
-        """During this, nobody else starts the server: no fault whose time is up, and nobody who repairs everything."""
-        held = self._supervisor.held
-        if name in held:
+    def _reserve(self, name: str) -> Iterator[None]:
+        """Prevent an expiring fault or a heal-all command from starting the server."""
+        reserved = self._supervisor.held
+        if name in reserved:
             raise CommandError("invalid-state", f"{name} is being wiped or removed.", "Try again in a moment.")
-        held.add(name)
+        reserved.add(name)
         try:
             yield
         finally:
-            held.discard(name)
+            reserved.discard(name)
 
-    async def _drop(self, name: str) -> None:
-        lab = self._supervisor
-        lab.faults.left(name)
-        self._lab_servers().drop(number_of(name))
-        if lab.network is not None:
+    async def _discard(self, name: str) -> None:
+        supervisor = self._supervisor
+        supervisor.faults.left(name)
+        self._require_lab_servers().drop(number_of(name))
+        if supervisor.network is not None:
             try:
-                await lab.network.remove_server(number_of(name))
+                await supervisor.network.remove_server(number_of(name))
             except NoNetwork:
-                # The relay reads its plan when it is started again.
+                # The relay reloads its plan when it restarts.
                 return
 
-    def _check(self, name: str) -> None:
+    def _require_server(self, name: str) -> None:
         if self._supervisor.find(name).kind != "server":
             raise CommandError("no-such-server", f"{name} is not a server.")
 
-    def _lab_servers(self) -> LabServers:
+    def _require_lab_servers(self) -> LabServers:
         if self._supervisor.servers is None:
             raise CommandError("no-lab", "This supervisor has no servers.")
         return self._supervisor.servers
 
-
-if TYPE_CHECKING:
-    from zkbridge.lab.supervisor import LabSupervisor
 
 SIGNALS = ("TERM", "KILL", "STOP", "CONT")
 
 Command = Callable[[dict[str, Any]], Awaitable[dict[str, Any]]]
 
 
-class Commands:
-    """``known``: functions by method. Each gets the parameters and returns what was done, or raises `CommandError`."""
+class SupervisorCommands:
+    """Dispatch the supervisor's commands. Each handler returns a result or raises `CommandError`."""
 
     def __init__(self, supervisor: LabSupervisor) -> None:
-        self._supervisor, self._enrolment = supervisor, ServerEnrolment(supervisor)
-        self.known: dict[str, Command] = {
+        self._supervisor = supervisor
+        self._provisioner = ServerProvisioner(supervisor)
+        self.handlers: dict[str, Command] = {
             "add-nodes": self._add_nodes,
             "start-server": self._start_server,
             "start-node": self._start_node,
@@ -126,95 +123,102 @@ class Commands:
             "heal-all": self._heal_all,
         }
 
-    async def do(self, method: str, params: dict[str, Any]) -> dict[str, Any]:
-        """What was done, or {'problem': …}."""
+    async def execute(self, method: str, params: dict[str, Any]) -> dict[str, Any]:
+        """Run a command and return its result, or ``{'problem': …}`` if it is refused."""
         try:
-            if method not in self.known:
+            if method not in self.handlers:
                 raise CommandError("no-such-method", f"Unknown supervisor method {method[:40]!r}.")
-            return await self.known[method](params)
-        except CommandError as refused:
-            return {"problem": msgspec.to_builtins(refused.problem)}
+            return await self.handlers[method](params)
+        except CommandError as error:
+            return {"problem": msgspec.to_builtins(error.problem)}
 
     async def _add_nodes(self, params: dict[str, Any]) -> dict[str, Any]:
-        variant = _text(params, "variant") or CHAIN.name
-        return {"names": await self._supervisor.add_nodes(_number(params, "count", 1), variant)}
+        variant = _read_string(params, "variant") or CHAIN.name
+        return {"names": await self._supervisor.add_nodes(_read_positive_int(params, "count", 1), variant)}
 
     async def _start_server(self, params: dict[str, Any]) -> dict[str, Any]:
-        return {"name": await self._supervisor.start_server(_text(params, "name"))}
+        return {"name": await self._supervisor.start_server(_read_string(params, "name"))}
 
     async def _start_node(self, params: dict[str, Any]) -> dict[str, Any]:
-        return {"name": await self._supervisor.start_node(_text(params, "name"))}
+        return {"name": await self._supervisor.start_node(_read_string(params, "name"))}
 
     async def _add_server(self, params: dict[str, Any]) -> dict[str, Any]:
         members = params.get("members", [])
         if not isinstance(members, list) or not all(isinstance(line, str) for line in members):
             raise CommandError("bad-request", "The parameter 'members' must be a list of strings.")
-        return dict(await self._enrolment.add(_text(params, "role"), members))
+        return dict(await self._provisioner.add(_read_string(params, "role"), members))
 
     async def _remove_server(self, params: dict[str, Any]) -> dict[str, Any]:
-        return {"name": await self._enrolment.remove(_text(params, "name"))}
+        return {"name": await self._provisioner.remove(_read_string(params, "name"))}
 
     async def _wipe_server(self, params: dict[str, Any]) -> dict[str, Any]:
-        return {"name": await self._enrolment.wipe(_text(params, "name"))}
+        return {"name": await self._provisioner.wipe(_read_string(params, "name"))}
 
     async def _signal(self, params: dict[str, Any]) -> dict[str, Any]:
-        name, number = _text(params, "name"), _text(params, "signal")
-        if number not in SIGNALS:
-            raise CommandError("bad-request", f"Unsupported signal {number[:40]!r}.")
-        lab, seconds, by = self._supervisor, _seconds(params), _text(params, "by")
-        program = lab.find(name)
-        if number == "CONT":
-            lab.faults.resumed(name, by)
-        elif number == "STOP" and lab.is_running(name):
-            # Record the pause with its time limit first. So no process can stay paused for ever.
-            lab.faults.paused(name, seconds, by)
-        elif program.kind == "server" and lab.is_running(name):
-            lab.faults.ended(name, "server.kill" if number == "KILL" else "server.stop", seconds, by)
-        return {"pid": lab.signal(name, signal.Signals[f"SIG{number}"])}
+        name = _read_string(params, "name")
+        signal_name = _read_string(params, "signal")
+        if signal_name not in SIGNALS:
+            raise CommandError("bad-request", f"Unsupported signal {signal_name[:40]!r}.")
+        supervisor = self._supervisor
+        seconds = _read_seconds(params)
+        by = _read_string(params, "by")
+        program = supervisor.find(name)
+        if signal_name == "CONT":
+            supervisor.faults.resumed(name, by)
+        elif signal_name == "STOP" and supervisor.is_running(name):
+            # Record the pause and its time limit first, so that no process can stay paused forever.
+            supervisor.faults.paused(name, seconds, by)
+        elif program.kind == "server" and supervisor.is_running(name):
+            supervisor.faults.ended(name, "server.kill" if signal_name == "KILL" else "server.stop", seconds, by)
+        return {"pid": supervisor.signal(name, signal.Signals[f"SIG{signal_name}"])}
 
     async def _cut(self, params: dict[str, Any]) -> dict[str, Any]:
         faults = self._supervisor.faults
-        return {"fault": await faults.cut(*_link(params), _seconds(params), _text(params, "by"))}
+        return {"fault": await faults.cut(*_read_link(params), _read_seconds(params), _read_string(params, "by"))}
 
     async def _slow(self, params: dict[str, Any]) -> dict[str, Any]:
         try:
-            how = msgspec.convert(params.get("how", {}), LinkState)
+            link_state = msgspec.convert(params.get("how", {}), LinkState)
         except msgspec.ValidationError as error:
             raise CommandError("bad-request", f"Invalid settings for a slow link: {error}.") from None
         faults = self._supervisor.faults
-        return {"fault": await faults.slow(*_link(params), _seconds(params), _text(params, "by"), how)}
+        return {
+            "fault": await faults.slow(
+                *_read_link(params), _read_seconds(params), _read_string(params, "by"), link_state
+            )
+        }
 
     async def _heal(self, params: dict[str, Any]) -> dict[str, Any]:
-        await self._supervisor.faults.heal(*_link(params), _text(params, "by"))
+        await self._supervisor.faults.heal(*_read_link(params), _read_string(params, "by"))
         return {}
 
     async def _heal_all(self, params: dict[str, Any]) -> dict[str, Any]:
-        return dict(await self._supervisor.faults.heal_all(_text(params, "by")))
+        return dict(await self._supervisor.faults.heal_all(_read_string(params, "by")))
 
 
-def _text(params: dict[str, Any], key: str) -> str:
+def _read_string(params: dict[str, Any], key: str) -> str:
     value = params.get(key, "")
     if not isinstance(value, str):
         raise CommandError("bad-request", f"The parameter {key!r} must be a string.")
     return value
 
 
-def _number(params: dict[str, Any], key: str, default: int) -> int:
+def _read_positive_int(params: dict[str, Any], key: str, default: int) -> int:
     value = params.get(key, default)
     if not isinstance(value, int) or isinstance(value, bool) or value < 1:
         raise CommandError("bad-request", f"The parameter {key!r} must be a positive integer.")
     return value
 
 
-def _seconds(params: dict[str, Any]) -> float | None:
+def _read_seconds(params: dict[str, Any]) -> float | None:
     value = params.get("seconds")
     if value is not None and (not isinstance(value, int | float) or isinstance(value, bool)):
         raise CommandError("bad-request", "The parameter 'seconds' must be a number.")
     return value
 
 
-def _link(params: dict[str, Any]) -> tuple[str, str, bool]:
+def _read_link(params: dict[str, Any]) -> tuple[str, str, bool]:
     both = params.get("both", True)
     if not isinstance(both, bool):
         raise CommandError("bad-request", "The parameter 'both' must be true or false.")
-    return _text(params, "from"), _text(params, "to"), both
+    return _read_string(params, "from"), _read_string(params, "to"), both

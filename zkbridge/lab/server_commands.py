@@ -1,7 +1,7 @@
-"""Adds servers to a lab's ensemble, removes them, and lets them start without data. Only one of these runs at a time.
+"""Add, remove and wipe the servers of a lab's ensemble, one operation at a time.
 
-A new server is started first, and joins the ensemble when it follows the leader. A server that leaves is removed from
-the ensemble first, and then ended. If something fails, the steps before it are undone.
+A new server is started first and becomes a member once it follows the leader. A departing server is removed from the
+configuration first and then stopped. If a step fails, the earlier steps are rolled back.
 """
 
 from __future__ import annotations
@@ -16,141 +16,157 @@ from zkbridge.model.dynamic_config import Configuration, read
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.ensemble import Ensemble, Reconfigure, ServerSpec
 
-STARTING = 28.0
-"""Seconds that a server may need from its start until it follows. On a fast machine it needs one."""
+# The time from starting a server until it follows the leader. A fast machine needs about one second.
+SERVER_START_TIMEOUT_SECONDS = 28.0
 
-COMING_BACK = 6.0
-"""Seconds to wait for the bridge's connection before anything is done. It breaks if its server leaves, or if another
-leader is elected."""
+# The bridge loses its connection when its server leaves or a new leader is elected, so operations wait for it first.
+RECONNECT_TIMEOUT_SECONDS = 6.0
 
-PAUSE = 0.1
+POLL_INTERVAL_SECONDS = 0.1
 
-FOLLOWS = ("follower", "observer")
+LEARNER_MODES = ("follower", "observer")
 
-
-Say = Callable[[str, str], None]
-"""Gets the id of a process ('server-4') and how far it is, for the lab's records."""
+# Receives a process name ('server-4') and the step that it has reached, for the lab's process log.
+ProgressCallback = Callable[[str, str], None]
 
 
 class LabServerCommands:
-    """``ensemble`` gives the state of the servers, as pages show it."""
+    """Coordinate the supervisor and dynamic reconfiguration to change the lab's servers."""
 
-    def __init__(self, members: ReconfigCommands, lab: LabClient, ensemble: Callable[[], Ensemble], say: Say) -> None:
-        self._members, self._lab, self._ensemble, self._say = members, lab, ensemble, say
-        self._turn = asyncio.Lock()
+    def __init__(
+        self,
+        reconfig_commands: ReconfigCommands,
+        lab: LabClient,
+        get_ensemble: Callable[[], Ensemble],
+        record_progress: ProgressCallback,
+    ) -> None:
+        self._reconfig_commands = reconfig_commands
+        self._lab = lab
+        self._get_ensemble = get_ensemble
+        self._record_progress = record_progress
+        self._lock = asyncio.Lock()
 
-    async def add(self, role: str, ask: Callable[[], None]) -> dict[str, Any]:
-        """Start a server and add it to the ensemble. Returns its id and the new state of the ensemble. ``ask`` is
-        called before anything is done."""
-        async with self._turn:
-            now = await self._present()
-            ask()
-            lines = [f"server.{ident}={text}" for ident, text in now.texts.items()]
+    async def add(self, role: str, record_request: Callable[[], None]) -> dict[str, Any]:
+        """Start a server and add it to the ensemble.
+
+        ``record_request`` is called before anything changes.
+
+        Returns:
+            The ID of the server, the new configuration version and a message.
+        """
+        async with self._lock:
+            config = await self._read_configuration()
+            record_request()
+            lines = [f"server.{server_id}={text}" for server_id, text in config.texts.items()]
             name, line = await self._lab.add_server(role, lines)
             (spec,) = read(line).specs.values()
             try:
-                self._say(name, "started")
-                await self._until_it_follows(name, spec)
-                self._say(name, "caught-up")
-                done = await self._members.reconfig(Reconfigure(add=[spec]))
-            except (CommandError, LabError) as refused:
-                if refused.problem.code == "unknown":
+                self._record_progress(name, "started")
+                await self._wait_until_serving(name, spec)
+                self._record_progress(name, "caught-up")
+                result = await self._reconfig_commands.reconfig(Reconfigure(add=[spec]))
+            except (CommandError, LabError) as error:
+                if error.problem.code == "unknown":
                     raise
-                raise await self._undone(name, refused) from None
-            self._say(name, "joined")
-            return {"id": spec.id, "version": done.version, "message": done.message}
+                raise await self._roll_back(name, error) from None
+            self._record_progress(name, "joined")
+            return {"id": spec.id, "version": result.version, "message": result.message}
 
-    async def remove(self, ident: str, ask: Callable[[], None]) -> dict[str, Any]:
-        """Take a server out of the ensemble, and end its process."""
-        async with self._turn:
-            now = await self._present()
-            name, done = f"server-{ident}", None
-            if ident in now.specs:
-                wanted = Reconfigure(now.hex, remove=[ident])
-                refused = (await self._members.preview(wanted)).refused
-                if refused is not None:
-                    raise CommandError(refused.code, refused.message, refused.hint)
-                ask()
-                done = await self._members.reconfig(wanted)
-                self._say(name, "left")
+    async def remove(self, server_id: str, record_request: Callable[[], None]) -> dict[str, Any]:
+        """Remove a server from the ensemble and stop its process."""
+        async with self._lock:
+            config = await self._read_configuration()
+            name = f"server-{server_id}"
+            result = None
+            if server_id in config.specs:
+                request = Reconfigure(config.hex, remove=[server_id])
+                problem = (await self._reconfig_commands.preview(request)).refused
+                if problem is not None:
+                    raise CommandError(problem.code, problem.message, problem.hint)
+                record_request()
+                result = await self._reconfig_commands.reconfig(request)
+                self._record_progress(name, "left")
             else:
-                ask()
+                record_request()
             try:
                 await self._lab.remove_server(name)
             except LabError as error:
-                if done is None:
+                if result is None:
                     raise
                 raise CommandError(
                     "unknown",
-                    f"Server {ident} has left the ensemble, but its process may still run: {error.problem.message}",
+                    f"Server {server_id} has left the ensemble, but its process may still run: {error.problem.message}",
                     "Remove the server again.",
                 ) from None
-            return {"version": done.version, "message": done.message} if done is not None else {}
+            return {"version": result.version, "message": result.message} if result is not None else {}
 
-    async def wipe(self, ident: str, do: Callable[[], Awaitable[None]]) -> dict[str, Any]:
-        """Let a member start without data, so that it copies everything from the leader. ``do`` wipes it. Returns
-        whether it serves again."""
-        async with self._turn:
-            now = await self._present()
-            spec = now.specs.get(ident)
+    async def wipe(self, server_id: str, wipe_server: Callable[[], Awaitable[None]]) -> dict[str, Any]:
+        """Restart a member without its data, so that it syncs everything from the leader.
+
+        Returns:
+            Under the key 'serving', whether the server is serving again.
+        """
+        async with self._lock:
+            config = await self._read_configuration()
+            spec = config.specs.get(server_id)
             if spec is None:
                 raise CommandError(
                     "no-such-server",
-                    f"The configuration has no server {ident[:20]!r}.",
-                    f"Members: {', '.join(now.specs)}.",
+                    f"The configuration has no server {server_id[:20]!r}.",
+                    f"Members: {', '.join(config.specs)}.",
                 )
-            if now.voters == [ident]:
+            if config.voters == [server_id]:
                 raise CommandError(
                     "would-lose-quorum",
-                    f"Server {ident} is the only voting member. Removing it would lose all data.",
+                    f"Server {server_id} is the only voting member. Removing it would lose all data.",
                     "Add another server first.",
                 )
-            await do()
-            self._say(f"server-{ident}", "wiped")
+            await wipe_server()
+            self._record_progress(f"server-{server_id}", "wiped")
             try:
-                await self._until_it_follows(f"server-{ident}", spec)
+                await self._wait_until_serving(f"server-{server_id}", spec)
             except CommandError:
                 return {"serving": False}
-            self._say(f"server-{ident}", "caught-up")
+            self._record_progress(f"server-{server_id}", "caught-up")
             return {"serving": True}
 
-    async def _present(self) -> Configuration:
-        """The present configuration. After a change before, the bridge's own connection may be about to come back."""
+    async def _read_configuration(self) -> Configuration:
+        """Read the current configuration, waiting for the bridge to reconnect after a previous change."""
         loop = asyncio.get_running_loop()
-        give_up = loop.time() + COMING_BACK
+        deadline = loop.time() + RECONNECT_TIMEOUT_SECONDS
         while True:
             try:
-                return await self._members.read_configuration()
-            except CommandError as refused:
-                if refused.problem.code != "not-live" or loop.time() > give_up:
+                return await self._reconfig_commands.read_configuration()
+            except CommandError as error:
+                if error.problem.code != "not-live" or loop.time() > deadline:
                     raise
-            await asyncio.sleep(PAUSE)
+            await asyncio.sleep(POLL_INTERVAL_SECONDS)
 
-    async def _until_it_follows(self, name: str, spec: ServerSpec) -> None:
+    async def _wait_until_serving(self, name: str, spec: ServerSpec) -> None:
         loop = asyncio.get_running_loop()
-        give_up = loop.time() + STARTING
-        found = JoiningServer(reason="it has not been probed")
-        while loop.time() < give_up:
-            found = await self._members.probe(spec)
-            if found.mode in (*FOLLOWS, "leader"):
+        deadline = loop.time() + SERVER_START_TIMEOUT_SECONDS
+        status = JoiningServer(reason="it has not been probed")
+        while loop.time() < deadline:
+            status = await self._reconfig_commands.probe(spec)
+            if status.mode in (*LEARNER_MODES, "leader"):
                 return
-            if self._ensemble().processes.get(name.removeprefix("server-")) in ("stopped", "killed", "exited"):
+            if self._get_ensemble().processes.get(name.removeprefix("server-")) in ("stopped", "killed", "exited"):
                 raise CommandError("failed", f"{name} exited unexpectedly.", f"See logs/{name}.log.")
-            await asyncio.sleep(PAUSE)
+            await asyncio.sleep(POLL_INTERVAL_SECONDS)
         raise CommandError(
             "failed",
-            f"{name} is not following the leader after {STARTING:g} s: {found.reason}.",
+            f"{name} is not following the leader after {SERVER_START_TIMEOUT_SECONDS:g} s: {status.reason}.",
             f"See logs/{name}.log.",
         )
 
-    async def _undone(self, name: str, refused: CommandError | LabError) -> CommandError:
-        """End what was started, and say so with the reason."""
-        problem = refused.problem
-        self._say(name, "undone")
+    async def _roll_back(self, name: str, cause: CommandError | LabError) -> CommandError:
+        """Remove the server that was just started, and return an error that describes the cause and the rollback."""
+        problem = cause.problem
+        self._record_progress(name, "undone")
         try:
             await self._lab.remove_server(name)
         except LabError as error:
-            words = f"Its process may still run ({error.problem.message})."
+            outcome = f"Its process may still run ({error.problem.message})."
         else:
-            words = "Zooscope rolled back: it stopped the process and deleted its files."
-        return CommandError(problem.code, f"{problem.message} {words}", problem.hint)
+            outcome = "Zooscope rolled back: it stopped the process and deleted its files."
+        return CommandError(problem.code, f"{problem.message} {outcome}", problem.hint)

@@ -9,7 +9,7 @@ from typing import Any
 
 import msgspec
 
-from zkbridge.lab.commands import Commands
+from zkbridge.lab.commands import SupervisorCommands
 from zkbridge.lab.faults import Faults
 from zkbridge.lab.links import number_of
 from zkbridge.lab.network import Network, NoNetwork
@@ -49,7 +49,7 @@ class LabSupervisor(Supervisor):
         """Servers that are being wiped or removed. Nobody else may start them."""
         self._adding = asyncio.Lock()
         """Held while nodes are counted and started. Otherwise two requests could both find room for the last node."""
-        self._commands = Commands(self)
+        self._commands = SupervisorCommands(self)
         self._listener: asyncio.Server | None = None
 
     async def start(self) -> None:
@@ -65,7 +65,7 @@ class LabSupervisor(Supervisor):
         """One question on each connection: a line of JSON, and another one as its answer."""
         try:
             question = msgspec.json.decode(await reader.readline(), type=Question)
-            answer = await self._commands.do(question.method, question.params)
+            answer = await self._commands.execute(question.method, question.params)
         except (msgspec.DecodeError, ValueError, OSError) as error:
             answer = {"problem": Problem("bad-request", f"Invalid supervisor request: {error}.")}
         except Exception as error:

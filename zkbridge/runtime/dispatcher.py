@@ -23,7 +23,7 @@ from zkbridge.history.session_activity import LifeCommands
 from zkbridge.history.tree_playback import PastTreeCommand
 from zkbridge.history.usage import UsageCommand
 from zkbridge.history.visible_history import VisibleHistory
-from zkbridge.lab.bridge_commands import LabCommands, only, printable
+from zkbridge.lab.bridge_commands import LabCommands, check_param_names, sanitize_username
 from zkbridge.lab.client import LabError
 from zkbridge.lab.workload.commands import WorkloadCommands
 from zkbridge.mirror.tree import Tree, TreeReader
@@ -161,7 +161,7 @@ class Commands:
 
 def _accepting(accept: Callable[[], bool]) -> Handler:
     async def answer(asked: dict[str, Any]) -> Message:
-        only(asked)
+        check_param_names(asked)
         if not accept():
             words = "There is nothing to accept: Zooscope has not detected any lost changes."
             raise CommandError("invalid-state", words)
@@ -180,7 +180,7 @@ class Dispatcher:
     async def answer(self, call: Call) -> Result:
         """Carry out one call. It never raises; every problem is in the result."""
         deadline = PATIENCE[call.method] - 1 if call.method in PATIENCE else DEADLINE
-        ASKER.set(printable(call.by))
+        ASKER.set(sanitize_username(call.by))
         try:
             async with asyncio.timeout(deadline):
                 return Result(call.id, await self._do(call))
@@ -196,7 +196,7 @@ class Dispatcher:
                 "Internal error: the action may or may not have happened.",
                 "See the Zooscope log for details.",
             )
-        logger.info("%s by %s: %s", printable(call.method), printable(call.by), problem.code)
+        logger.info("%s by %s: %s", sanitize_username(call.method), sanitize_username(call.by), problem.code)
         return Result(call.id, problem=problem)
 
     async def _do(self, call: Call) -> dict[str, Any]:
@@ -207,7 +207,7 @@ class Dispatcher:
                 "An administrator can restart it with --allow-changes.",
             )
         if call.method in self._calls:
-            params = {**call.params, "by": printable(call.by)} if call.method in BY else call.params
+            params = {**call.params, "by": sanitize_username(call.by)} if call.method in BY else call.params
             value: dict[str, Any] = msgspec.to_builtins(await self._calls[call.method](params))
             return value
         if call.method in self._scenarios:
@@ -218,4 +218,4 @@ class Dispatcher:
             raise CommandError(
                 "no-such-method", f"Unknown action {call.method[:80]!r}.", f"Available actions: {known}."
             )
-        return await self._lab.carry_out(call)
+        return await self._lab.execute(call)

@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from zkbridge.lab.workload.commands import WorkloadCommands, check
+from zkbridge.lab.workload.commands import WorkloadCommands, validate_start
 from zkbridge.model.connect_string import parse
 from zkbridge.model.hidden import NOTHING, Hidden
 from zkbridge.protocol.base import CommandError
@@ -34,7 +34,7 @@ def ordering(lab: bool = True, hidden: Hidden = NOTHING) -> WorkloadCommands:
     ],
 )
 def test_what_is_within_bounds(wanted: StartWorkload) -> None:
-    check(wanted)
+    validate_start(wanted)
 
 
 @pytest.mark.parametrize(
@@ -54,7 +54,7 @@ def test_what_is_within_bounds(wanted: StartWorkload) -> None:
 )
 def test_what_is_not(wanted: StartWorkload, words: str) -> None:
     with pytest.raises(CommandError, match=words):
-        check(wanted)
+        validate_start(wanted)
 
 
 @pytest.mark.parametrize("method", ["workload.start", "workload.stop", "workload.clear"])
@@ -80,7 +80,7 @@ async def test_an_order_that_comes_while_the_maker_looks_is_not_forgotten() -> N
         nonlocal looks
         looks += 1
         if looks == 1:
-            made._ordered.set()  # as `start` does, once this look has read that there is nothing to do
+            made._order_written.set()  # as `start` does, once this look has read that there is nothing to do
         else:
             again.set()
 

@@ -1,4 +1,4 @@
-"""Passes on what phones of a class and their lecturer want to `zkbridge.lab.classroom.phones`."""
+"""Bridge commands that forward calls from participants and the lecturer to the classroom process."""
 
 from __future__ import annotations
 
@@ -21,7 +21,8 @@ from zkbridge.protocol.classroom import (
 )
 from zkbridge.znodes.commands import Handler, Params, read_params
 
-TAKES: dict[str, tuple[type[Request], type[Message]]] = {
+# The request type and the response type of each method.
+CALL_TYPES: dict[str, tuple[type[Request], type[Message]]] = {
     "phone.join": (ParticipantRequest, ParticipantIdentity),
     "phone.leave": (ParticipantRequest, ParticipantIdentity),
     "phone.crash": (ParticipantRequest, ParticipantIdentity),
@@ -36,17 +37,16 @@ TAKES: dict[str, tuple[type[Request], type[Message]]] = {
     "classroom.question.close": (CloseVoting, Message),
     "classroom.question.skip": (NoParameters, Message),
 }
-"""The parameters and the value of each call."""
 
 
-def phone_calls(phones: LabClient | None) -> dict[str, Handler]:
-    """The commands. ``phones`` is None if there is no lab."""
-    return {method: partial(_pass_on, phones, method) for method in TAKES}
+def build_classroom_handlers(classroom: LabClient | None) -> dict[str, Handler]:
+    """Return the handlers by method name. ``classroom`` is None if the cluster is not a lab."""
+    return {method: partial(_forward, classroom, method) for method in CALL_TYPES}
 
 
-async def _pass_on(phones: LabClient | None, method: str, params: Params) -> Message:
-    takes, answers = TAKES[method]
-    wanted = read_params(params, takes)
-    if phones is None:
+async def _forward(classroom: LabClient | None, method: str, params: Params) -> Message:
+    request_type, response_type = CALL_TYPES[method]
+    request = read_params(params, request_type)
+    if classroom is None:
         raise CommandError("no-lab", "The classroom is available only in a lab.", "Start one with `make demo`.")
-    return msgspec.convert(await phones.ask(method, **msgspec.to_builtins(wanted)), answers)
+    return msgspec.convert(await classroom.ask(method, **msgspec.to_builtins(request)), response_type)
