@@ -285,7 +285,7 @@ class Bridge:
             self._write,
             self._lock_scenarios,
             self._cut_off,
-            tick=lab.tick if lab is not None else 0,
+            tick=lab.tick_ms if lab is not None else 0,
             hidden=bool(hidden),
         )
         self._restarts = RestartCommands(
@@ -311,7 +311,7 @@ class Bridge:
     def _learner_for(self, kind: Literal["", "plain", "tls"], tls: TlsContext | None) -> Learner | None:
         hearing = partial(Learner, self._quorum_port, self._on_heard, self._may_read, troubled=self._on_learner)
         if self._lab is not None:
-            return hearing(login=self._lab.server_login, replays=math.inf)
+            return hearing(login=self._lab.read_quorum_login, replays=math.inf)
         return hearing(tls=tls if kind == "tls" else None) if kind else None
 
     def _commands_for(
@@ -357,7 +357,7 @@ class Bridge:
     def _dispatcher_for(self, allowed: bool) -> Dispatcher:
         client = phones = servers = None
         if self._lab is not None:
-            client, phones = self._lab.client, self._lab.phones
+            client, phones = self._lab.client, self._lab.classroom
             servers = LabServerCommands(self._commands.members, client, self._ensemble, self._say)
         calls = {
             **self._commands.calls,
@@ -394,14 +394,18 @@ class Bridge:
                 self._leader_check.run(),
                 self._discovery.run(self._on_discovery) if self._lab is None else self._asking_for_watches(),
                 self._gauging(),
-                *([self._lab.follow_class(self._on_class), self._restarts.run()] if self._lab is not None else []),
+                *([self._lab.follow_classroom(self._on_class), self._restarts.run()] if self._lab is not None else []),
                 self._commands.ordering.run(),
                 self._recorder.run(),
                 self._recalling(),
                 self._recording.run(),
                 *([self._hearing_leader(self._learner)] if self._learner is not None else []),
                 *([self._reading_along(self._lens)] if self._lens is not None else []),
-                *([self._reading_nodes(self._lab.seen)] if self._lab is not None and self._lab.seen else []),
+                *(
+                    [self._reading_nodes(self._lab.trace_socket)]
+                    if self._lab is not None and self._lab.trace_socket
+                    else []
+                ),
                 *self._monitoring.works(),
             )
         ]
@@ -683,7 +687,7 @@ class Bridge:
         """The ensemble's members; of a lab's, the ports of AdminServer are known too."""
         if self._lab is None:
             return on_admin_port(self._discovery.members, self._admin_port)
-        return self._lab.known(self._discovery.members)
+        return self._lab.annotate_members(self._discovery.members)
 
     def _quorum_port(self) -> Leader:
         """Where the leader listens to other servers. Raise `Refusal`."""

@@ -24,7 +24,7 @@ from zkbridge.events.log import Log
 from zkbridge.events.names import Names
 from zkbridge.events.types import Event, MemberAbsent
 from zkbridge.history.markers import Marks
-from zkbridge.lab.faults_topic import LabRecords
+from zkbridge.lab.faults_topic import LabTopicState
 from zkbridge.lab.workload.topic import WorkloadView
 from zkbridge.mirror.tree import LogReader, TreeReader
 from zkbridge.mirror.unlisted import Revocation
@@ -111,7 +111,7 @@ class ClusterState:
         self._ensemble_state = EnsembleState(lab.tick if lab else 0, self._chronicle.processes)
         self._server_details = ServerDetails(self._ensemble_state, now)
         self.restart_plan = RestartPlan(lab=lab is not None)
-        self._faults = LabRecords(self._ensemble_state, self._chronicle.processes, lab)
+        self._faults = LabTopicState(self._ensemble_state, self._chronicle.processes, lab)
         self._children = ChildrenTopic(tree, log, self._finder, self._chronicle.holder)
         self._leaderships, self._absences = Leaderships(self._chronicle), Absences(self._chronicle)
         self._opening = Opening(cluster)
@@ -132,7 +132,9 @@ class ClusterState:
             tree, sessions, self._chronicle, self._finder, self._stamps, chroot, has_hidden_paths
         )
         self._lens = LensView(tree, self._chronicle, self._finder, self._visibility)
-        self._stages = Stages(tree, self._chronicle, self._finder, lab, sessions, self._faults.state, self._lens)
+        self._stages = Stages(
+            tree, self._chronicle, self._finder, lab, sessions, self._faults.describe_links, self._lens
+        )
         self._workload = WorkloadView(tree, self._chronicle, lab.registry if lab else "")
         self._scenarios = Scenarios({}, [])
         self._class = Classroom()
@@ -351,7 +353,7 @@ class ClusterState:
         """A record of the lab, in the order of the file. Older records only set the initial state."""
         self._chronicle.record(record)
         self.session_topics.changed()
-        if self._faults.fold(record):
+        if self._faults.apply_record(record):
             self._stamps.touch("lab", "ensemble")
         node = record.to if record.kind in ("fault", "healed") and is_node(record.to) else record.who
         if is_node(node):
@@ -388,7 +390,7 @@ class ClusterState:
 
     def on_usage(self, usage: Usage) -> None:
         """What the lab's processes need of the machine."""
-        self._faults.measure(usage)
+        self._faults.set_usage(usage)
         self._stamps.touch("lab")
 
     def dismiss(self, node_id: str, now: Ms) -> bool:
@@ -518,7 +520,9 @@ class ClusterState:
             problem = status_topic.add_foreign_addresses(value.problem, self._ensemble_state.foreign)
             return msgspec.structs.replace(value, chroot=self._chroot, problem=problem or self._unrecorded)
         plain: dict[str, Callable[[], Message]] = {
-            "ensemble": lambda: self._ensemble_state.value(now, self._faults.state, self._faults.since),
+            "ensemble": lambda: self._ensemble_state.value(
+                now, self._faults.describe_links, self._faults.get_fault_start
+            ),
             "servers": lambda: msgspec.structs.replace(
                 self._server_details.value(now), restart=self.restart_plan.value
             ),

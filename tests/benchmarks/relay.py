@@ -14,7 +14,7 @@ import msgspec
 from tests.benchmarks.figures import Figure
 from tests.benchmarks.running import Rounds, main
 from tests.support.ensemble import wait_for
-from zkbridge.lab.links import HOST, Door, RelayPlan, node_address
+from zkbridge.lab.links import HOST, RelayPlan, Route, node_address
 from zkbridge.launcher.readiness import free_ports
 
 SIZE = 256 << 20
@@ -26,7 +26,7 @@ ECHO = b"x" * 100
 def rounds() -> Rounds:
     with tempfile.TemporaryDirectory(prefix="zs") as folder:
         plan, socket, port = Path(folder, "links.json"), Path(folder, "relay.sock"), free_ports(1)[0]
-        door = Door("node-1", "server-1", node_address(1, 1), port, "client")
+        door = Route("node-1", "server-1", node_address(1, 1), port, "client")
         plan.write_bytes(msgspec.json.encode(RelayPlan((door,))))
         command = [sys.executable, "-m", "zkbridge.lab.relay", "--plan", str(plan), "--socket", str(socket)]
         relay = subprocess.Popen(command)

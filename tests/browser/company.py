@@ -103,7 +103,7 @@ class _Processes(TwoBridges):
     def __init__(self, demo: Demo, provider: Provider, database: dict[str, str]) -> None:
         folder, run = demo.home / "company", demo.run
         folder.mkdir()
-        super().__init__(demo.lab.hosts, folder, settings=f'digest_file = "{run / credentials.NAME}"')
+        super().__init__(demo.lab.hosts, folder, settings=f'digest_file = "{run / credentials.FILE_NAME}"')
         self.options = ("--lab", str(run))
         self.ports = dict(zip(WEB, free_ports(len(WEB)), strict=True))
         self.nginx = Nginx(folder, *self.ports.values())

@@ -70,7 +70,7 @@ WATCH = """() => {
 def test_after_kill_the_next_leads_when_the_session_ends(operator: Page, demo: Demo) -> None:
     operator.open()
     before = operator.sees("somebody leads", operator.leader)
-    tick = demo.lab.tick / 1000
+    tick = demo.lab.tick_ms / 1000
     operator.node(before).click()
     operator.find(".act .do button", "Kill").first.click()
     expect(operator.find("dialog[open]")).to_contain_text(f"Kill {before}?")

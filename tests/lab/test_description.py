@@ -11,7 +11,7 @@ from zkbridge.model.observations import Member
 def test_what_is_written_is_read(tmp_path: Path) -> None:
     told = description.LabDescription(
         name="demo",
-        tick=1000,
+        tick_ms=1000,
         hosts="127.0.0.1:1",
         records="/r",
         endpoint="/s",
@@ -26,5 +26,5 @@ def test_what_is_written_is_read(tmp_path: Path) -> None:
 def test_no_lab(tmp_path: Path, text: str | None) -> None:
     if text is not None:
         (tmp_path / "lab.json").write_text(text)
-    with pytest.raises(description.NoLab, match="There is no lab in"):
+    with pytest.raises(description.NoLabError, match="There is no lab in"):
         description.read(tmp_path)

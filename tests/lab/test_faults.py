@@ -11,9 +11,9 @@ import pytest
 
 from tests.support.ensemble import SCALE
 from zkbridge.lab import faults
-from zkbridge.lab.faults import ENSEMBLE, Faults
+from zkbridge.lab.faults import ENSEMBLE, FaultInjector
 from zkbridge.lab.links import LinkState
-from zkbridge.lab.network import Network, NoNetwork
+from zkbridge.lab.network import Network, RelayError
 from zkbridge.launcher.readiness import until
 from zkbridge.model.process_log import TIME_LIMIT, Record
 from zkbridge.protocol.base import CommandError
@@ -34,9 +34,9 @@ class FakeNetwork(Network):
     def names(self) -> list[str]:
         return [f"server-{number}" for number in range(1, self.servers_there + 1)]
 
-    async def set(self, states: Mapping[str, LinkState]) -> None:
+    async def set_link_states(self, states: Mapping[str, LinkState]) -> None:
         if self.trouble:
-            raise NoNetwork(self.trouble)
+            raise RelayError(self.trouble)
         self.states = dict(states)
 
     def forget_node(self, number: int) -> None:
@@ -51,7 +51,7 @@ class Keeper:
         self.network = FakeNetwork()
         self.broken = 0
         """How many starts will fail."""
-        self.faults = Faults(self, self.network)
+        self.faults = FaultInjector(self, self.network)
 
     def signal(self, name: str, number: signal.Signals) -> int:
         self.signals.append((name, number))
@@ -74,7 +74,7 @@ class Keeper:
             self.broken -= 1
             raise CommandError("failed", f"{name} could not be started.")
         self.running.add(name)
-        self.faults.started(name)
+        self.faults.on_started(name)
         return name
 
     def kinds(self) -> list[tuple[str, str, str]]:
@@ -91,7 +91,7 @@ async def undone(keeper: Keeper) -> None:
     began = time.monotonic()
 
     async def over() -> bool:
-        return not keeper.faults.going
+        return not keeper.faults.active
 
     assert await until(over, 5 * SCALE)
     assert time.monotonic() - began > 0.95
@@ -121,7 +121,7 @@ async def test_one_way_and_a_server_from_its_peers(keeper: Keeper) -> None:
 async def test_a_fault_ends_by_itself(keeper: Keeper) -> None:
     await keeper.faults.cut("node-1", "server-1", True, 1, "ann")
     await undone(keeper)
-    assert keeper.network.states == {} and keeper.faults.going == []
+    assert keeper.network.states == {} and keeper.faults.active == []
     assert keeper.kinds() == [("fault", "node-1", "ann"), ("healed", "node-1", TIME_LIMIT)]
 
 
@@ -139,15 +139,15 @@ async def test_cut_and_slow_at_once_are_both(keeper: Keeper) -> None:
 async def test_the_newest_word_replaces_the_one_before(keeper: Keeper) -> None:
     await keeper.faults.cut("node-1", "server-1", True, 10, "ann")
     await keeper.faults.cut("node-1", ENSEMBLE, True, 20, "bob")
-    assert [fault.by for fault in keeper.faults.going] == ["bob"]
+    assert [fault.by for fault in keeper.faults.active] == ["bob"]
 
 
 async def test_a_part_is_healed_and_the_rest_stays_cut_as_long(keeper: Keeper) -> None:
     await keeper.faults.cut("node-1", ENSEMBLE, True, 30, "ann")
-    until = keeper.faults.going[0].until
+    until = keeper.faults.active[0].until_ms
     await keeper.faults.heal("node-1", "server-2", True, "ann")
     assert not any("server-2" in key for key in keeper.network.states) and len(keeper.network.states) == 4
-    assert {(fault.to, fault.both, fault.until) for fault in keeper.faults.going} == {
+    assert {(fault.to, fault.both, fault.until_ms) for fault in keeper.faults.active} == {
         ("server-1", True, until),
         ("server-3", True, until),
     }
@@ -176,14 +176,14 @@ async def test_links_that_are_none(keeper: Keeper, origin: str, to: str, code: s
 async def test_without_a_network_no_link_is_cut() -> None:
     keeper = Keeper()
     with pytest.raises(CommandError) as refused:
-        await Faults(keeper).cut("node-1", ENSEMBLE, True, None, "ann")
+        await FaultInjector(keeper).cut("node-1", ENSEMBLE, True, None, "ann")
     assert refused.value.problem.code == "unsupported"
 
 
 async def test_a_pause_ends_by_itself(keeper: Keeper) -> None:
-    keeper.faults.paused("node-1", 1, "ann")
+    keeper.faults.on_paused("node-1", 1, "ann")
     await undone(keeper)
-    assert keeper.signals == [("node-1", signal.SIGCONT)] and keeper.faults.going == []
+    assert keeper.signals == [("node-1", signal.SIGCONT)] and keeper.faults.active == []
     assert [(r.kind, r.action, r.by) for r in keeper.said] == [
         ("fault", "node.pause", "ann"),
         ("asked", "node.resume", TIME_LIMIT),
@@ -192,94 +192,94 @@ async def test_a_pause_ends_by_itself(keeper: Keeper) -> None:
 
 
 async def test_a_stopped_server_is_started_after_its_time(keeper: Keeper) -> None:
-    keeper.faults.ended("server-2", "server.stop", 1, "ann")
+    keeper.faults.on_shut_down("server-2", "server.stop", 1, "ann")
     keeper.running.discard("server-2")
-    keeper.faults.exited("server-2")
-    assert len(keeper.faults.going) == 1
+    keeper.faults.on_exited("server-2")
+    assert len(keeper.faults.active) == 1
     await undone(keeper)
-    assert "server-2" in keeper.running and keeper.faults.going == []
-    keeper.faults.ended("server-2", "server.kill", None, "ann")
-    assert keeper.faults.going[0].until is None
+    assert "server-2" in keeper.running and keeper.faults.active == []
+    keeper.faults.on_shut_down("server-2", "server.kill", None, "ann")
+    assert keeper.faults.active[0].until_ms is None
 
 
 async def test_a_server_that_takes_its_time_to_end_is_started_when_it_has(keeper: Keeper) -> None:
     """Its time was up while it still ran, and nothing ever started it."""
-    keeper.faults.ended("server-2", "server.stop", 1, "ann")
-    (fault,) = keeper.faults.going
-    keeper.faults._over(fault)
+    keeper.faults.on_shut_down("server-2", "server.stop", 1, "ann")
+    (fault,) = keeper.faults.active
+    keeper.faults._on_expired(fault)
     await asyncio.sleep(0)
-    assert keeper.faults.going == [fault], "it ends still"
+    assert keeper.faults.active == [fault], "it ends still"
     keeper.running.discard("server-2")
-    keeper.faults.exited("server-2")
+    keeper.faults.on_exited("server-2")
     await asyncio.sleep(0)
-    assert "server-2" in keeper.running and keeper.faults.going == []
+    assert "server-2" in keeper.running and keeper.faults.active == []
     assert keeper.kinds()[1:] == [("asked", "server-2", TIME_LIMIT), ("healed", "server-2", "")]
 
 
 async def test_a_start_that_fails_is_tried_once_more(keeper: Keeper, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(faults, "AGAIN", 0.01)
-    keeper.faults.ended("server-2", "server.kill", 3_600, "ann")
+    monkeypatch.setattr(faults, "RETRY_DELAY_SECONDS", 0.01)
+    keeper.faults.on_shut_down("server-2", "server.kill", 3_600, "ann")
     keeper.running.discard("server-2")
-    keeper.faults.exited("server-2")
+    keeper.faults.on_exited("server-2")
     keeper.broken = 2
-    (fault,) = keeper.faults.going
-    keeper.faults._over(fault)
+    (fault,) = keeper.faults.active
+    keeper.faults._on_expired(fault)
 
     async def over() -> bool:
-        return not keeper.faults.going
+        return not keeper.faults.active
 
     assert await until(over, 5 * SCALE) and "server-2" in keeper.running
 
 
 async def test_the_newest_word_on_a_process_holds(keeper: Keeper) -> None:
     """Two pauses, one of which ended: the page said that it is frozen, and it ran."""
-    keeper.faults.paused("node-1", 30, "ann")
-    keeper.faults.paused("node-1", 60, "bob")
-    keeper.faults.ended("server-2", "server.stop", None, "ann")
-    keeper.faults.ended("server-2", "server.kill", None, "bob")
-    assert [(fault.kind, fault.by) for fault in keeper.faults.going] == [("node.pause", "bob"), ("server.kill", "bob")]
+    keeper.faults.on_paused("node-1", 30, "ann")
+    keeper.faults.on_paused("node-1", 60, "bob")
+    keeper.faults.on_shut_down("server-2", "server.stop", None, "ann")
+    keeper.faults.on_shut_down("server-2", "server.kill", None, "bob")
+    assert [(fault.kind, fault.by) for fault in keeper.faults.active] == [("node.pause", "bob"), ("server.kill", "bob")]
 
 
 async def test_a_word_that_cannot_be_leaves_the_one_before(keeper: Keeper) -> None:
-    keeper.faults.paused("node-1", 30, "ann")
+    keeper.faults.on_paused("node-1", 30, "ann")
     with pytest.raises(CommandError, match="seconds"):
-        keeper.faults.paused("node-1", 0, "bob")
-    assert [fault.by for fault in keeper.faults.going] == ["ann"]
+        keeper.faults.on_paused("node-1", 0, "bob")
+    assert [fault.by for fault in keeper.faults.active] == ["ann"]
 
 
 async def test_a_server_that_comes_to_the_lab_is_cut_off_like_the_others(keeper: Keeper) -> None:
     """The page said so, for a fault names all servers; the relay was never told."""
     await keeper.faults.cut("server-1", ENSEMBLE, True, 60, "ann")
     keeper.network.servers_there = 4
-    await keeper.faults.joined()
+    await keeper.faults.on_server_added()
     assert {"server-1>server-4", "server-4>server-1"} <= keys(keeper.network.states)
 
 
 async def test_who_ends_is_paused_and_cut_off_no_more(keeper: Keeper) -> None:
-    keeper.faults.paused("node-1", 60, "ann")
+    keeper.faults.on_paused("node-1", 60, "ann")
     await keeper.faults.cut("node-1", ENSEMBLE, True, 60, "ann")
     keeper.running.discard("node-1")
-    keeper.faults.exited("node-1")
+    keeper.faults.on_exited("node-1")
     await asyncio.sleep(0)
     await asyncio.sleep(0)
-    assert keeper.faults.going == [] and keeper.network.states == {} and keeper.network.removed == [1]
+    assert keeper.faults.active == [] and keeper.network.states == {} and keeper.network.removed == [1]
 
 
 async def test_everything_is_healed(keeper: Keeper) -> None:
     await keeper.faults.cut("node-1", ENSEMBLE, True, None, "ann")
     await keeper.faults.slow("server-1", "server-2", True, None, "ann", LinkState(rate=1))
-    keeper.faults.paused("server-3", None, "ann")
-    keeper.faults.ended("server-2", "server.kill", None, "ann")
+    keeper.faults.on_paused("server-3", None, "ann")
+    keeper.faults.on_shut_down("server-2", "server.kill", None, "ann")
     keeper.running.discard("server-2")
     assert await keeper.faults.heal_all("bob") == {"links": 2, "resumed": 1, "started": 1}
-    assert keeper.faults.going == [] and keeper.network.states == {} and keeper.running >= {"server-2"}
+    assert keeper.faults.active == [] and keeper.network.states == {} and keeper.running >= {"server-2"}
     assert keeper.signals == [("server-3", signal.SIGCONT)]
     assert await keeper.faults.heal_all("bob") == {"links": 0, "resumed": 0, "started": 0}
 
 
 async def test_all_else_is_healed_where_something_cannot_be(keeper: Keeper) -> None:
     await keeper.faults.cut("node-1", ENSEMBLE, True, None, "ann")
-    keeper.faults.paused("node-2", None, "ann")
+    keeper.faults.on_paused("node-2", None, "ann")
     keeper.running -= {"server-2", "server-3"}
     keeper.network.trouble, keeper.broken = "The lab's relay did not answer within 3 s.", 1
     with pytest.raises(CommandError) as refused:
@@ -292,12 +292,12 @@ async def test_all_else_is_healed_where_something_cannot_be(keeper: Keeper) -> N
 
 
 async def test_a_server_that_still_ends_is_healed_when_it_has(keeper: Keeper) -> None:
-    keeper.faults.ended("server-2", "server.stop", None, "ann")
+    keeper.faults.on_shut_down("server-2", "server.stop", None, "ann")
     assert await keeper.faults.heal_all("bob") == {"links": 0, "resumed": 0, "started": 1}
     keeper.running.discard("server-2")
-    keeper.faults.exited("server-2")
+    keeper.faults.on_exited("server-2")
     await asyncio.sleep(0)
-    assert "server-2" in keeper.running and keeper.faults.going == []
+    assert "server-2" in keeper.running and keeper.faults.active == []
 
 
 @pytest.mark.parametrize("seconds", [0, 0.5, 3_601, -1])
@@ -309,9 +309,9 @@ async def test_times_are_bounded(keeper: Keeper, seconds: float) -> None:
 async def test_without_a_limit_only_the_timed_faults_end_by_themselves(keeper: Keeper) -> None:
     await keeper.faults.cut("node-1", ENSEMBLE, True, None, "ann")
     await keeper.faults.slow("node-1", ENSEMBLE, True, None, "ann", LinkState(latency=100))
-    keeper.faults.paused("node-1", None, "ann")
-    keeper.faults.paused("server-1", None, "ann")
-    keeper.faults.ended("server-2", "server.stop", None, "ann")
-    keeper.faults.ended("server-3", "server.kill", None, "ann")
-    assert {fault.kind for fault in keeper.faults.going if fault.until is not None} == set(faults.TIMED)
-    assert len(keeper.faults.going) == 6
+    keeper.faults.on_paused("node-1", None, "ann")
+    keeper.faults.on_paused("server-1", None, "ann")
+    keeper.faults.on_shut_down("server-2", "server.stop", None, "ann")
+    keeper.faults.on_shut_down("server-3", "server.kill", None, "ann")
+    assert {fault.kind for fault in keeper.faults.active if fault.until_ms is not None} == set(faults.EXPIRING_KINDS)
+    assert len(keeper.faults.active) == 6

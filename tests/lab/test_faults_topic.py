@@ -31,10 +31,10 @@ def test_nodes_that_have_ended_are_told_of_until_they_are_started_or_dismissed()
 
 def test_of_many_nodes_that_have_ended_the_newest_are_told_of() -> None:
     world = World().nodes(1)
-    for number in range(2, faults_topic.MOST_ENDED + 12):
+    for number in range(2, faults_topic.MAX_EXITED_NODES + 12):
         world.say(f"node-{number}", "spawned", pid=number)
         world.say(f"node-{number}", "exited", pid=number, signal=9)
-    assert len(world.value("lab").ended) == faults_topic.MOST_ENDED and "node-2" not in world.value("lab").ended
+    assert len(world.value("lab").ended) == faults_topic.MAX_EXITED_NODES and "node-2" not in world.value("lab").ended
 
 
 def test_a_dead_node_can_be_started_once_its_znodes_are_gone() -> None:

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from zkbridge.lab.credentials import SIGNATURE, sign
+from zkbridge.lab.credentials import SIGNATURE_HEADER, sign
 from zkbridge.lab.node import LeaderListener, greet
 
 FIRST, SECOND = "/election/c_0000000001", "/election/c_0000000002"
@@ -39,7 +39,7 @@ def test_a_leader_of_the_past_is_turned_away(listener: LeaderListener, heard: li
 def test_nonsense_is_refused(listener: LeaderListener, heard: list[str], body: bytes) -> None:
     address = listener.address.removeprefix("http://")
     connection = http.client.HTTPConnection(address, timeout=5)
-    connection.request("PUT", "/leader", body, {SIGNATURE: sign("", address, body)})
+    connection.request("PUT", "/leader", body, {SIGNATURE_HEADER: sign("", address, body)})
     assert connection.getresponse().status == 400 and heard == []
     connection.close()
 

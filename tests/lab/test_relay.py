@@ -17,11 +17,11 @@ from kazoo.protocol.serialization import Connect, Exists, write_string
 from tests.support.ensemble import SCALE
 from tests.tracing.test_parser import answered, asked, framed
 from zkbridge.lab import relay
-from zkbridge.lab.links import HOST, Door, LinkState, RelayPlan, node_address, peer_address, way
-from zkbridge.lab.relay import Relay, readdressed
+from zkbridge.lab.links import HOST, LinkState, RelayPlan, Route, link_key, node_address, peer_address
+from zkbridge.lab.relay import Relay, rewrite_election_address
 from zkbridge.launcher.readiness import free_ports
 
-THERE, BACK = way("node-1", "server-1"), way("server-1", "node-1")
+THERE, BACK = link_key("node-1", "server-1"), link_key("server-1", "node-1")
 CUT = LinkState(cut=True)
 NOBODY = 0.2
 """Seconds in which nothing is to come."""
@@ -54,7 +54,7 @@ class Net:
     def __init__(self, folder: Path) -> None:
         self.plan = folder / "links.json"
         self.port = free_ports(1)[0]
-        self.door = Door("node-1", "server-1", node_address(1, 1), self.port, "client")
+        self.door = Route("node-1", "server-1", node_address(1, 1), self.port, "client")
         self.relay = Relay(self.plan, folder / "relay.sock", folder / "seen.sock")
         self.accepted: asyncio.Queue[Line] = asyncio.Queue()
         self.lines: list[Line] = []
@@ -273,7 +273,7 @@ async def test_buffers_are_bounded(net: Net) -> None:
     await asyncio.sleep(0.2)
     assert client.writer.transport.get_write_buffer_size() > 40_000_000, "the rest is in the kernel"
     (relayed,) = net.relay._connections
-    assert relayed.there._held <= 2 * relay.LIMIT
+    assert relayed.upstream._buffered_bytes <= 2 * relay.MAX_BUFFERED_BYTES
     await net.set()
     await server.hears(b"y" * 64_000_000)
 
@@ -319,13 +319,13 @@ def test_a_server_is_told_to_answer_through_the_relay(version: int) -> None:
     back = peer_address(3, 1)
     whole = granted(version, "127.0.0.1:2345")
     for end in range(len(whole)):
-        assert readdressed(whole[:end], back) is None
-    assert readdressed(whole + b"more", back) == granted(version, f"{back}:2345") + b"more"
+        assert rewrite_election_address(whole[:end], back) is None
+    assert rewrite_election_address(whole + b"more", back) == granted(version, f"{back}:2345") + b"more"
 
 
 def test_what_is_no_greeting_stays_as_it_is() -> None:
     for data in (b"GET / HTTP/1.1\r\nHost: here", granted(7, "127.0.0.1:1"), struct.pack(">qqi", -65536, 3, 9_999)):
-        assert readdressed(data, "127.1.1.1") == data
+        assert rewrite_election_address(data, "127.1.1.1") == data
 
 
 def test_addresses_are_one_to_one() -> None:

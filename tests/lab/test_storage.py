@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 
 from tests.support.ensemble import SCALE
 from zkbridge.lab import node
-from zkbridge.lab.fenced_storage import MOST, Storage, handler
+from zkbridge.lab.fenced_storage import MAX_ELECTIONS, Storage, build_handler
 from zkbridge.lab.node import Storing, Token
 from zkbridge.lab.node_programs import NodeMaker
 from zkbridge.lab.variants import CHAIN, HERD
@@ -49,9 +49,9 @@ def test_each_election_has_a_value_of_its_own() -> None:
     assert storage.write(write(9))[0] == 200
     assert storage.write(write(3, election="/election_herd"))[0] == 200
     assert storage.write(write(8))[0] == 409
-    for number in range(MOST):
+    for number in range(MAX_ELECTIONS):
         storage.write(write(1, election=f"/e{number}"))
-    assert len(storage.kept) == MOST and storage.write(write(1, election="/more"))[0] == 400
+    assert len(storage.values) == MAX_ELECTIONS and storage.write(write(1, election="/more"))[0] == 400
 
 
 @pytest.mark.parametrize(
@@ -61,13 +61,13 @@ def test_what_is_no_write_is_refused_and_changes_nothing(body: bytes) -> None:
     said: list[Record] = []
     storage = Storage(said.append)
     assert storage.write(body) == (400, {})
-    assert storage.kept == {} and said == []
+    assert storage.values == {} and said == []
 
 
 @pytest.fixture
 def served() -> Iterator[tuple[Storage, str]]:
     storage = Storage(lambda record: None)
-    server = ThreadingHTTPServer(("127.0.0.1", 0), handler(storage))
+    server = ThreadingHTTPServer(("127.0.0.1", 0), build_handler(storage))
     threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
     yield storage, f"127.0.0.1:{server.server_port}"
     server.shutdown()
@@ -95,7 +95,7 @@ def test_a_unit_that_was_begun_ends_with_its_write_and_learns_of_the_refusal(
     old.end()  # too late: the unit is under way
     assert heard.wait(10 * SCALE)
     assert refused == [(("/election/c_1", "0x5"), "0x7")]
-    assert storage.kept["/election"].by == "node-2" and not old.works_as("/election/c_1")
+    assert storage.values["/election"].by == "node-2" and not old.works_as("/election/c_1")
 
 
 def test_a_storage_that_is_not_there_is_no_refusal() -> None:
@@ -103,8 +103,8 @@ def test_a_storage_that_is_not_there_is_no_refusal() -> None:
 
 
 def test_whom_a_variant_watches() -> None:
-    assert [CHAIN.watched(place) for place in (1, 2, 5)] == [0, 1, 4]
-    assert [HERD.watched(place) for place in (1, 2, 5)] == [0, 0, 0]
+    assert [CHAIN.get_watched_position(place) for place in (1, 2, 5)] == [0, 1, 4]
+    assert [HERD.get_watched_position(place) for place in (1, 2, 5)] == [0, 0, 0]
 
 
 def test_a_maker_of_nodes_knows_variants(tmp_path) -> None:  # type: ignore[no-untyped-def]
@@ -124,6 +124,6 @@ def test_one_that_is_started_anew_refuses_what_the_one_before_it_did() -> None:
     for token, election in ((7, "/election"), (9, "/election"), (8, "/election"), (3, "/election_herd")):
         first.write(write(token, election=election))
     again = Storage(said.append)
-    again.remember(said)
-    assert {election: kept.token for election, kept in again.kept.items()} == {"/election": 9, "/election_herd": 3}
+    again.restore(said)
+    assert {election: kept.token for election, kept in again.values.items()} == {"/election": 9, "/election_herd": 3}
     assert again.write(write(8))[0] == 409 and again.write(write(9))[0] == 200 and again.write(write(10))[0] == 200

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from django.core.management import CommandError, call_command
 
-from zkbridge.lab.servers import SIZES
+from zkbridge.lab.servers import ENSEMBLE_SIZES
 from zkbridge.launcher import options, site
 from zkbridge.launcher.terminal import Terminal
 
@@ -15,10 +15,10 @@ from zkbridge.launcher.terminal import Terminal
 @pytest.mark.parametrize("text", ["2", "-3", "three", "3.0", "٣", "999999999", "3 5"])
 def test_invalid_value_error_names_its_source(text: str, monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(options.BadOption, match=f"^--servers must be one of 1, 3, 5, 7, not '{text}'"):
-        options.read_integer("--servers", text, SIZES, 3)
+        options.read_integer("--servers", text, ENSEMBLE_SIZES, 3)
     monkeypatch.setenv("ZOOSCOPE_SERVERS", text)
     with pytest.raises(options.BadOption, match="^ZOOSCOPE_SERVERS must be"):
-        options.read_integer("--servers", "", SIZES, 3)
+        options.read_integer("--servers", "", ENSEMBLE_SIZES, 3)
 
 
 def test_kubernetes_service_variable_is_explained(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -31,7 +31,7 @@ def test_kubernetes_service_variable_is_explained(monkeypatch: pytest.MonkeyPatc
 def test_flag_overrides_variable(flag: str, variable: str, expected: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("SERVERS", "1")  # Unprefixed variables are ignored.
     monkeypatch.setenv("ZOOSCOPE_SERVERS", variable)
-    assert options.read_integer("--servers", flag, SIZES, 3) == expected
+    assert options.read_integer("--servers", flag, ENSEMBLE_SIZES, 3) == expected
 
 
 @pytest.mark.parametrize("text", ["63", "65537", "-1", "1e3", "1,024", "all"])

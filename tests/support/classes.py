@@ -1,4 +1,4 @@
-"""Makes the file of ZooKeeper's classes with which each server starts sooner: `zkbridge.lab.servers.CLASSES`."""
+"""Makes the file of ZooKeeper's classes with which each server starts sooner: `CLASS_DATA_ARCHIVE`."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ import msgspec
 
 from tests.support.ensemble import RunningEnsemble, wait_for
 from zkbridge.lab.java import find
-from zkbridge.lab.servers import CLASSES
+from zkbridge.lab.servers import CLASS_DATA_ARCHIVE
 
 
 def main() -> None:
     """Let Java write what one server of three has loaded, which first followed and then led, as those of a lab do. Java
     before 13 cannot do this, and writes nothing."""
-    CLASSES.unlink(missing_ok=True)
-    part = CLASSES.with_suffix(".part")  # Java crashes on half a file
+    CLASS_DATA_ARCHIVE.unlink(missing_ok=True)
+    part = CLASS_DATA_ARCHIVE.with_suffix(".part")  # Java crashes on half a file
     writing = ["-XX:+IgnoreUnrecognizedVMOptions", f"-XX:ArchiveClassesAtExit={part}"]
     with tempfile.TemporaryDirectory() as folder:
         ensemble = RunningEnsemble(Path(folder), 3)
@@ -43,7 +43,7 @@ def main() -> None:
         finally:
             ensemble.stop()
     if part.exists():
-        part.rename(CLASSES)
+        part.rename(CLASS_DATA_ARCHIVE)
 
 
 if __name__ == "__main__":

@@ -18,9 +18,9 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError
 from kazoo.security import make_acl, make_digest_acl
 
-from zkbridge.lab.credentials import draw, set_acl
+from zkbridge.lab.credentials import generate_superuser, set_acl
 from zkbridge.lab.java import find
-from zkbridge.lab.servers import HEAP, HOST, EnsemblePlan, plan
+from zkbridge.lab.servers import DEFAULT_HEAP_MB, HOST, EnsemblePlan, plan_ensemble
 from zkbridge.protocol.ensemble import PeerType
 
 BOB = "bob:secret"
@@ -87,9 +87,9 @@ class RunningEnsemble(Running):
     ensemble.
     """
 
-    def __init__(self, folder: Path, size: int, heap: int = HEAP, **settings: str) -> None:
-        self.super_user = draw()
-        self.plan: EnsemblePlan = plan(folder, size, heap=heap, super_digest=self.super_user.digest)
+    def __init__(self, folder: Path, size: int, heap: int = DEFAULT_HEAP_MB, **settings: str) -> None:
+        self.super_user = generate_superuser()
+        self.plan: EnsemblePlan = plan_ensemble(folder, size, heap_mb=heap, super_digest=self.super_user.digest)
         self._settings = settings
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
 
@@ -99,7 +99,7 @@ class RunningEnsemble(Running):
 
     def home(self, server: str) -> Path:
         """The folder of one server's files."""
-        return self.plan.home(int(server))
+        return self.plan.server_dir(int(server))
 
     def start(self) -> None:
         """Start every server and wait until each of them serves."""
@@ -119,10 +119,10 @@ class RunningEnsemble(Running):
         with self.client() as client:
             config = client.get("/zookeeper/config")[0].decode()
         specs = {int(n): text for n, text in re.findall(r"^server\.(\d+)=(.*)$", config, re.MULTILINE)}
-        self.plan = self.plan.grown()
+        self.plan = self.plan.with_extra_server()
         number = len(self.plan.ports)
         spec = self.plan.spec(number, role)
-        self.plan.write_one(number, specs | {number: spec})
+        self.plan.write_server(number, specs | {number: spec})
         self.launch(str(number))
         wait_for("the new one follows", lambda: self.mode(str(number)) in ("follower", "observer"))
         return f"server.{number}={spec}"

@@ -18,7 +18,7 @@ from tests.support.mirroring import Mirroring, clock, mirroring
 from zkbridge.cluster_state import ClusterState
 from zkbridge.events.sentence import plain
 from zkbridge.lab.client import LabClient
-from zkbridge.lab.servers import TICK
+from zkbridge.lab.servers import TICK_TIME_MS
 from zkbridge.lab.workload.commands import WorkloadCommands
 from zkbridge.launcher import run_dir
 from zkbridge.launcher.process_log import Tail
@@ -68,7 +68,7 @@ class Labour:
         assert self.process.stdout is not None
         path, endpoint = self.process.stdout.readline().split()
         self.path, self.lab = Path(path), LabClient(endpoint)
-        self.cluster_state = ClusterState(made.tree, made.log, "demo", LabFacts(TICK), clock())
+        self.cluster_state = ClusterState(made.tree, made.log, "demo", LabFacts(TICK_TIME_MS), clock())
         self.broken: list[tuple[str, str, str]] = []
         """The actions so far, each with its node."""
         self._tail = Tail(self.path / "records.jsonl")

@@ -11,7 +11,7 @@ from pathlib import Path
 from tests.support.ensemble import wait_for
 from tests.zookeeper.certificates import Authority
 from zkbridge.lab import java
-from zkbridge.lab.servers import FLAGS, HOST, MAIN
+from zkbridge.lab.servers import HOST, JVM_FLAGS, MAIN_CLASS
 from zkbridge.launcher.readiness import free_ports
 
 NETTY = tuple(java.DEBIAN / f"netty-{part}.jar" for part in ("codec", "resolver", "transport-native-unix-common"))
@@ -52,13 +52,13 @@ class SecuredServer:
         found = java.find()
         command = [
             found.java,
-            *FLAGS,
+            *JVM_FLAGS,
             "-Xmx128m",
             f"-Djava.security.auth.login.config={self.folder}/jaas.conf",
             *self.options,
             "-cp",
             ":".join((found.classpath, *map(str, NETTY))),
-            MAIN,
+            MAIN_CLASS,
             str(self.folder / "zoo.cfg"),
         ]
         with (self.folder / "log").open("ab") as log:

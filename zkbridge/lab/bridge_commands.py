@@ -146,7 +146,9 @@ class LabCommands:
         check_param_names(call.params, "count", "variant")
         count = call.params.get("count", 1)
         if not isinstance(count, int) or isinstance(count, bool) or not 1 <= count <= MAX_NODES_PER_CALL:
-            raise CommandError("bad-request", f"The parameter 'count' must be an integer from 1 to {MAX_NODES_PER_CALL}.")
+            raise CommandError(
+                "bad-request", f"The parameter 'count' must be an integer from 1 to {MAX_NODES_PER_CALL}."
+            )
         variant = call.params.get("variant", "")
         if not isinstance(variant, str):
             raise CommandError(
@@ -238,7 +240,9 @@ class LabCommands:
             raise CommandError("no-such-server", f"There is no server {server_id[:80]!r}.", f"Servers: {known_ids}.")
         if action not in server.actions:
             state = server.process or server.role
-            raise CommandError("invalid-state", f"Server {server_id} cannot be {_PAST_PARTICIPLES[action]}: it is {state}.")
+            raise CommandError(
+                "invalid-state", f"Server {server_id} cannot be {_PAST_PARTICIPLES[action]}: it is {state}."
+            )
         seconds = read_seconds(call.params)
         name = f"server-{server_id}"
         by = sanitize_username(call.by)
@@ -298,8 +302,9 @@ class LabCommands:
             qualifier = " and connected to each other" if rule.holds(others) else ""
             raise CommandError(
                 "would-lose-quorum",
-                f"Without server {server.id}, only {rule.counted(remaining)} of {rule.size} {rule.unit} would be up{qualifier}, "
-                f"and a quorum needs {rule.needs}. Writes would fail until a server is restarted.",
+                f"Without server {server.id}, only {rule.counted(remaining)} of {rule.size} {rule.unit} "
+                f"would be up{qualifier}, and a quorum needs {rule.needs}. "
+                "Writes would fail until a server is restarted.",
                 "Start another server first, or confirm to proceed anyway.",
             )
 

@@ -1,4 +1,4 @@
-"""Sends commands to the lab's supervisor, over a Unix socket in a folder that only this user can open."""
+"""The bridge's access to a lab: a client for the supervisor's socket, the process log, and resource usage."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ from zkbridge.protocol.base import Problem
 from zkbridge.protocol.classroom import Classroom
 from zkbridge.zookeeper.sasl import DigestMd5
 
-DEADLINE = 8.0
-"""Seconds to wait for an answer. A web process waits longer for the bridge."""
+# Shorter than the time that a web process waits for the bridge.
+REQUEST_TIMEOUT_SECONDS = 8.0
 
 
 class LabError(Exception):
-    """Raised if the supervisor refused, or did not answer. With ``unknown`` it may or may not have acted."""
+    """The supervisor refused a request or did not respond. With the code ``unknown``, it may still have acted."""
 
     def __init__(self, problem: Problem) -> None:
         super().__init__(problem.message)
@@ -36,191 +36,220 @@ class LabError(Exception):
 
 
 class LabClient:
-    """``endpoint`` is in the lab's description. Calls may overlap, and nothing blocks the event loop. Ids are those in
-    the records ('node-2', 'server-1'); a plain number is the id of a server. ``who`` answers there, for messages."""
+    """Send commands to the supervisor, over a Unix socket that only this user can access.
 
-    def __init__(self, endpoint: str, deadline: float = DEADLINE, who: str = "The lab's supervisor") -> None:
-        self._endpoint, self._who = endpoint, who
-        self._deadline = deadline
+    Calls may run concurrently. IDs are process names ('node-2', 'server-1'), or a plain number for a server. Failures
+    raise
+    `LabError`.
+
+    Args:
+        endpoint: The path of the socket, from the lab description.
+        peer_name: The name of the receiving process in error messages.
+    """
+
+    def __init__(
+        self, endpoint: str, timeout_seconds: float = REQUEST_TIMEOUT_SECONDS, peer_name: str = "The lab's supervisor"
+    ) -> None:
+        self._endpoint = endpoint
+        self._peer_name = peer_name
+        self._timeout_seconds = timeout_seconds
 
     async def add_nodes(self, count: int = 1, variant: str = "") -> list[str]:
-        """Start more nodes, and return their new ids. ``variant`` is 'herd', or '' for the chain. ``too-many`` if the
-        lab is full."""
-        return list((await self.ask("add-nodes", count=count, variant=variant))["names"])
+        """Start nodes and return their IDs. ``variant`` is 'herd', or '' for the chain."""
+        return list((await self.request("add-nodes", count=count, variant=variant))["names"])
 
     async def signal(
         self, id: str, signal: Literal["TERM", "KILL", "STOP", "CONT"], seconds: float | None = None, by: str = ""
     ) -> None:
-        """Send a signal to a node or a server. ``no-such-node``, ``no-such-server``; ``invalid-state`` if stopped.
-        ``by`` is who asked. A paused process is resumed after ``seconds``, or after a minute. A server that was ended
-        is started again after ``seconds``, if they are given."""
-        await self.ask("signal", name=_process(id), signal=signal, seconds=seconds, by=by)
+        """Send a signal to a node or a server on behalf of the user ``by``.
+
+        A paused process resumes after ``seconds``, or after a minute by default. A stopped or killed server restarts
+        after
+        ``seconds``, if given.
+        """
+        await self.request("signal", name=_to_process_name(id), signal=signal, seconds=seconds, by=by)
 
     async def start_server(self, id: str) -> None:
-        """Start a server again. ``invalid-state`` when it runs."""
-        await self.ask("start-server", name=_process(id))
+        """Restart an exited server."""
+        await self.request("start-server", name=_to_process_name(id))
 
     async def start_node(self, id: str) -> None:
-        """Start an exited node with the same name. ``invalid-state`` if it runs, ``too-many`` if the lab is full."""
-        await self.ask("start-node", name=id)
+        """Restart an exited node under the same name."""
+        await self.request("start-node", name=id)
 
     async def add_server(self, role: str, members: Sequence[str]) -> tuple[str, str]:
-        """Start one more server, which knows ``members`` (``server.1=…``) and follows them. Returns its id, such as
-        'server-4', and its own line. It is not a member of the ensemble yet. ``too-many`` if the lab is full."""
-        done = await self.ask("add-server", role=role, members=list(members))
-        return str(done["name"]), str(done["spec"])
+        """Start a server that follows the ensemble formed by ``members`` (``server.N=…`` lines) without joining it.
+
+        Returns:
+            The server's name, such as 'server-4', and its own ``server.N=…`` line.
+        """
+        response = await self.request("add-server", role=role, members=list(members))
+        return str(response["name"]), str(response["spec"])
 
     async def remove_server(self, id: str) -> None:
-        """End a server's process and delete its files. The caller must have removed it from the ensemble."""
-        await self.ask("remove-server", name=_process(id))
+        """Stop a server and delete its files. The caller must have removed it from the ensemble."""
+        await self.request("remove-server", name=_to_process_name(id))
 
     async def wipe_server(self, id: str) -> None:
-        """End a server's process, if it runs, delete its data and start it again."""
-        await self.ask("wipe-server", name=_process(id))
+        """Stop a server if it is running, delete its data and restart it."""
+        await self.request("wipe-server", name=_to_process_name(id))
 
     async def cut(self, origin: str, to: str, both: bool, seconds: float | None, by: str) -> str:
-        """Cut a link, and return the id of the fault. An end of a link is 'server-1', 'node-2' or 'ensemble'."""
-        return str((await self.ask("cut", **{"from": origin}, to=to, both=both, seconds=seconds, by=by))["fault"])
+        """Partition a link and return the fault's ID. Endpoints look like 'server-1', 'node-2' or 'ensemble'."""
+        return str((await self.request("cut", **{"from": origin}, to=to, both=both, seconds=seconds, by=by))["fault"])
 
     async def slow(
-        self, origin: str, to: str, both: bool, seconds: float | None, by: str, how: dict[str, float]
+        self, origin: str, to: str, both: bool, seconds: float | None, by: str, link_settings: dict[str, float]
     ) -> str:
-        """Slow a link down, and return the id of the fault. ``how`` has latency, jitter, rate and loss."""
-        params = {"from": origin, "to": to, "both": both, "seconds": seconds, "by": by, "how": how}
-        return str((await self.ask("slow", **params))["fault"])
+        """Slow a link and return the fault's ID. ``link_settings`` may contain latency, jitter, rate and loss."""
+        params = {"from": origin, "to": to, "both": both, "seconds": seconds, "by": by, "how": link_settings}
+        return str((await self.request("slow", **params))["fault"])
 
     async def heal(self, origin: str, to: str, both: bool, by: str) -> None:
-        """Repair a link. ``invalid-state`` if it is not broken."""
-        await self.ask("heal", **{"from": origin}, to=to, both=both, by=by)
+        """Heal a partitioned or slow link."""
+        await self.request("heal", **{"from": origin}, to=to, both=both, by=by)
 
     async def heal_all(self, by: str) -> dict[str, int]:
-        """Repair everything. Returns how many links were repaired, processes resumed and servers started."""
-        answer = await self.ask("heal-all", by=by)
-        return {key: int(answer[key]) for key in ("links", "resumed", "started")}
+        """Heal all faults, and return the number of links healed, processes resumed and servers started."""
+        response = await self.request("heal-all", by=by)
+        return {key: int(response[key]) for key in ("links", "resumed", "started")}
 
-    async def ask(self, method: str, **params: Any) -> dict[str, Any]:
-        """Send one question on a connection of its own."""
+    async def request(self, method: str, **params: Any) -> dict[str, Any]:
+        """Send one request on a new connection and return the response."""
         try:
-            async with asyncio.timeout(self._deadline):
+            async with asyncio.timeout(self._timeout_seconds):
                 try:
                     reader, writer = await asyncio.open_unix_connection(self._endpoint)
                 except OSError:
-                    gone = Problem("no-lab", f"{self._who} is unreachable, so nothing was done.")
-                    raise LabError(gone) from None
+                    problem = Problem("no-lab", f"{self._peer_name} is unreachable, so nothing was done.")
+                    raise LabError(problem) from None
                 try:
                     writer.write(msgspec.json.encode({"method": method, "params": params}) + b"\n")
-                    answer: dict[str, Any] = msgspec.json.decode(await reader.readline())
+                    response: dict[str, Any] = msgspec.json.decode(await reader.readline())
                 finally:
                     writer.close()
         except (TimeoutError, OSError, msgspec.DecodeError):
             raise LabError(
                 Problem(
                     "unknown",
-                    f"{self._who} did not respond.",
+                    f"{self._peer_name} did not respond.",
                     "The action may still complete. Check the Lab page before retrying.",
                 )
             ) from None
-        if "problem" in answer:
-            raise LabError(msgspec.convert(answer["problem"], Problem))
-        return answer
+        if "problem" in response:
+            raise LabError(msgspec.convert(response["problem"], Problem))
+        return response
 
 
-def _process(id: str) -> str:
+def _to_process_name(id: str) -> str:
     return f"server-{id}" if id.isdigit() else id
 
 
-GRAIN = 1 << 17
-"""Memory is rounded to this many bytes, so that small changes are not shown."""
+# Memory usage is rounded down to a multiple of this, so that small fluctuations are not published.
+MEMORY_GRANULARITY_BYTES = 1 << 17
 
 
 class UsageMeter:
-    """Measures the memory and processor time of the lab's processes. It knows them from the records, and measures them
-    with `read`. A process that has just ended is left out."""
+    """Measure the memory and CPU usage of the running processes named in the process log."""
 
     def __init__(self) -> None:
         self._processes: dict[str, psutil.Process] = {}
         self._pids: dict[str, int] = {}
-        self._spent: dict[str, tuple[float, float]] = {}
+        self._cpu_samples: dict[str, tuple[float, float]] = {}
 
-    def note(self, record: Record) -> None:
+    def apply_record(self, record: Record) -> None:
         if record.kind == "spawned" and record.pid is not None:
             self._pids[record.who] = record.pid
         elif record.kind == "exited" and self._pids.get(record.who) == record.pid:
             del self._pids[record.who]
 
     def read(self) -> Usage:
-        """Measure all processes. This takes about 0.1 ms for each."""
-        found: dict[str, tuple[int, float]] = {}
-        for name in self._spent.keys() - self._pids.keys():
-            del self._spent[name]
+        """Measure all processes, skipping any that has just exited. This takes about 0.1 ms per process."""
+        usage: dict[str, tuple[int, float]] = {}
+        for name in self._cpu_samples.keys() - self._pids.keys():
+            del self._cpu_samples[name]
             self._processes.pop(name, None)
         for name, pid in self._pids.items():
             try:
                 process = self._processes.get(name)
                 if process is None or process.pid != pid:
                     process = self._processes[name] = psutil.Process(pid)
-                    self._spent.pop(name, None)
+                    self._cpu_samples.pop(name, None)
                 with process.oneshot():
-                    memory, times = process.memory_info().rss // GRAIN * GRAIN, process.cpu_times()
+                    memory = process.memory_info().rss // MEMORY_GRANULARITY_BYTES * MEMORY_GRANULARITY_BYTES
+                    times = process.cpu_times()
             except psutil.Error:
                 continue
-            now, spent = time.monotonic(), times.user + times.system
-            at, before = self._spent.get(name, (now, spent))
-            self._spent[name] = (now, spent)
-            found[name] = (memory, (spent - before) / (now - at) if now > at else 0.0)
-        memory_now = psutil.virtual_memory()
-        return Usage(found, memory_now.total, memory_now.available, psutil.cpu_count() or 1)
+            now = time.monotonic()
+            cpu_seconds = times.user + times.system
+            previous_time, previous_cpu_seconds = self._cpu_samples.get(name, (now, cpu_seconds))
+            self._cpu_samples[name] = (now, cpu_seconds)
+            usage[name] = (
+                memory,
+                (cpu_seconds - previous_cpu_seconds) / (now - previous_time) if now > previous_time else 0.0,
+            )
+        system_memory = psutil.virtual_memory()
+        return Usage(usage, system_memory.total, system_memory.available, psutil.cpu_count() or 1)
 
 
-PAUSE = 0.5
-"""Seconds until the phones of the class are asked again when they did not answer."""
+RECONNECT_DELAY_SECONDS = 0.5
 
-LONGEST_CLASS = 1 << 20
-"""Bytes of the topic ``classroom``, at the most."""
+MAX_CLASSROOM_BYTES = 1 << 20
 
 logger = logging.getLogger(__name__)
 
 
 class BridgeLab:
-    """The lab of a bridge's cluster: its servers, the records of its processes, and what these need. ``on_hosts`` is
-    called when the servers may have changed. Call `close` at the end."""
+    """The bridge's handle on a lab: its servers, its process log and its resource usage.
+
+    ``on_hosts`` is called when the set of servers may have changed. Call `close` when done.
+    """
 
     def __init__(self, lab: LabDescription, on_hosts: Callable[[Hosts], None]) -> None:
         self.client = LabClient(lab.endpoint)
-        self.facts = LabFacts(lab.tick, most=lab.most, network=lab.network)
-        self._records, self._members, self._on_hosts = lab.records, lab.members, on_hosts
+        self.facts = LabFacts(lab.tick_ms, most=lab.max_nodes, network=lab.network)
+        self._records_path = lab.records
+        self._members = lab.members
+        self._on_hosts = on_hosts
         self._guarded = lab.guarded
-        self.seen = Path(lab.seen) if lab.seen else None
-        self._tail, self._usage_meter = Tail(lab.records), UsageMeter()
-        self.phones = LabClient(lab.phones, who="The classroom")
-        """Takes the calls of `zkbridge.protocol.classroom`."""
-        self._phones = lab.phones
+        self.trace_socket = Path(lab.trace_socket) if lab.trace_socket else None
+        self._tail = Tail(lab.records)
+        self._usage_meter = UsageMeter()
+        self.classroom = LabClient(lab.classroom_socket, peer_name="The classroom")
+        self._classroom_socket = lab.classroom_socket
 
-    def server_login(self) -> DigestMd5 | None:
-        """How its servers log in at each other; None if they do not."""
-        return credentials.server_login(Path(self._records).with_name(credentials.NAME)) if self._guarded else None
+    def read_quorum_login(self) -> DigestMd5 | None:
+        """Return the SASL login that the servers use with each other, or None if they do not authenticate."""
+        return (
+            credentials.read_quorum_login(Path(self._records_path).with_name(credentials.FILE_NAME))
+            if self._guarded
+            else None
+        )
 
     def read_new(self) -> list[Record]:
-        """The records since the last call."""
+        """Return the records written since the last call."""
         records = self._tail.read_new()
         for record in records:
             if record.who.startswith("server-") and record.kind in ("spawned", "exited", "shaped"):
-                self._look()
-            self._usage_meter.note(record)
+                self._reload_description()
+            self._usage_meter.apply_record(record)
         return records
 
     def write(self, record: Record) -> None:
-        """Append to the lab's records. Raise `OSError` where that cannot be done."""
-        writer = Writer(self._records)
+        """Append a record to the process log. Raise `OSError` on failure."""
+        writer = Writer(self._records_path)
         try:
             writer.write(record)
         finally:
             writer.close()
 
     def lock_scenarios(self) -> IO[bytes] | None:
-        """Take the lock that a bridge has while it plays a scenario. It ends when it is closed, or with the process.
-        None if another bridge has it."""
-        lock = Path(self._records).with_name("scenario.lock").open("ab")
+        """Acquire the lock that a bridge holds while it runs a scenario.
+
+        Returns:
+            A file that holds the lock until it is closed, or None if another bridge holds the lock.
+        """
+        lock = Path(self._records_path).with_name("scenario.lock").open("ab")
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except OSError:
@@ -228,47 +257,47 @@ class BridgeLab:
             return None
         return lock
 
-    async def follow_class(self, changed: Callable[[Classroom], None]) -> None:
-        """Call ``changed`` with each value of the topic ``classroom``. Runs until it is cancelled."""
-        while self._phones:
+    async def follow_classroom(self, on_change: Callable[[Classroom], None]) -> None:
+        """Call ``on_change`` with each value of the ``classroom`` topic. Runs until canceled."""
+        while self._classroom_socket:
             try:
-                reader, writer = await asyncio.open_unix_connection(self._phones, limit=LONGEST_CLASS)
+                reader, writer = await asyncio.open_unix_connection(self._classroom_socket, limit=MAX_CLASSROOM_BYTES)
                 try:
                     writer.write(msgspec.json.encode({"method": "follow"}) + b"\n")
                     while line := await reader.readline():
-                        changed(msgspec.json.decode(line, type=Classroom))
+                        on_change(msgspec.json.decode(line, type=Classroom))
                 finally:
                     writer.close()
-            except (OSError, ValueError) as error:  # the process may still be starting
+            except (OSError, ValueError) as error:  # The process may still be starting.
                 logger.info("The classroom process is not responding: %r", error)
-            changed(Classroom())
-            await asyncio.sleep(PAUSE)
+            on_change(Classroom())
+            await asyncio.sleep(RECONNECT_DELAY_SECONDS)
         await asyncio.Event().wait()
 
     def usage(self) -> Usage:
-        """What the lab's processes need now."""
+        """Measure the current resource usage of the lab's processes."""
         return self._usage_meter.read()
 
-    def known(self, members: Iterable[Member]) -> tuple[Member, ...]:
-        """``members`` of the ensemble, with what only the lab knows about them."""
-        own = {(member.host, member.port): member for member in self._members}
-        return tuple(_joined(member, own.get((member.host, member.port))) for member in members)
+    def annotate_members(self, members: Iterable[Member]) -> tuple[Member, ...]:
+        """Complete the ensemble's ``members`` with details that only the lab has, such as AdminServer ports."""
+        lab_members = {(member.host, member.port): member for member in self._members}
+        return tuple(_merge_member(member, lab_members.get((member.host, member.port))) for member in members)
 
     def close(self) -> None:
         self._tail.close()
 
-    def _look(self) -> None:
+    def _reload_description(self) -> None:
         try:
-            lab = description.read(Path(self._records).parent)
+            lab = description.read(Path(self._records_path).parent)
             hosts = parse(lab.hosts)
-        except (description.NoLab, BadHosts) as error:
+        except (description.NoLabError, BadHosts) as error:
             logger.warning("%s", error)
             return
         self._members = lab.members
         self._on_hosts(hosts)
 
 
-def _joined(member: Member, own: Member | None) -> Member:
-    if own is None:
+def _merge_member(member: Member, lab_member: Member | None) -> Member:
+    if lab_member is None:
         return member
-    return msgspec.structs.replace(own, voter=member.voter, group=member.group, weight=member.weight)
+    return msgspec.structs.replace(lab_member, voter=member.voter, group=member.group, weight=member.weight)

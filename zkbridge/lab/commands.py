@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
-from zkbridge.lab.links import LinkState, number_of
-from zkbridge.lab.network import NoNetwork
+from zkbridge.lab.links import LinkState, parse_process_number
+from zkbridge.lab.network import RelayError
 from zkbridge.lab.servers import LabServers
 from zkbridge.lab.variants import CHAIN
 from zkbridge.protocol.base import CommandError
@@ -34,9 +34,9 @@ class ServerProvisioner:
         try:
             if supervisor.network is not None:
                 await supervisor.network.add_server(number, lab_servers.ensemble.ports[number - 1])
-                await supervisor.faults.joined()
+                await supervisor.faults.on_server_added()
             supervisor.launch(lab_servers.program(number))
-        except NoNetwork as error:
+        except RelayError as error:
             await self._discard(name)
             raise CommandError("failed", f"{error} No server was started.", "See relay.log.") from None
         except CommandError:
@@ -61,14 +61,14 @@ class ServerProvisioner:
         self._require_server(name)
         with self._reserve(name):
             await supervisor.end(name)
-            lab_servers.wipe(number_of(name))
+            lab_servers.wipe(parse_process_number(name))
             supervisor.restart(name)
         return name
 
     @contextlib.contextmanager
     def _reserve(self, name: str) -> Iterator[None]:
         """Prevent an expiring fault or a heal-all command from starting the server."""
-        reserved = self._supervisor.held
+        reserved = self._supervisor.reserved_servers
         if name in reserved:
             raise CommandError("invalid-state", f"{name} is being wiped or removed.", "Try again in a moment.")
         reserved.add(name)
@@ -79,12 +79,12 @@ class ServerProvisioner:
 
     async def _discard(self, name: str) -> None:
         supervisor = self._supervisor
-        supervisor.faults.left(name)
-        self._require_lab_servers().drop(number_of(name))
+        supervisor.faults.on_removed(name)
+        self._require_lab_servers().discard(parse_process_number(name))
         if supervisor.network is not None:
             try:
-                await supervisor.network.remove_server(number_of(name))
-            except NoNetwork:
+                await supervisor.network.remove_server(parse_process_number(name))
+            except RelayError:
                 # The relay reloads its plan when it restarts.
                 return
 
@@ -164,12 +164,12 @@ class SupervisorCommands:
         by = _read_string(params, "by")
         program = supervisor.find(name)
         if signal_name == "CONT":
-            supervisor.faults.resumed(name, by)
+            supervisor.faults.on_resumed(name, by)
         elif signal_name == "STOP" and supervisor.is_running(name):
             # Record the pause and its time limit first, so that no process can stay paused forever.
-            supervisor.faults.paused(name, seconds, by)
+            supervisor.faults.on_paused(name, seconds, by)
         elif program.kind == "server" and supervisor.is_running(name):
-            supervisor.faults.ended(name, "server.kill" if signal_name == "KILL" else "server.stop", seconds, by)
+            supervisor.faults.on_shut_down(name, "server.kill" if signal_name == "KILL" else "server.stop", seconds, by)
         return {"pid": supervisor.signal(name, signal.Signals[f"SIG{signal_name}"])}
 
     async def _cut(self, params: dict[str, Any]) -> dict[str, Any]:

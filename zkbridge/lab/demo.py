@@ -9,7 +9,7 @@ from pathlib import Path
 from zkbridge.lab import credentials, description, fenced_storage, network
 from zkbridge.lab.java import Java, has_name_tables
 from zkbridge.lab.node_programs import NodeMaker
-from zkbridge.lab.servers import EnsemblePlan, LabServers, plan
+from zkbridge.lab.servers import EnsemblePlan, LabServers, plan_ensemble
 from zkbridge.lab.supervisor import LabSupervisor
 from zkbridge.launcher import readiness
 from zkbridge.launcher.process_log import Tail, Writer
@@ -38,10 +38,10 @@ class Demo(Site):
         terminal: Terminal,
         trace_port: int = DEFAULT_TRACE_PORT,
     ) -> None:
-        relayed = network.possible() and has_name_tables(java.java)
-        self._owner = credentials.draw()
+        relayed = network.is_supported() and has_name_tables(java.java)
+        self._owner = credentials.generate_superuser()
         self._identity = str(credentials.write(run.path, self._owner))
-        self.ensemble = plan(
+        self.ensemble = plan_ensemble(
             run.path, servers, relayed=relayed, super_digest=self._owner.digest, password=self._owner.password
         )
         cluster = Cluster(
@@ -93,19 +93,19 @@ class Demo(Site):
         await self._wait_for_servers()
         await asyncio.gather(
             self._start_nodes(),
-            asyncio.to_thread(credentials.set_acl, self.ensemble.hosts, self._owner, "/", credentials.ROOT),
+            asyncio.to_thread(credentials.set_acl, self.ensemble.hosts, self._owner, "/", credentials.ROOT_ACL),
         )
         status = await self.wait_for_status("live")
         self.terminal.step("bridge", f"live, {status.znodes} znodes")
 
     async def _start_network(self, lan: network.Network) -> None:
-        command = [sys.executable, "-m", "zkbridge.lab.relay", *lan.begin(self.ensemble)]
+        command = [sys.executable, "-m", "zkbridge.lab.relay", *lan.initialize(self.ensemble)]
         log = self.run_dir.logs / "relay.log"
         relay = Program("relay", "network", command, log, without=(DATABASE,), folder=self.manage.parent, respawn=True)
         self.lab.launch(relay)
         try:
-            await lan.ready()
-        except network.NoNetwork as error:
+            await lan.wait_until_ready()
+        except network.RelayError as error:
             raise Failed(str(error)) from None
 
     async def _wait_for_servers(self) -> None:
@@ -157,16 +157,16 @@ class Demo(Site):
             self.run_dir.path,
             description.LabDescription(
                 name="demo",
-                tick=self.ensemble.tick,
+                tick_ms=self.ensemble.tick_ms,
                 hosts=lab_servers.hosts,
                 members=lab_servers.members,
                 records=str(self.records),
                 endpoint=self.lab.endpoint,
-                most=MOST_NODES,
+                max_nodes=MOST_NODES,
                 network=self.lab.network is not None,
-                seen=str(self.lab.network.seen) if self.lab.network is not None else "",
+                trace_socket=str(self.lab.network.trace_socket) if self.lab.network is not None else "",
                 guarded=True,
-                phones=str(self.run_dir.sockets / "phones.sock"),
+                classroom_socket=str(self.run_dir.sockets / "phones.sock"),
             ),
         )
 

@@ -1,4 +1,4 @@
-"""``lab.json`` in the run directory: what other processes must know about a lab."""
+"""Read and write ``lab.json``, the file in the run directory that describes a lab to other processes."""
 
 from __future__ import annotations
 
@@ -9,52 +9,48 @@ import msgspec
 
 from zkbridge.model.observations import Member
 
-NAME = "lab.json"
+FILE_NAME = "lab.json"
 
 
 class LabDescription(msgspec.Struct, frozen=True):
-    """Written before the bridge starts. ``hosts`` and ``members`` change with the lab's servers; everything else is
-    fixed."""
+    """Written before the bridge starts. Only ``hosts`` and ``members`` change afterward."""
 
+    # The cluster name shown in the dashboard.
     name: str
-    """The name of the cluster on pages."""
-    tick: int
-    """tickTime of the servers, ms."""
+    tick_ms: int
+    # The connect string.
     hosts: str
-    """The connect string."""
+    # All servers of the lab. /zookeeper/config lists those that are members of the ensemble.
     members: tuple[Member, ...]
-    """The servers of the lab. /zookeeper/config says which of them belong to the ensemble."""
+    # The path of the process log.
     records: str
-    """Path of the file of records."""
+    # The supervisor's socket (see `zkbridge.lab.client.LabClient`).
     endpoint: str
-    """Where the supervisor takes commands (`zkbridge.lab.client.LabClient`)."""
-    most: int = 40
-    """How many nodes can run at the same time."""
+    max_nodes: int = 40
+    # Whether network faults are supported (see `zkbridge.lab.network`).
     network: bool = False
-    """Whether its links can be cut (`zkbridge.lab.network`)."""
+    # Whether other clients have read-only access to the lab's znodes (see `zkbridge.lab.credentials`).
     guarded: bool = False
-    """Whether others can only read its znodes (`zkbridge.lab.credentials`)."""
-    seen: str = ""
-    """Where the relay tells what nodes ask of the servers (`zkbridge.tracing.feed`); '' if there is no network."""
-    phones: str = ""
-    """Where the process with the sessions of a class takes questions (`zkbridge.lab.classroom.phones`); '' if
-    there is none."""
+    # The socket on which the relay publishes traces (see `zkbridge.tracing.feed`). Empty without a network.
+    trace_socket: str = ""
+    # The socket of the classroom process (see `zkbridge.lab.classroom.phones`). Empty if there is none.
+    classroom_socket: str = ""
 
 
-class NoLab(Exception):
-    """Raised if a run directory has no readable description. The text says why."""
+class NoLabError(Exception):
+    """The run directory has no readable lab description."""
 
 
 def write(run_dir: Path, description: LabDescription) -> None:
-    """Write the whole description at once, so that nobody reads a part of it."""
-    draft = run_dir / f"{NAME}.new"
-    draft.write_bytes(msgspec.json.encode(description))
-    os.replace(draft, run_dir / NAME)
+    """Write the description atomically."""
+    temporary_path = run_dir / f"{FILE_NAME}.new"
+    temporary_path.write_bytes(msgspec.json.encode(description))
+    os.replace(temporary_path, run_dir / FILE_NAME)
 
 
 def read(run_dir: Path | str) -> LabDescription:
-    path = Path(run_dir, NAME)
+    path = Path(run_dir, FILE_NAME)
     try:
         return msgspec.json.decode(path.read_bytes(), type=LabDescription)
     except (OSError, msgspec.DecodeError) as error:
-        raise NoLab(f"There is no lab in {run_dir}: {path.name} cannot be read ({error}).") from None
+        raise NoLabError(f"There is no lab in {run_dir}: {path.name} cannot be read ({error}).") from None

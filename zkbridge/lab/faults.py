@@ -1,7 +1,8 @@
-"""The faults of a lab: what is cut, slow, paused or ended, until when, and how it is repaired.
+"""Inject and heal the lab's faults: partitions, slow links, and paused or stopped processes.
 
-The supervisor keeps them, so that each ends in time even if the bridge and the web process are gone. It records what it
-does, and everybody else learns it from the records.
+The supervisor owns the faults, so that each expires on time even if the bridge and the web process are down. It writes
+every
+change to the process log, where other processes read it.
 """
 
 from __future__ import annotations
@@ -15,69 +16,68 @@ from typing import Any, Literal, Protocol
 
 import msgspec
 
-from zkbridge.lab.links import MOST, LinkState, number_of, way
-from zkbridge.lab.network import Network, NoNetwork
+from zkbridge.lab.links import SLOW_LINK_LIMITS, LinkState, link_key, parse_process_number
+from zkbridge.lab.network import Network, RelayError
 from zkbridge.model.process_log import TIME_LIMIT, Record
 from zkbridge.protocol.base import CommandError
 
-SECONDS = 60.0
-"""How long a cut or slow link, or a pause, lasts by default."""
+DEFAULT_FAULT_SECONDS = 60.0
 
-LONGEST = 3_600.0
+MAX_FAULT_SECONDS = 3_600.0
 
-Kind = Literal["link.cut", "link.slow", "node.pause", "server.pause", "server.stop", "server.kill"]
+FaultKind = Literal["link.cut", "link.slow", "node.pause", "server.pause", "server.stop", "server.kill"]
 
-TIMED: tuple[Kind, ...] = ("link.cut", "link.slow", "node.pause", "server.pause")
-"""These end after `SECONDS` if nobody says when. The others last until somebody starts the server again."""
+# These kinds expire after DEFAULT_FAULT_SECONDS unless a duration is given.
+EXPIRING_KINDS: tuple[FaultKind, ...] = ("link.cut", "link.slow", "node.pause", "server.pause")
 
 
 class Fault(msgspec.Struct, frozen=True):
-    """One fault of a lab: what was cut, slowed down, paused or ended, until when, and by whom.
+    """An active fault.
 
-    ``who`` is the process, or the end of the link from which bytes come.
+    ``subject`` is the affected process, or the sending end of the affected link. ``by`` is the user who requested the
+    fault.
     """
 
     id: str
-    kind: Kind
-    who: str
-    since: float
-    """ms."""
-    until: float | None
+    kind: FaultKind
+    subject: str
+    since_ms: float
+    until_ms: float | None
     by: str
     to: str = ""
     both: bool = True
     state: LinkState = LinkState()
 
     @property
-    def on_link(self) -> bool:
+    def is_link_fault(self) -> bool:
         return self.kind.startswith("link.")
 
     @property
     def verb(self) -> str:
-        """'pause' of 'node.pause'."""
+        """The second part of the kind: 'pause' for 'node.pause'."""
         return self.kind.partition(".")[2]
 
 
-def lasts(seconds: float | None) -> float:
-    """The duration of a fault in seconds. Raise `CommandError` if it is not possible."""
+def validate_duration(seconds: float | None) -> float:
+    """Return the duration of a fault in seconds, or the default for None. Raise `CommandError` if it is out of range."""
     if seconds is None:
-        return SECONDS
-    if not 1 <= seconds <= LONGEST:
-        raise CommandError("bad-request", f"The parameter 'seconds' must be a number from 1 to {LONGEST:g}.")
+        return DEFAULT_FAULT_SECONDS
+    if not 1 <= seconds <= MAX_FAULT_SECONDS:
+        raise CommandError("bad-request", f"The parameter 'seconds' must be a number from 1 to {MAX_FAULT_SECONDS:g}.")
     return float(seconds)
 
 
 ENSEMBLE = "ensemble"
-ENDS = ("stop", "kill")
+SHUTDOWN_VERBS = ("stop", "kill")
 
-AGAIN = 5.0
-"""Seconds until the next attempt to repair a fault whose time is up."""
+# The delay before retrying to heal an expired fault.
+RETRY_DELAY_SECONDS = 5.0
 
-log = logging.getLogger(__name__)
+logger = logging.getLogger(__name__)
 
 
 class ProcessControl(Protocol):
-    """What the faults need from the supervisor."""
+    """The part of the supervisor that `FaultInjector` uses."""
 
     def signal(self, name: str, number: signal.Signals) -> int: ...
     def is_running(self, name: str) -> bool: ...
@@ -86,172 +86,179 @@ class ProcessControl(Protocol):
     async def start_server(self, name: str) -> str: ...
 
 
-class Faults:
-    """``network`` is None if links cannot be cut."""
+class FaultInjector:
+    """Track the active faults and heal them when they expire. ``network`` is None if link faults are unsupported."""
 
-    def __init__(self, keeper: ProcessControl, network: Network | None = None) -> None:
-        self._keeper, self.network = keeper, network
+    def __init__(self, processes: ProcessControl, network: Network | None = None) -> None:
+        self._processes = processes
+        self.network = network
         self._faults: dict[str, Fault] = {}
         self._timers: dict[str, asyncio.TimerHandle] = {}
-        self._undoing: set[asyncio.Task[Any]] = set()
-        self._due: dict[str, str] = {}
-        """Servers whose processes are still ending. Each is started when it has ended. The value says who requested
-        this."""
-        self._count = 0
+        self._tasks: set[asyncio.Task[Any]] = set()
+        # Servers to restart as soon as their process has exited, with the user who requested it.
+        self._pending_restarts: dict[str, str] = {}
+        self._last_id = 0
 
     @property
-    def going(self) -> list[Fault]:
+    def active(self) -> list[Fault]:
         return list(self._faults.values())
 
-    def ends(self, name: str) -> bool:
-        """Whether a server was ended here and has not been started again."""
-        return any(fault.who == name and fault.verb in ENDS for fault in self.going)
+    def is_shut_down(self, name: str) -> bool:
+        """Return whether a server was stopped or killed on request and has not been restarted."""
+        return any(fault.subject == name and fault.verb in SHUTDOWN_VERBS for fault in self.active)
 
-    # links
+    # Links
 
     async def cut(self, origin: str, target: str, both: bool, seconds: float | None, by: str) -> str:
-        """Cut the way from ``origin`` to ``target``, or with ``both`` the whole link. Returns the id of the fault."""
-        return await self._link("link.cut", origin, target, both, seconds, by, LinkState(cut=True))
+        """Block traffic from ``origin`` to ``target``, or in ``both`` directions, and return the fault's ID."""
+        return await self._add_link_fault("link.cut", origin, target, both, seconds, by, LinkState(cut=True))
 
     async def slow(self, origin: str, target: str, both: bool, seconds: float | None, by: str, state: LinkState) -> str:
-        """Slow down the way from ``origin`` to ``target``, or with ``both`` the whole link. Returns the id of the
-        fault."""
-        for name, most in MOST.items():
-            if not 0 <= getattr(state, name) <= most:
-                raise CommandError("bad-request", f"The parameter '{name}' must be a number from 0 to {most}.")
-        if not state.delays:
+        """Slow traffic from ``origin`` to ``target``, or in ``both`` directions, and return the fault's ID."""
+        for name, maximum in SLOW_LINK_LIMITS.items():
+            if not 0 <= getattr(state, name) <= maximum:
+                raise CommandError("bad-request", f"The parameter '{name}' must be a number from 0 to {maximum}.")
+        if not state.is_slow:
             raise CommandError(
                 "bad-request", "A slow link needs at least one nonzero setting.", "Set latency, jitter, rate or loss."
             )
         state = msgspec.structs.replace(state, cut=False)
-        return await self._link("link.slow", origin, target, both, seconds, by, state)
+        return await self._add_link_fault("link.slow", origin, target, both, seconds, by, state)
 
     async def heal(self, origin: str, target: str, both: bool, by: str) -> None:
-        """Repair a link. Other broken links stay as they are. ``invalid-state`` if it is not broken."""
-        self._need(origin, target)
-        ways = set(self.ways(origin, target, both))
-        touched = [fault for fault in self._links() if ways & set(self._ways_of(fault))]
-        if not touched:
+        """Heal one link and leave the others as they are. Raise `Refused` if the link has no fault."""
+        self._validate_link(origin, target)
+        directions = set(self.directions(origin, target, both))
+        affected = [fault for fault in self._link_faults() if directions & set(self._directions_of(fault))]
+        if not affected:
             raise CommandError("invalid-state", f"The link from {origin} to {target} has no fault.")
-        for fault in touched:
-            self._close(fault, by)
-            for rest in self._rest(fault, ways):
-                self._begin(rest)
+        for fault in affected:
+            self._deactivate(fault, by)
+            for remainder in self._split_remaining(fault, directions):
+                self._activate(remainder)
         await self._apply()
 
-    def ways(self, origin: str, target: str, both: bool) -> list[str]:
-        """The one-way links between two ends. Each end can be the whole ensemble."""
-        pairs = [(a, b) for a in self._ends(origin) for b in self._ends(target) if a != b]
+    def directions(self, origin: str, target: str, both: bool) -> list[str]:
+        """Return the keys of the one-way links between two endpoints. Either endpoint can be the whole ensemble."""
+        pairs = [(a, b) for a in self._expand_endpoint(origin) for b in self._expand_endpoint(target) if a != b]
         if both:
             pairs += [(b, a) for a, b in pairs]
-        return list(dict.fromkeys(way(a, b) for a, b in pairs))
+        return list(dict.fromkeys(link_key(a, b) for a, b in pairs))
 
-    # processes
+    # Processes
 
-    def paused(self, name: str, seconds: float | None, by: str) -> None:
-        """``name`` was paused. If it was paused before, the new time limit replaces the old one."""
-        until = lasts(seconds)
-        self._close_of(name, ("pause",), by)
-        kind: Kind = "server.pause" if name.startswith("server-") else "node.pause"
-        self._begin(self._new(kind, name, until, by))
+    def on_paused(self, name: str, seconds: float | None, by: str) -> None:
+        """Record that a process was paused. A new time limit replaces that of an earlier pause."""
+        duration_seconds = validate_duration(seconds)
+        self._deactivate_matching(name, ("pause",), by)
+        kind: FaultKind = "server.pause" if name.startswith("server-") else "node.pause"
+        self._activate(self._create_fault(kind, name, duration_seconds, by))
 
-    def ended(self, name: str, action: Literal["server.stop", "server.kill"], seconds: float | None, by: str) -> None:
-        """A server was ended. With ``seconds``, it is started again after this time."""
-        until = None if seconds is None else lasts(seconds)
-        self._close_of(name, ENDS, by)
-        self._begin(self._new(action, name, until, by))
+    def on_shut_down(
+        self, name: str, action: Literal["server.stop", "server.kill"], seconds: float | None, by: str
+    ) -> None:
+        """Record that a server was stopped or killed, and restart it after ``seconds`` if given."""
+        duration_seconds = None if seconds is None else validate_duration(seconds)
+        self._deactivate_matching(name, SHUTDOWN_VERBS, by)
+        self._activate(self._create_fault(action, name, duration_seconds, by))
 
-    def resumed(self, name: str, by: str) -> None:
-        self._close_of(name, ("pause",), by)
+    def on_resumed(self, name: str, by: str) -> None:
+        self._deactivate_matching(name, ("pause",), by)
 
-    def started(self, name: str) -> None:
-        self._due.pop(name, None)
-        self._close_of(name, ("pause", *ENDS), "")
+    def on_started(self, name: str) -> None:
+        self._pending_restarts.pop(name, None)
+        self._deactivate_matching(name, ("pause", *SHUTDOWN_VERBS), "")
 
-    def exited(self, name: str) -> None:
-        """A process has ended, so it is no longer paused, and its links no longer matter."""
-        self._close_of(name, ("pause",), "")
-        by = self._due.pop(name, None)
+    def on_exited(self, name: str) -> None:
+        """Clear the faults that ended with the process, and run its pending restart."""
+        self._deactivate_matching(name, ("pause",), "")
+        by = self._pending_restarts.pop(name, None)
         if by is not None:
-            self._run(self._start(name, by))
+            self._spawn(self._start(name, by))
         if name.startswith("node-"):
-            gone = [fault for fault in self._links() if name in (fault.who, fault.to)]
-            for fault in gone:
-                self._close(fault, "")
+            link_faults = [fault for fault in self._link_faults() if name in (fault.subject, fault.to)]
+            for fault in link_faults:
+                self._deactivate(fault, "")
             if self.network is not None:
-                # Remove its addresses now. A node that is started again with this name gets them again.
-                self.network.forget_node(number_of(name))
-                self._run(self._apply() if gone else self.network.tell())
+                # A node that restarts under this name gets its addresses back.
+                self.network.forget_node(parse_process_number(name))
+                self._spawn(self._apply() if link_faults else self.network.try_reload())
 
-    def left(self, name: str) -> None:
-        """A server was removed: forget its faults and its links."""
-        self._close_of(name, ("pause", *ENDS), "")
-        for fault in [fault for fault in self._links() if name in (fault.who, fault.to)]:
-            self._close(fault, "")
+    def on_removed(self, name: str) -> None:
+        """Clear the process faults and link faults of a removed server."""
+        self._deactivate_matching(name, ("pause", *SHUTDOWN_VERBS), "")
+        for fault in [fault for fault in self._link_faults() if name in (fault.subject, fault.to)]:
+            self._deactivate(fault, "")
 
-    async def joined(self) -> None:
-        """A new server was added. If links with all servers are cut, its links are cut too."""
-        if self._links():
+    async def on_server_added(self) -> None:
+        """Extend the faults that affect the whole ensemble to a new server."""
+        if self._link_faults():
             await self._apply()
 
     async def heal_all(self, by: str) -> dict[str, int]:
-        """Repair all links, resume all paused processes, and start all servers. Returns how many of each. If one fails,
-        the others are still tried, and then the first error is raised."""
-        troubles: list[CommandError] = []
-        links = self._links()
+        """Heal all links, resume all paused processes and start all stopped servers.
+
+        Returns:
+            The count of each.
+
+        Raises:
+            Refused: The first failure, after everything else has been attempted.
+        """
+        errors: list[CommandError] = []
+        links = self._link_faults()
         for fault in links:
-            self._close(fault, by)
+            self._deactivate(fault, by)
         if links:
-            await _tried(self._apply(), troubles)
-        woken = started = 0
-        for fault in [fault for fault in self.going if fault.verb == "pause"]:
-            self._wake(fault, by)
-            woken += 1
-        for name in self._keeper.names("server"):
-            if not self._keeper.is_running(name):
-                started += await _tried(self._start(name, by), troubles)
-            elif self.ends(name):
-                self._due[name] = by
-                started += 1
-        if troubles:
-            first = troubles[0].problem
-            rest = f" {len(troubles) - 1} more could not be healed." if len(troubles) > 1 else ""
-            raise CommandError(first.code, f"{first.message}{rest} Everything else was healed.", first.hint)
-        return {"links": len(links), "resumed": woken, "started": started}
+            await _attempt(self._apply(), errors)
+        resumed_count = 0
+        started_count = 0
+        for fault in [fault for fault in self.active if fault.verb == "pause"]:
+            self._resume(fault, by)
+            resumed_count += 1
+        for name in self._processes.names("server"):
+            if not self._processes.is_running(name):
+                started_count += await _attempt(self._start(name, by), errors)
+            elif self.is_shut_down(name):
+                self._pending_restarts[name] = by
+                started_count += 1
+        if errors:
+            first = errors[0].problem
+            suffix = f" {len(errors) - 1} more could not be healed." if len(errors) > 1 else ""
+            raise CommandError(first.code, f"{first.message}{suffix} Everything else was healed.", first.hint)
+        return {"links": len(links), "resumed": resumed_count, "started": started_count}
 
-    # internal
-
-    async def _link(
-        self, kind: Kind, origin: str, target: str, both: bool, seconds: float | None, by: str, state: LinkState
+    async def _add_link_fault(
+        self, kind: FaultKind, origin: str, target: str, both: bool, seconds: float | None, by: str, state: LinkState
     ) -> str:
-        self._need(origin, target)
-        fault = self._new(kind, origin, lasts(seconds), by, target, both, state)
-        ways = set(self._ways_of(fault))
-        if not ways:
-            text = f"There is no link from {origin} to {target}."
-            raise CommandError("bad-request", text, "A link needs at least two servers.")
-        for other in self._links():
+        self._validate_link(origin, target)
+        fault = self._create_fault(kind, origin, validate_duration(seconds), by, target, both, state)
+        directions = set(self._directions_of(fault))
+        if not directions:
+            message = f"There is no link from {origin} to {target}."
+            raise CommandError("bad-request", message, "A link needs at least two servers.")
+        for other in self._link_faults():
             # The latest fault of a kind on a link replaces the earlier ones.
-            if other.kind == kind and set(self._ways_of(other)) <= ways:
-                self._close(other, by)
-        self._begin(fault)
+            if other.kind == kind and set(self._directions_of(other)) <= directions:
+                self._deactivate(other, by)
+        self._activate(fault)
         await self._apply()
         return fault.id
 
-    def _need(self, origin: str, target: str) -> None:
+    def _validate_link(self, origin: str, target: str) -> None:
         if self.network is None:
             raise CommandError(
                 "unsupported",
                 "This lab does not support network faults.",
                 "They require Linux, where processes can listen on any address in 127.0.0.0/8.",
             )
-        nodes, servers = self._keeper.names("node"), self.network.names
-        for end in (origin, target):
-            if end != ENSEMBLE and end not in servers and end not in nodes:
-                kind = "node" if end.startswith("node-") else "server"
+        nodes = self._processes.names("node")
+        servers = self.network.names
+        for endpoint in (origin, target):
+            if endpoint != ENSEMBLE and endpoint not in servers and endpoint not in nodes:
+                kind = "node" if endpoint.startswith("node-") else "server"
                 raise CommandError(
                     f"no-such-{kind}",
-                    f"The lab has no running {kind} {end[:40]!r}.",
+                    f"The lab has no running {kind} {endpoint[:40]!r}.",
                     "An endpoint looks like 'ensemble', 'server-2' or 'node-3'.",
                 )
         if origin in nodes and target in nodes or origin == target != ENSEMBLE:
@@ -261,139 +268,140 @@ class Faults:
                 "Links connect a node to a server, or two servers.",
             )
 
-    def _ends(self, end: str) -> list[str]:
-        return (self.network.names if self.network is not None else []) if end == ENSEMBLE else [end]
+    def _expand_endpoint(self, endpoint: str) -> list[str]:
+        return (self.network.names if self.network is not None else []) if endpoint == ENSEMBLE else [endpoint]
 
-    def _links(self) -> list[Fault]:
-        return [fault for fault in self.going if fault.on_link]
+    def _link_faults(self) -> list[Fault]:
+        return [fault for fault in self.active if fault.is_link_fault]
 
-    def _ways_of(self, fault: Fault) -> list[str]:
-        return self.ways(fault.who, fault.to, fault.both)
+    def _directions_of(self, fault: Fault) -> list[str]:
+        return self.directions(fault.subject, fault.to, fault.both)
 
-    def _rest(self, fault: Fault, healed: set[str]) -> list[Fault]:
-        """The links of a fault that are still broken, each as a fault of its own."""
-        left = [key for key in self._ways_of(fault) if key not in healed]
-        rest = []
-        while left:
-            origin, _, target = left.pop(0).partition(">")
-            both = way(target, origin) in left
+    def _split_remaining(self, fault: Fault, healed: set[str]) -> list[Fault]:
+        """Split the directions of ``fault`` that were not healed into one fault per link."""
+        directions = [key for key in self._directions_of(fault) if key not in healed]
+        remaining = []
+        while directions:
+            origin, _, target = directions.pop(0).partition(">")
+            both = link_key(target, origin) in directions
             if both:
-                left.remove(way(target, origin))
-            rest.append(msgspec.structs.replace(fault, id=self._name(), who=origin, to=target, both=both))
-        return rest
+                directions.remove(link_key(target, origin))
+            remaining.append(msgspec.structs.replace(fault, id=self._next_id(), subject=origin, to=target, both=both))
+        return remaining
 
     async def _apply(self) -> None:
         """Send the state of all links to the network."""
         states: dict[str, LinkState] = {}
-        for fault in sorted(self._links(), key=lambda fault: fault.since):
-            for key in self._ways_of(fault):
-                before = states.get(key)
-                if before is None:
+        for fault in sorted(self._link_faults(), key=lambda fault: fault.since_ms):
+            for key in self._directions_of(fault):
+                previous = states.get(key)
+                if previous is None:
                     states[key] = fault.state
                 elif fault.state.cut:
-                    states[key] = msgspec.structs.replace(before, cut=True)
+                    states[key] = msgspec.structs.replace(previous, cut=True)
                 else:
-                    states[key] = msgspec.structs.replace(fault.state, cut=before.cut)
+                    states[key] = msgspec.structs.replace(fault.state, cut=previous.cut)
         assert self.network is not None
         try:
-            await self.network.set(states)
-        except NoNetwork as error:
+            await self.network.set_link_states(states)
+        except RelayError as error:
             raise CommandError("unknown", str(error), "Check the Lab page and relay.log.") from None
 
-    def _new(
+    def _create_fault(
         self,
-        kind: Kind,
-        who: str,
+        kind: FaultKind,
+        subject: str,
         seconds: float | None,
         by: str,
         to: str = "",
         both: bool = True,
         state: LinkState = LinkState(),  # noqa: B008 - frozen
     ) -> Fault:
-        now = _now()
-        until = None if seconds is None else now + seconds * 1000
-        return Fault(self._name(), kind, who, now, until, by, to, both, state)
+        now_ms = _now_ms()
+        until_ms = None if seconds is None else now_ms + seconds * 1000
+        return Fault(self._next_id(), kind, subject, now_ms, until_ms, by, to, both, state)
 
-    def _name(self) -> str:
-        self._count += 1
-        return f"f{self._count}"
+    def _next_id(self) -> str:
+        self._last_id += 1
+        return f"f{self._last_id}"
 
-    def _begin(self, fault: Fault) -> None:
+    def _activate(self, fault: Fault) -> None:
         self._faults[fault.id] = fault
-        self._keeper.write(
+        self._processes.write(
             Record(
-                at=_now(),
-                who=fault.who,
+                at=_now_ms(),
+                who=fault.subject,
                 kind="fault",
                 fault=fault.id,
                 action=fault.kind,
                 by=fault.by,
                 to=fault.to,
                 both=fault.both,
-                since=fault.since,
-                until=fault.until or 0,
+                since=fault.since_ms,
+                until=fault.until_ms or 0,
                 latency=fault.state.latency,
                 jitter=fault.state.jitter,
                 rate=fault.state.rate,
                 loss=fault.state.loss,
             )
         )
-        if fault.until is not None:
-            wait = max(0.0, (fault.until - _now()) / 1000)
-            self._timers[fault.id] = asyncio.get_running_loop().call_later(wait, self._over, fault)
+        if fault.until_ms is not None:
+            delay_seconds = max(0.0, (fault.until_ms - _now_ms()) / 1000)
+            self._timers[fault.id] = asyncio.get_running_loop().call_later(delay_seconds, self._on_expired, fault)
 
-    def _over(self, fault: Fault) -> None:
-        """The time of a fault is up."""
+    def _on_expired(self, fault: Fault) -> None:
         if fault.id in self._faults:
-            self._run(self._undo(fault))
+            self._spawn(self._undo(fault))
 
     async def _undo(self, fault: Fault) -> None:
-        if fault.on_link:
-            self._close(fault, TIME_LIMIT)
+        if fault.is_link_fault:
+            self._deactivate(fault, TIME_LIMIT)
             await self._apply()
         elif fault.verb == "pause":
-            self._wake(fault, TIME_LIMIT)
-        elif self._keeper.is_running(fault.who):
-            # The process needs some time to end.
-            self._due[fault.who] = TIME_LIMIT
+            self._resume(fault, TIME_LIMIT)
+        elif self._processes.is_running(fault.subject):
+            # The process has not exited yet.
+            self._pending_restarts[fault.subject] = TIME_LIMIT
         else:
             try:
-                await self._start(fault.who, TIME_LIMIT)
-            except CommandError as refused:
-                log.warning("Cannot restart %s on schedule: %s", fault.who, refused)
-                self._timers[fault.id] = asyncio.get_running_loop().call_later(AGAIN, self._over, fault)
+                await self._start(fault.subject, TIME_LIMIT)
+            except CommandError as error:
+                logger.warning("Cannot restart %s on schedule: %s", fault.subject, error)
+                self._timers[fault.id] = asyncio.get_running_loop().call_later(
+                    RETRY_DELAY_SECONDS, self._on_expired, fault
+                )
 
-    def _wake(self, fault: Fault, by: str) -> None:
-        """Resume a paused process. The records say that ``by`` requested it."""
-        self._asked(fault.who, "resume", by)
+    def _resume(self, fault: Fault, by: str) -> None:
+        """Resume a paused process on behalf of ``by``."""
+        self._record_request(fault.subject, "resume", by)
         try:
-            self._keeper.signal(fault.who, signal.SIGCONT)
+            self._processes.signal(fault.subject, signal.SIGCONT)
         except CommandError:
-            log.info("%s exited while paused", fault.who)
-        self._close(fault, by)
+            logger.info("%s exited while paused", fault.subject)
+        self._deactivate(fault, by)
 
     async def _start(self, name: str, by: str) -> None:
-        self._asked(name, "start", by)
-        await self._keeper.start_server(name)
+        self._record_request(name, "start", by)
+        await self._processes.start_server(name)
 
-    def _asked(self, who: str, verb: str, by: str) -> None:
-        kind = "server" if who.startswith("server-") else "node"
-        self._keeper.write(Record(at=_now(), who=who, kind="asked", action=f"{kind}.{verb}", by=by))
+    def _record_request(self, subject: str, verb: str, by: str) -> None:
+        kind = "server" if subject.startswith("server-") else "node"
+        self._processes.write(Record(at=_now_ms(), who=subject, kind="asked", action=f"{kind}.{verb}", by=by))
 
-    def _close_of(self, name: str, verbs: tuple[str, ...], by: str) -> None:
-        for fault in self.going:
-            if fault.who == name and fault.verb in verbs:
-                self._close(fault, by)
+    def _deactivate_matching(self, name: str, verbs: tuple[str, ...], by: str) -> None:
+        for fault in self.active:
+            if fault.subject == name and fault.verb in verbs:
+                self._deactivate(fault, by)
 
-    def _close(self, fault: Fault, by: str) -> None:
+    def _deactivate(self, fault: Fault, by: str) -> None:
         timer = self._timers.pop(fault.id, None)
         if timer is not None:
             timer.cancel()
         if self._faults.pop(fault.id, None) is not None:
-            self._keeper.write(
+            self._processes.write(
                 Record(
-                    at=_now(),
-                    who=fault.who,
+                    at=_now_ms(),
+                    who=fault.subject,
                     kind="healed",
                     fault=fault.id,
                     action=fault.kind,
@@ -403,26 +411,26 @@ class Faults:
                 )
             )
 
-    def _run(self, work: Any) -> None:
-        task = asyncio.create_task(work)
-        self._undoing.add(task)
-        task.add_done_callback(self._done)
+    def _spawn(self, operation: Any) -> None:
+        task = asyncio.create_task(operation)
+        self._tasks.add(task)
+        task.add_done_callback(self._on_task_done)
 
-    def _done(self, task: asyncio.Task[Any]) -> None:
-        self._undoing.discard(task)
+    def _on_task_done(self, task: asyncio.Task[Any]) -> None:
+        self._tasks.discard(task)
         if not task.cancelled() and task.exception() is not None:
-            log.error("Cannot heal a fault: %s", task.exception())
+            logger.error("Cannot heal a fault: %s", task.exception())
 
 
-async def _tried(work: Awaitable[object], troubles: list[CommandError]) -> bool:
+async def _attempt(operation: Awaitable[object], errors: list[CommandError]) -> bool:
     try:
-        await work
-    except CommandError as refused:
-        if refused.problem.code != "invalid-state":  # somebody else did it first
-            troubles.append(refused)
+        await operation
+    except CommandError as error:
+        if error.problem.code != "invalid-state":  # 'invalid-state' means that another request got there first.
+            errors.append(error)
         return False
     return True
 
 
-def _now() -> float:
+def _now_ms() -> float:
     return time.time() * 1000

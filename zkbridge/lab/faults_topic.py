@@ -1,4 +1,4 @@
-"""Topic ``lab``: what is broken, from the supervisor's records, and what processes need, from measurements. Pure."""
+"""The ``lab`` topic: active faults from the process log, and the resource usage of the lab's processes."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ from zkbridge.model.quorum import ENSEMBLE, cost, pairs, ways
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.lab import EndedNode, Fault, FaultKind, Lab, Link, Machine, Process
 
-MOST_ENDED = 40
-"""Ended nodes that are listed. If there are more, the oldest are dropped."""
+# Only the most recently exited nodes are listed.
+MAX_EXITED_NODES = 40
 
-_UNDO: dict[str, str] = {
+_UNDO_METHODS: dict[str, str] = {
     "link.cut": "link.heal",
     "link.slow": "link.heal",
     "node.pause": "node.resume",
@@ -23,143 +23,163 @@ _UNDO: dict[str, str] = {
 }
 
 
-class LabRecords:
-    """Reads the records of faults. ``processes``: what is known of the lab's, by name."""
+class LabTopicState:
+    """Build the ``lab`` topic from fault records. ``processes`` maps names to the lab's processes."""
 
     def __init__(
         self, ensemble_state: EnsembleState, processes: Mapping[str, process.Process], lab: LabFacts | None
     ) -> None:
-        self._ensemble_state, self._processes, self._lab = ensemble_state, processes, lab
-        self._going: dict[str, Record] = {}
+        self._ensemble_state = ensemble_state
+        self._processes = processes
+        self._lab = lab
+        self._active_faults: dict[str, Record] = {}
         self._usage: Usage | None = None
         self._links: dict[tuple[str, str], Link] = {}
-        self._links_of: tuple[list[str], list[str]] = ([], [])
-        """Of which faults and servers `_links` was made."""
-        self._costs: dict[str, str] = {}
-        self._costs_of: object = None
-        """Of what `_costs` was made."""
+        self._links_cache_key: tuple[list[str], list[str]] = ([], [])
+        self._quorum_warnings: dict[str, str] = {}
+        self._warnings_cache_key: object = None
 
-    def fold(self, record: Record) -> bool:
-        """Read a record. Returns whether the topic may have changed."""
+    def apply_record(self, record: Record) -> bool:
+        """Apply a record and return whether the topic may have changed."""
         if record.kind == "fault":
-            self._going[record.fault] = record
+            self._active_faults[record.fault] = record
         elif record.kind == "healed":
-            return self._going.pop(record.fault, None) is not None
+            return self._active_faults.pop(record.fault, None) is not None
         return record.kind in ("fault", "spawned", "exited") or record.action == "node.dismiss"
 
-    def measure(self, usage: Usage) -> None:
+    def set_usage(self, usage: Usage) -> None:
         self._usage = usage
 
     def servers(self) -> list[str]:
-        """The names of the servers in links."""
+        """Return the servers' endpoint names."""
         return [f"server-{probe.member.id}" for probe in self._ensemble_state.probes]
 
-    def ways(self, fault: Record) -> list[tuple[str, str]]:
-        """The one-way links that belong to a fault."""
+    def list_directions(self, fault: Record) -> list[tuple[str, str]]:
+        """Return the one-way links that a fault affects."""
         return ways(fault.who, fault.to, fault.both, self.servers())
 
     def links(self) -> dict[tuple[str, str], Link]:
-        """The links that are not normal. A cut link is not also slow."""
-        made_of = (list(self._going), self.servers())
-        if made_of != self._links_of:
-            self._links_of, self._links = made_of, self._closed()
+        """Return the faulty links. A link that is both partitioned and slow is reported as partitioned."""
+        cache_key = (list(self._active_faults), self.servers())
+        if cache_key != self._links_cache_key:
+            self._links_cache_key = cache_key
+            self._links = self._compute_links()
         return self._links
 
-    def _closed(self) -> dict[tuple[str, str], Link]:
-        found: dict[tuple[str, str], Link] = {}
-        for record in self._going.values():
+    def _compute_links(self) -> dict[tuple[str, str], Link]:
+        links: dict[tuple[str, str], Link] = {}
+        for record in self._active_faults.values():
             if not record.action.startswith("link."):
                 continue
             state = "cut" if record.action == "link.cut" else "slow"
-            for origin, to in self.ways(record):
-                known = found.get((origin, to))
-                if known is None or known.state != "cut":
-                    found[origin, to] = Link(origin, to, state, "" if state == "cut" else slowness(record))  # type: ignore[arg-type]
-        return found
+            for origin, to in self.list_directions(record):
+                existing = links.get((origin, to))
+                if existing is None or existing.state != "cut":
+                    links[origin, to] = Link(origin, to, state, "" if state == "cut" else slowness(record))  # type: ignore[arg-type]
+        return links
 
-    def state(self, who: str) -> str:
-        """The state of one process' links to (other) servers, in words; '' if all are normal."""
-        others = [name for name in self.servers() if name != who]
+    def describe_links(self, process_name: str) -> str:
+        """Describe the links between a process and the servers, or return '' if all are healthy."""
+        others = [name for name in self.servers() if name != process_name]
         links = self.links()
         if not links or not others:
             return ""
-        out = [links.get((who, name)) for name in others]
-        back = [links.get((name, who)) for name in others]
-        cuts = [sum(link is not None and link.state == "cut" for link in side) for side in (out, back)]
-        if cuts[0] == cuts[1] == len(others):
+        outbound = [links.get((process_name, name)) for name in others]
+        inbound = [links.get((name, process_name)) for name in others]
+        cut_counts = [sum(link is not None and link.state == "cut" for link in side) for side in (outbound, inbound)]
+        if cut_counts[0] == cut_counts[1] == len(others):
             return "cut off"
-        if any(cuts):
-            full = [count == len(others) for count in cuts]
-            if any(full):
+        if any(cut_counts):
+            is_fully_cut = [count == len(others) for count in cut_counts]
+            if any(is_fully_cut):
                 return "cut one way"
             return "partly cut off"
-        return "slow" if any(out) or any(back) else ""
+        return "slow" if any(outbound) or any(inbound) else ""
 
-    def since(self, who: str) -> Ms | None:
-        """When the first fault of these links began that still lasts."""
+    def get_fault_start(self, process_name: str) -> Ms | None:
+        """Return the start of the oldest active link fault that affects a process."""
         return min(
             (
                 record.since or record.at
-                for record in self._going.values()
-                if record.action.startswith("link.") and any(who in way for way in self.ways(record))
+                for record in self._active_faults.values()
+                if record.action.startswith("link.")
+                and any(process_name in way for way in self.list_directions(record))
             ),
             default=None,
         )
 
     def value(self, now: Ms) -> Lab:
-        usage, links = self._usage, self.links()
-        nodes = [one for one in self._processes.values() if one.node]
-        ended = {one.id: EndedNode(one.ended, one.how) for one in nodes if one.ended is not None and not one.dismissed}
-        newest = sorted(ended, key=lambda name: ended[name].at)[-MOST_ENDED:]
+        usage = self._usage
+        links = self.links()
+        nodes = [lab_process for lab_process in self._processes.values() if lab_process.node]
+        ended = {
+            lab_process.id: EndedNode(lab_process.ended, lab_process.how)
+            for lab_process in nodes
+            if lab_process.ended is not None and not lab_process.dismissed
+        }
+        newest = sorted(ended, key=lambda name: ended[name].at)[-MAX_EXITED_NODES:]
         return Lab(
-            {fault.id: fault for fault in self._faults()},
+            {fault.id: fault for fault in self._iter_faults()},
             {f"{link.origin}>{link.to}": link for link in links.values()},
             {name: Process(memory, round(cpu, 3)) for name, (memory, cpu) in usage.processes.items()} if usage else {},
-            nodes=sum(one.runs for one in nodes),
+            nodes=sum(lab_process.runs for lab_process in nodes),
             max_nodes=self._lab.most if self._lab else 0,
             network=self._lab.network if self._lab else False,
             machine=Machine(usage.total, usage.free, usage.cores) if usage else None,
             ended={name: ended[name] for name in newest},
-            quorum_warnings=self.costs(),
+            quorum_warnings=self.get_quorum_warnings(),
         )
 
-    def costs(self) -> dict[str, str]:
-        """The links between servers that cannot be cut without losing the quorum, and why."""
-        ensemble_state, servers = self._ensemble_state, self.servers()
-        cut = pairs(way for way, link in self.links().items() if link.state == "cut")
-        made_of = (ensemble_state.leader, ensemble_state.serving(), sorted(map(sorted, cut)), ensemble_state.voters())
-        if made_of != self._costs_of:
-            rule, serving = ensemble_state.rule, ensemble_state.serving()
-            there_is_one = rule.holds(rule.together(serving, ensemble_state.leader, cut))
-            found = {
+    def get_quorum_warnings(self) -> dict[str, str]:
+        """Return a warning for each link between servers whose partition would lose the quorum."""
+        ensemble_state = self._ensemble_state
+        servers = self.servers()
+        partitions = pairs(way for way, link in self.links().items() if link.state == "cut")
+        cache_key = (
+            ensemble_state.leader,
+            ensemble_state.serving(),
+            sorted(map(sorted, partitions)),
+            ensemble_state.voters(),
+        )
+        if cache_key != self._warnings_cache_key:
+            rule = ensemble_state.rule
+            serving = ensemble_state.serving()
+            has_quorum = rule.holds(rule.together(serving, ensemble_state.leader, partitions))
+            warnings = {
                 f"{origin}>{to}": cost(
-                    rule, serving, ensemble_state.leader, cut, pairs(ways(origin, to, True, servers))
+                    rule, serving, ensemble_state.leader, partitions, pairs(ways(origin, to, True, servers))
                 )
                 for origin in servers
                 for to in (ENSEMBLE, *servers)
-                if there_is_one and origin != to
+                if has_quorum and origin != to
             }
-            self._costs_of, self._costs = made_of, {key: words for key, words in found.items() if words}
-        return self._costs
+            self._warnings_cache_key = cache_key
+            self._quorum_warnings = {key: warning for key, warning in warnings.items() if warning}
+        return self._quorum_warnings
 
-    def _faults(self) -> Iterable[Fault]:
-        told = set()
-        for ident, record in self._going.items():
+    def _iter_faults(self) -> Iterable[Fault]:
+        reported_servers = set()
+        for fault_id, record in self._active_faults.items():
             if record.action in ("server.stop", "server.kill"):
-                told.add(record.who)
+                reported_servers.add(record.who)
             kind: FaultKind = record.action  # type: ignore[assignment]
             yield Fault(
-                ident,
+                fault_id,
                 kind,
                 record.who,
                 record.since or record.at,
-                _UNDO.get(kind, "server.start"),
+                _UNDO_METHODS.get(kind, "server.start"),
                 record.to,
                 record.both,
                 record.until or None,
                 record.by,
                 slowness(record) if kind == "link.slow" else "",
             )
-        for name, one in self._processes.items():
-            if server_of(name) and one.ended is not None and not one.dismissed and name not in told:
-                yield Fault(f"{name}-down", "server.exit", name, one.ended, "server.start")
+        for name, lab_process in self._processes.items():
+            if (
+                server_of(name)
+                and lab_process.ended is not None
+                and not lab_process.dismissed
+                and name not in reported_servers
+            ):
+                yield Fault(f"{name}-down", "server.exit", name, lab_process.ended, "server.start")

@@ -1,16 +1,18 @@
-"""A service with one value for each election, which only the current leader can change.
+"""A storage service with one value per election, protected by fencing tokens.
 
     python -m zkbridge.lab.fenced_storage --port 2190 --records FILE --identity FILE
 
-ZooKeeper cannot protect such a value. If a leader is paused until its session has expired, it still believes that it
-leads when it continues, and it may be in the middle of a write. So each write has a fencing token: the czxid of the
-writer's candidate, which is higher for each later leader. The storage remembers the highest token, and refuses each
-write with a lower one.
+ZooKeeper cannot protect an external value. A leader that is paused until its session expires still believes that it is
+the
+leader when it resumes, possibly in the middle of a write. Each write therefore carries a fencing token: the czxid of
+the writer's
+candidate znode, which increases with each leader. The storage rejects any token below the highest one that it has seen.
 
-It writes to the file of records when a new leader writes for the first time, and when it refuses a write. After a
-restart, it reads the highest tokens from there.
+The first write of each leader and every rejected write go to the process log, from which a restarted service restores
+the
+highest tokens.
 
-Only processes of the lab may write. Otherwise anybody could send a token that is higher than all later ones.
+Only the lab's processes may write. Otherwise anyone could send a token high enough to lock out all future leaders.
 """
 
 from __future__ import annotations
@@ -34,17 +36,15 @@ from zkbridge.model.znode import parent_of
 from zkbridge.protocol.base import Hex
 
 HOST = "127.0.0.1"
-LONGEST = 2_000
-"""Bytes that a request can have."""
+MAX_REQUEST_BYTES = 2_000
 
-MOST = 100
-"""Elections whose values are kept."""
+MAX_ELECTIONS = 100
 
 _TOKEN = re.compile(r"0x[0-9a-f]{1,16}")
 
 
-class Write(msgspec.Struct, forbid_unknown_fields=True):
-    """A request of a writer: the election that it leads, its candidate, and the candidate's czxid."""
+class WriteRequest(msgspec.Struct, forbid_unknown_fields=True):
+    """A write by the leader of ``election``. ``token`` is the czxid of its ``candidate`` znode."""
 
     election: str
     candidate: str
@@ -53,8 +53,8 @@ class Write(msgspec.Struct, forbid_unknown_fields=True):
     value: str = ""
 
 
-class Kept(msgspec.Struct):
-    """The last value that an election's leader has written."""
+class StoredValue(msgspec.Struct):
+    """The last value written by an election's leader."""
 
     token: int
     by: str
@@ -63,74 +63,84 @@ class Kept(msgspec.Struct):
 
 
 class Storage:
-    """Accepts or refuses writes, one at a time. ``tell`` gets a record for the first write with each token, and for
-    each refusal."""
+    """Accept or reject writes, one at a time.
 
-    def __init__(self, tell: Any) -> None:
-        self.kept: dict[str, Kept] = {}
-        self._tell = tell
+    ``write_record`` receives a record for the first write with each token and for each rejection.
+    """
+
+    def __init__(self, write_record: Any) -> None:
+        self.values: dict[str, StoredValue] = {}
+        self._write_record = write_record
         self._lock = threading.Lock()
 
-    def remember(self, records: Iterable[Record]) -> None:
-        """Read the records of earlier runs, so that a restarted service refuses the same writes."""
+    def restore(self, records: Iterable[Record]) -> None:
+        """Restore the highest tokens from the process log, so that a restarted service rejects the same writes."""
         for record in records:
             if record.kind == "stored" and _TOKEN.fullmatch(record.token):
-                election, token = parent_of(record.path), int(record.token, 16)
-                held = self.kept.get(election)
-                if held is None or token > held.token:
-                    self.kept[election] = Kept(token, record.by, "")
+                election = parent_of(record.path)
+                token = int(record.token, 16)
+                stored = self.values.get(election)
+                if stored is None or token > stored.token:
+                    self.values[election] = StoredValue(token, record.by, "")
 
     def write(self, body: bytes) -> tuple[int, dict[str, Any]]:
-        """Returns the HTTP status, and the value that is stored afterwards."""
+        """Apply a write, and return the HTTP status and a body that names the highest token and its owner."""
         try:
-            asked = msgspec.json.decode(body, type=Write)
+            request = msgspec.json.decode(body, type=WriteRequest)
         except (msgspec.DecodeError, UnicodeDecodeError):
             return 400, {}
-        if not _TOKEN.fullmatch(asked.token) or len(self.kept) >= MOST and asked.election not in self.kept:
+        if (
+            not _TOKEN.fullmatch(request.token)
+            or len(self.values) >= MAX_ELECTIONS
+            and request.election not in self.values
+        ):
             return 400, {}
-        token = int(asked.token, 16)
+        token = int(request.token, 16)
         with self._lock:
-            held = self.kept.get(asked.election)
-            if held is not None and token < held.token:
-                self._say("refused", asked, held)
-                return 409, {"held": f"0x{held.token:x}", "by": held.by}
-            if held is None or token > held.token:
-                self.kept[asked.election] = held = Kept(token, asked.by, asked.value)
-                self._say("stored", asked, held)
-            held.value, held.writes = asked.value, held.writes + 1
-            return 200, {"held": asked.token, "by": held.by}
+            stored = self.values.get(request.election)
+            if stored is not None and token < stored.token:
+                self._record("refused", request, stored)
+                return 409, {"held": f"0x{stored.token:x}", "by": stored.by}
+            if stored is None or token > stored.token:
+                self.values[request.election] = stored = StoredValue(token, request.by, request.value)
+                self._record("stored", request, stored)
+            stored.value = request.value
+            stored.writes += 1
+            return 200, {"held": request.token, "by": stored.by}
 
-    def _say(self, kind: Any, asked: Write, held: Kept) -> None:
-        self._tell(
+    def _record(self, kind: Any, request: WriteRequest, stored: StoredValue) -> None:
+        self._write_record(
             Record(
                 time.time() * 1000,
                 "storage",
                 kind,
-                path=asked.candidate,
-                by=asked.by,
-                token=asked.token,
-                held=f"0x{held.token:x}",
+                path=request.candidate,
+                by=request.by,
+                token=request.token,
+                held=f"0x{stored.token:x}",
             )
         )
 
 
-def handler(storage: Storage, secret: str = "") -> type[BaseHTTPRequestHandler]:
-    """Takes ``PUT /value``, signed with the lab's ``secret``."""
+def build_handler(storage: Storage, secret: str = "") -> type[BaseHTTPRequestHandler]:
+    """Build a handler for ``PUT /value`` requests signed with the lab's ``secret``."""
 
     class Handler(BaseHTTPRequestHandler):
         timeout = 2.0
 
         def do_PUT(self) -> None:  # noqa: N802 - the name that http.server calls
             size = self.headers.get("Content-Length", "")
-            if self.path != "/value" or not size.isdigit() or int(size) > LONGEST:
-                return self._answer(400, {})
+            if self.path != "/value" or not size.isdigit() or int(size) > MAX_REQUEST_BYTES:
+                return self._respond(400, {})
             body = self.rfile.read(int(size))
             host, port = self.connection.getsockname()
-            if not credentials.signed(secret, f"{host}:{port}", body, self.headers[credentials.SIGNATURE]):
-                return self._answer(403, {})
-            return self._answer(*storage.write(body))
+            if not credentials.verify_signature(
+                secret, f"{host}:{port}", body, self.headers[credentials.SIGNATURE_HEADER]
+            ):
+                return self._respond(403, {})
+            return self._respond(*storage.write(body))
 
-        def _answer(self, status: int, value: dict[str, Any]) -> None:
+        def _respond(self, status: int, value: dict[str, Any]) -> None:
             body = msgspec.json.encode(value)
             self.send_response(status)
             self.send_header("Content-Length", str(len(body)))
@@ -138,7 +148,7 @@ def handler(storage: Storage, secret: str = "") -> type[BaseHTTPRequestHandler]:
             self.wfile.write(body)
 
         def log_message(self, format: str, *arguments: Any) -> None:
-            """No log, because the records have everything that matters."""
+            """Suppress the access log. The process log has the relevant events."""
 
     return Handler
 
@@ -149,11 +159,12 @@ def main() -> None:
     parser.add_argument("--records", required=True, help="file to which it appends its records")
     parser.add_argument("--identity", required=True, type=Path, help="file with the lab's credentials")
     options = parser.parse_args()
-    storage, past = Storage(Writer(options.records).write), Tail(options.records)
-    while records := past.read_new():
-        storage.remember(records)
-    past.close()
-    server = ThreadingHTTPServer((HOST, options.port), handler(storage, credentials.read(options.identity)))
+    storage = Storage(Writer(options.records).write)
+    tail = Tail(options.records)
+    while records := tail.read_new():
+        storage.restore(records)
+    tail.close()
+    server = ThreadingHTTPServer((HOST, options.port), build_handler(storage, credentials.read(options.identity)))
     signal.signal(signal.SIGTERM, lambda *_: threading.Thread(target=server.shutdown).start())
     server.serve_forever(poll_interval=0.2)
     server.server_close()

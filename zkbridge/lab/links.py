@@ -1,9 +1,12 @@
-"""The network between a lab's processes as plain values: addresses, and the state of each link.
+"""Value types for the lab's network: addresses, routes and link states.
 
-On Linux, a process can listen on any address in 127.0.0.0/8. So each process reaches each server at an address that
-only these two use. There the relay (`zkbridge.lab.relay`) listens on the server's ports. The server itself listens on
-127.0.0.1. The configuration of the servers has names instead of addresses. So it is the same for all, and each server
-has its own table of names.
+On Linux, a process can listen on any address in 127.0.0.0/8. Each process therefore reaches each server at an address
+that is
+unique to the pair. The relay (`zkbridge.lab.relay`) listens there on the server's ports, while the server itself
+listens on
+127.0.0.1. The ensemble configuration uses host names so that it is identical everywhere, and each server resolves them
+with its
+own hosts file.
 """
 
 from __future__ import annotations
@@ -13,101 +16,105 @@ from typing import Literal
 import msgspec
 
 HOST = "127.0.0.1"
-HIGHEST_SERVER = 60
-"""The highest number of a server. Numbers are not used again, and the addresses end at 127.199."""
-MOST_NODE_NUMBERS = 55 * 250
-"""Nodes that can have addresses of their own: 127.200.1.x to 127.254.250.x."""
+# Server IDs are never reused, and server addresses must stay below 127.200.
+MAX_SERVER_ID = 60
+# Nodes use the addresses 127.200.1.x to 127.254.250.x.
+MAX_NODE_NUMBER = 55 * 250
 
-MOST = {"latency": 60_000, "jitter": 60_000, "rate": 1_000_000, "loss": 90}
-"""The highest values for a slow link, in the units of `LinkState`."""
+# In the units of `LinkState`.
+SLOW_LINK_LIMITS = {"latency": 60_000, "jitter": 60_000, "rate": 1_000_000, "loss": 90}
 
 
 class LinkState(msgspec.Struct, frozen=True, omit_defaults=True):
-    """What happens to bytes that go one way. By default the link is normal."""
+    """The faults on one direction of a link. The default is a healthy link.
+
+    Attributes:
+        cut: Whether the link is partitioned. Data and new connections are held until it heals.
+        latency: The added delay in milliseconds.
+        jitter: The maximum deviation from ``latency`` in milliseconds.
+        rate: The bandwidth limit in kilobytes per second, or 0 for none.
+        loss: The percentage of data that is retransmitted.
+    """
 
     cut: bool = False
-    """Nothing arrives. Data and new connections wait."""
     latency: float = 0
-    """ms that everything is delayed."""
     jitter: float = 0
-    """ms by which the delay varies, up and down."""
     rate: float = 0
-    """Kilobytes a second; 0 for no limit."""
     loss: float = 0
-    """Percent of the data that must be sent again."""
 
     @property
-    def delays(self) -> bool:
+    def is_slow(self) -> bool:
         return bool(self.latency or self.jitter or self.rate or self.loss)
 
     @property
-    def is_open(self) -> bool:
-        return not self.cut and not self.delays
+    def is_healthy(self) -> bool:
+        return not self.cut and not self.is_slow
 
 
-OPEN = LinkState()
+HEALTHY_LINK = LinkState()
 
 
-class Door(msgspec.Struct, frozen=True):
-    """The address at which the relay listens for ``origin``, for connections to port ``port`` of ``target``."""
+class Route(msgspec.Struct, frozen=True):
+    """An address on which the relay accepts connections from the process ``origin`` to the server ``target``."""
 
     origin: str
-    """'server-2', 'node-11'."""
     target: str
-    """'server-1'."""
     address: str
     port: int
-    use: Literal["client", "quorum", "election"]
-    back: str = ""
-    """For elections: the address at which ``target`` can reach ``origin``."""
+    purpose: Literal["client", "quorum", "election"]
+    # For elections: the address at which ``target`` reaches ``origin``.
+    return_address: str = ""
 
 
 class RelayPlan(msgspec.Struct, frozen=True):
-    """Everything that the relay knows. ``states`` has the links that are not normal, by `way`."""
+    """The relay's configuration. ``states`` holds the faulty links, keyed by `link_key`."""
 
-    doors: tuple[Door, ...] = ()
+    routes: tuple[Route, ...] = ()
     states: dict[str, LinkState] = {}
 
 
-def way(origin: str, target: str) -> str:
-    """The key for one direction of a link."""
+def link_key(origin: str, target: str) -> str:
+    """Return the key of one direction of a link."""
     return f"{origin}>{target}"
 
 
 def peer_address(origin: int, target: int) -> str:
-    """The address at which server ``origin`` reaches server ``target``."""
+    """Return the address at which server ``origin`` reaches server ``target``."""
     return f"127.{100 + origin}.{target}.1"
 
 
 def node_address(node: int, server: int) -> str:
-    """The address at which node ``node`` (from 1) reaches server ``server``."""
-    if not 1 <= node <= MOST_NODE_NUMBERS:
-        raise ValueError(f"node {node}: no loopback address is available; the limit is {MOST_NODE_NUMBERS} nodes")
+    """Return the address at which a node, numbered from 1, reaches a server."""
+    if not 1 <= node <= MAX_NODE_NUMBER:
+        raise ValueError(f"node {node}: no loopback address is available; the limit is {MAX_NODE_NUMBER} nodes")
     return f"127.{200 + (node - 1) // 250}.{(node - 1) % 250 + 1}.{server}"
 
 
-def number_of(name: str) -> int:
-    """3 of 'node-3' and of 'server-3'."""
+def parse_process_number(name: str) -> int:
+    """Return the number in a name such as 'node-3' or 'server-3'."""
     return int(name.rpartition("-")[2])
 
 
-def server_doors(origin: int, target: int, quorum: int, election: int) -> tuple[Door, Door]:
-    """The addresses at which server ``origin`` reaches the ports of server ``target``."""
-    names, address = (f"server-{origin}", f"server-{target}"), peer_address(origin, target)
+def build_server_routes(origin: int, target: int, quorum_port: int, election_port: int) -> tuple[Route, Route]:
+    """Return the routes from server ``origin`` to the quorum and election ports of server ``target``."""
+    names = (f"server-{origin}", f"server-{target}")
+    address = peer_address(origin, target)
     return (
-        Door(*names, address, quorum, "quorum"),
-        Door(*names, address, election, "election", peer_address(target, origin)),
+        Route(*names, address, quorum_port, "quorum"),
+        Route(*names, address, election_port, "election", peer_address(target, origin)),
     )
 
 
-def node_door(node: int, server: int, port: int) -> Door:
-    return Door(f"node-{node}", f"server-{server}", node_address(node, server), port, "client")
+def build_node_route(node: int, server: int, port: int) -> Route:
+    return Route(f"node-{node}", f"server-{server}", node_address(node, server), port, "client")
 
 
-def names_file(server: int) -> str:
-    """The table of names for the Java process of ``server`` (``jdk.net.hosts.file``), with all servers that the lab can
-    ever have. Java then asks nobody else for names, so the machine's own name is there too."""
+def format_hosts_file(server: int) -> str:
+    """Return a server's ``jdk.net.hosts.file``, which lists every server that the lab can ever have.
+
+    Java uses no other resolver when this file is set, so it also defines localhost.
+    """
     lines = [f"{HOST} localhost server-{server}"]
-    others = (other for other in range(1, HIGHEST_SERVER + 1) if other != server)
+    others = (other for other in range(1, MAX_SERVER_ID + 1) if other != server)
     lines += [f"{peer_address(server, other)} server-{other}" for other in others]
     return "".join(f"{line}\n" for line in lines)

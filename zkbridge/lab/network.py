@@ -1,4 +1,4 @@
-"""The lab's network: the addresses of all processes, and the relay that is told about each change."""
+"""The lab's network: assign addresses to processes and keep the relay's plan up to date."""
 
 from __future__ import annotations
 
@@ -11,24 +11,26 @@ from pathlib import Path
 
 import msgspec
 
-from zkbridge.lab.links import Door, LinkState, RelayPlan, node_address, node_door, server_doors
+from zkbridge.lab.links import LinkState, RelayPlan, Route, build_node_route, build_server_routes, node_address
 from zkbridge.lab.servers import EnsemblePlan, ServerPorts
 
-START = 30.0
-"""Seconds that the relay may take to start, on a machine that is busy."""
+# Generous, for busy machines.
+RELAY_START_TIMEOUT_SECONDS = 30.0
 
-WITHIN = 3.0
-"""Seconds that the relay may take. If it has just ended, it is started again in this time."""
+# Long enough for the supervisor to restart a relay that has just exited.
+RELAY_TIMEOUT_SECONDS = 3.0
 
-PLAN, SOCKET, SEEN = "links.json", "relay.sock", "seen.sock"
-
-
-class NoNetwork(Exception):
-    """Raised if the relay cannot do something. The text says what."""
+PLAN_FILE = "links.json"
+CONTROL_SOCKET = "relay.sock"
+TRACE_SOCKET = "seen.sock"
 
 
-def possible() -> bool:
-    """Whether processes can listen on any address in 127.0.0.0/8, as on Linux."""
+class RelayError(Exception):
+    """The relay did not respond or could not apply the plan."""
+
+
+def is_supported() -> bool:
+    """Return whether processes can listen on any address in 127.0.0.0/8, as on Linux."""
     with socket.socket(socket.AF_INET) as probe, contextlib.suppress(OSError):
         probe.bind((node_address(1, 1), 0))
         return True
@@ -36,101 +38,102 @@ def possible() -> bool:
 
 
 class Network:
-    """``folder`` is for the plan, and ``sockets`` is for the relay's Unix socket. Call `begin` first."""
+    """Control the relay through a plan file and a Unix socket. Call `initialize` first."""
 
-    def __init__(self, folder: Path, sockets: Path) -> None:
-        self.plan, self.socket = folder / PLAN, sockets / SOCKET
-        self.seen = sockets / SEEN
-        """Where the relay tells what clients ask of the servers (`zkbridge.tracing.feed`)."""
+    def __init__(self, directory: Path, socket_dir: Path) -> None:
+        self.plan = directory / PLAN_FILE
+        self.socket = socket_dir / CONTROL_SOCKET
+        # The relay publishes traces of client requests here (see `zkbridge.tracing.feed`).
+        self.trace_socket = socket_dir / TRACE_SOCKET
         self.servers: dict[int, ServerPorts] = {}
         self.nodes: set[int] = set()
         self._states: Mapping[str, LinkState] = {}
-        self._telling = asyncio.Lock()
+        self._reload_lock = asyncio.Lock()
 
     @property
     def names(self) -> list[str]:
-        """The names of the servers in links."""
+        """The servers' endpoint names."""
         return [f"server-{number}" for number in sorted(self.servers)]
 
-    def begin(self, ensemble: EnsemblePlan) -> list[str]:
-        """Write the first plan, and return the arguments for the relay."""
+    def initialize(self, ensemble: EnsemblePlan) -> list[str]:
+        """Write the initial plan and return the relay's command-line arguments."""
         self.servers = dict(enumerate(ensemble.ports, 1))
-        self._write()
-        return ["--plan", str(self.plan), "--socket", str(self.socket), "--seen", str(self.seen)]
+        self._write_plan()
+        return ["--plan", str(self.plan), "--socket", str(self.socket), "--seen", str(self.trace_socket)]
 
-    async def ready(self) -> None:
-        """Wait until the relay listens."""
-        await self._tell(START)
+    async def wait_until_ready(self) -> None:
+        await self._reload(RELAY_START_TIMEOUT_SECONDS)
 
     async def add_server(self, number: int, ports: ServerPorts) -> None:
-        """Add the addresses of a new server, before it is started. Raise `NoNetwork` if that is not possible."""
+        """Add the addresses of a new server before it starts. Raise `RelayError` on failure."""
         self.servers[number] = ports
-        await self._tell()
+        await self._reload()
 
     async def remove_server(self, number: int) -> None:
         self.servers.pop(number, None)
-        await self._tell()
+        await self._reload()
 
     async def add_nodes(self, numbers: Iterable[int]) -> None:
-        """Add the addresses of new nodes, before they are started. Raise `NoNetwork` if that is not possible. Then none
-        of them is added, because one wrong address would break every later plan."""
-        new = set(numbers) - self.nodes
-        self.nodes |= new
+        """Add the addresses of new nodes before they start.
+
+        Raises:
+            RelayError: None of the nodes was added, because one unusable address would break every later plan.
+        """
+        new_nodes = set(numbers) - self.nodes
+        self.nodes |= new_nodes
         try:
-            await self._tell()
-        except NoNetwork:
-            self.nodes -= new
-            self._write()
+            await self._reload()
+        except RelayError:
+            self.nodes -= new_nodes
+            self._write_plan()
             raise
 
     def forget_node(self, number: int) -> None:
-        """Remove a node's addresses with the next plan. Its open connections stay as they are."""
+        """Drop a node's addresses from the next plan. Its open connections are unaffected."""
         self.nodes.discard(number)
 
-    async def tell(self) -> None:
-        """Send the current plan to the relay. If it does not answer, it reads the plan later."""
-        with contextlib.suppress(NoNetwork):
-            await self._tell()
+    async def try_reload(self) -> None:
+        """Send the current plan to the relay and ignore failures. A restarted relay reads the plan anyway."""
+        with contextlib.suppress(RelayError):
+            await self._reload()
 
-    async def set(self, states: Mapping[str, LinkState]) -> None:
-        """Set the state of the links in ``states``; all others become normal. Raise `NoNetwork` if this is not
-        certain."""
+    async def set_link_states(self, states: Mapping[str, LinkState]) -> None:
+        """Set the links in ``states`` and reset all others. Raise `RelayError` unless the relay confirms."""
         self._states = dict(states)
-        await self._tell()
+        await self._reload()
 
     def hosts(self, node: int) -> str:
-        """The connect string for a node."""
+        """Return the connect string for a node."""
         servers = sorted(self.servers.items())
         return ",".join(f"{node_address(node, number)}:{ports.client}" for number, ports in servers)
 
-    def _doors(self) -> tuple[Door, ...]:
-        doors: list[Door] = []
+    def _build_routes(self) -> tuple[Route, ...]:
+        routes: list[Route] = []
         for target, ports in self.servers.items():
             for origin in self.servers if len(self.servers) > 1 else ():
                 if origin != target:
-                    doors += server_doors(origin, target, ports.quorum, ports.election)
-            doors += [node_door(node, target, ports.client) for node in sorted(self.nodes)]
-        return tuple(doors)
+                    routes += build_server_routes(origin, target, ports.quorum, ports.election)
+            routes += [build_node_route(node, target, ports.client) for node in sorted(self.nodes)]
+        return tuple(routes)
 
-    def _write(self) -> None:
-        draft = self.plan.with_suffix(".new")
-        draft.write_bytes(msgspec.json.encode(RelayPlan(self._doors(), dict(self._states))))
-        os.replace(draft, self.plan)
+    def _write_plan(self) -> None:
+        temporary_path = self.plan.with_suffix(".new")
+        temporary_path.write_bytes(msgspec.json.encode(RelayPlan(self._build_routes(), dict(self._states))))
+        os.replace(temporary_path, self.plan)
 
-    async def _tell(self, within: float = WITHIN) -> None:
-        """Write the plan, and tell the relay to read it. If the relay is not running, it reads the plan when it
-        starts."""
-        async with self._telling:
-            self._write()
+    async def _reload(self, timeout_seconds: float = RELAY_TIMEOUT_SECONDS) -> None:
+        """Write the plan and wait until the relay has applied it."""
+        async with self._reload_lock:
+            self._write_plan()
             try:
-                async with asyncio.timeout(within):
-                    answer = await self._ask()
+                async with asyncio.timeout(timeout_seconds):
+                    response = await self._request_reload()
             except TimeoutError:
-                raise NoNetwork(f"The lab's relay did not respond within {within:g} s.") from None
-        if answer["failures"]:
-            raise NoNetwork(f"The lab's relay cannot listen: {'; '.join(answer['failures'][:3])}.")
+                raise RelayError(f"The lab's relay did not respond within {timeout_seconds:g} s.") from None
+        if response["failures"]:
+            raise RelayError(f"The lab's relay cannot listen: {'; '.join(response['failures'][:3])}.")
 
-    async def _ask(self) -> dict[str, list[str]]:
+    async def _request_reload(self) -> dict[str, list[str]]:
         while True:
             with contextlib.suppress(OSError, asyncio.IncompleteReadError, msgspec.DecodeError):
                 reader, writer = await asyncio.open_unix_connection(str(self.socket))

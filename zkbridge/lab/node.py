@@ -48,7 +48,7 @@ from kazoo.exceptions import KazooException, NoNodeError
 from kazoo.protocol.states import EventType, WatchedEvent
 
 from zkbridge.lab import credentials
-from zkbridge.lab.credentials import SIGNATURE, sign, signed
+from zkbridge.lab.credentials import SIGNATURE_HEADER, sign, verify_signature
 from zkbridge.lab.links import HOST
 from zkbridge.lab.variants import CHAIN, VARIANTS, Variant
 from zkbridge.lab.workload.worker import FileJournal, NodeTasks
@@ -99,7 +99,7 @@ class LeaderListener:
 
     def greeted(self, body: bytes, signature: str | None) -> int:
         """Check one call, and return the HTTP status."""
-        if not signed(self._secret, self.address.removeprefix("http://"), body, signature):
+        if not verify_signature(self._secret, self.address.removeprefix("http://"), body, signature):
             return 403
         path = body.decode("utf-8", "replace")
         token = get_sequence_number(path) if _CANDIDATE.fullmatch(path) else None
@@ -121,7 +121,9 @@ class LeaderListener:
             def do_PUT(self) -> None:  # noqa: N802 - the name that http.server calls
                 size = self.headers.get("Content-Length", "")
                 known = self.path == "/leader" and size.isdigit() and int(size) <= 300
-                self.send_response(greeted(self.rfile.read(int(size)), self.headers[SIGNATURE]) if known else 400)
+                self.send_response(
+                    greeted(self.rfile.read(int(size)), self.headers[SIGNATURE_HEADER]) if known else 400
+                )
                 self.end_headers()
 
             def log_message(self, format: str, *arguments: Any) -> None:
@@ -140,7 +142,7 @@ def greet(address: str, candidate: str, secret: str = "") -> bool:
     try:
         body = candidate.encode()
         signature = sign(secret, address.removeprefix("http://"), body)
-        connection.request("PUT", "/leader", body, {SIGNATURE: signature})
+        connection.request("PUT", "/leader", body, {SIGNATURE_HEADER: signature})
         return connection.getresponse().status == 204
     except (OSError, http.client.HTTPException, OverflowError):
         return False
@@ -220,7 +222,7 @@ class Storing:
         host, _, port = self._address.rpartition(":")
         connection = http.client.HTTPConnection(host, int(port), timeout=TIMEOUT)
         try:
-            connection.request("PUT", "/value", body, {SIGNATURE: sign(self._secret, self._address, body)})
+            connection.request("PUT", "/value", body, {SIGNATURE_HEADER: sign(self._secret, self._address, body)})
             answer = connection.getresponse()
             text = answer.read(1_000)
             return str(msgspec.json.decode(text)["held"]) if answer.status == 409 else ""
@@ -359,7 +361,7 @@ class Node:
             if place == 0:
                 self.lead()
                 break
-            ahead = join(self.variant.election, queue[self.variant.watched(place)])
+            ahead = join(self.variant.election, queue[self.variant.get_watched_position(place)])
             if self.client.exists(ahead, watch=self.on_watch):
                 self.follow(ahead)
                 break
@@ -408,7 +410,7 @@ class Node:
         """The children of the registry have changed. Only the leader watches them."""
         if self.leads:
             registry = self.variant.registry
-            credentials.keep(self.client, registry)
+            credentials.ensure_shared_parent(self.client, registry)
             self.workers = self.client.get_children(registry, watch=self.on_registry)
             self.say("members", count=len(self.workers))
             self.tasks.lead(self.candidate, self.workers)
@@ -465,7 +467,7 @@ class Node:
                 stat = self.client.exists(join(parent, name))
                 if stat is not None and stat.ephemeralOwner == self.session:
                     return join(parent, name)
-        credentials.keep(self.client, parent)
+        credentials.ensure_shared_parent(self.client, parent)
         self.unsure.add(parent)
         path = self.client.create(join(parent, prefix), data, ephemeral=True, sequence=True)
         self.unsure.discard(parent)
@@ -520,7 +522,7 @@ def main() -> None:
         timeout=SESSION_TIMEOUT,
         connection_retry=retry,
         auth_data=[("digest", secret)] if secret else None,
-        default_acl=credentials.OWN if secret else None,
+        default_acl=credentials.READ_ONLY_ACL if secret else None,
     )
     journal = FileJournal(options.journal, options.name) if options.journal else None
     records, variant = Writer(options.records), VARIANTS[options.variant]

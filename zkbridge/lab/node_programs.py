@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 import msgspec
 
-from zkbridge.lab.links import number_of
+from zkbridge.lab.links import parse_process_number
 from zkbridge.lab.network import Network
 from zkbridge.lab.variants import CHAIN, VARIANTS
 from zkbridge.launcher.supervisor import Program
@@ -47,7 +47,7 @@ class NodeMaker:
         """``program`` of a node that has ended, with the current servers. Raises like `next`."""
         self._check(running, 1)
         at = program.command.index(HOSTS) + 1
-        hosts = self._hosts_of(number_of(program.name), network)
+        hosts = self._hosts_of(parse_process_number(program.name), network)
         return msgspec.structs.replace(program, command=[*program.command[:at], hosts, *program.command[at + 1 :]])
 
     def _check(self, running: int, count: int) -> None:

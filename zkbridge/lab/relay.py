@@ -1,13 +1,14 @@
-"""The relay. All traffic between a lab's servers, and between its nodes and servers, goes through it.
+"""The relay: a TCP proxy that carries all traffic to the lab's servers and injects network faults.
 
     python -m zkbridge.lab.relay --plan FILE --socket PATH --seen PATH
 
-Its plan (`zkbridge.lab.links.RelayPlan`) says where it listens, and what happens to the bytes on each link. It reads
-the plan from FILE when it starts, and again for each line that it gets over the Unix socket. It answers with one line
-when the new plan holds. So a relay that was started again does the same as before, but connections that went through
-the old one are broken.
+The plan (`zkbridge.lab.links.RelayPlan`) lists the addresses to listen on and the state of each link. The relay reads
+it at
+startup and whenever it receives a line on the control socket, and replies with one line once the plan is applied. A
+restarted
+relay therefore resumes with the same faults, although its previous connections are lost.
 
-It reads along what nodes ask of the servers, and tells this at the second Unix socket (`zkbridge.tracing.feed`).
+The relay also traces the nodes' requests and publishes them on a second Unix socket (`zkbridge.tracing.feed`).
 """
 
 from __future__ import annotations
@@ -28,454 +29,472 @@ from pathlib import Path
 
 import msgspec
 
-from zkbridge.lab.links import HOST, OPEN, Door, LinkState, RelayPlan, way
+from zkbridge.lab.links import HEALTHY_LINK, HOST, LinkState, RelayPlan, Route, link_key
 from zkbridge.model.observations import spell_address
 from zkbridge.tracing.client import Reader
 from zkbridge.tracing.feed import SeenClients
 
-LIMIT = 1 << 18
-"""Bytes that can wait in one direction. When there are more, the relay reads no more from the sender."""
+# Per direction. Beyond this, the relay stops reading from the sender.
+MAX_BUFFERED_BYTES = 1 << 18
 
-PIECE = 1_400
-"""Bytes sent at a time if the rate is limited."""
+# On a rate-limited link, data is forwarded in segments of this size.
+SEGMENT_BYTES = 1_400
 
-AGAIN = 0.2
-"""Seconds until lost data are sent again. The time doubles with each loss."""
+# Packet loss is simulated as a retransmission delay, which doubles with each consecutive loss.
+RETRANSMIT_TIMEOUT_SECONDS = 0.2
+MAX_RETRANSMITS = 6
 
-MOST_AGAIN = 6
-
-END, RESET = "end", "reset"
+EOF = "end"
+RESET = "reset"
 
 
 class Pipe:
-    """One direction of a connection through the relay. What happens to its bytes depends on the state of the link.
+    """One direction of a relayed connection, which delays or holds data according to the link's state.
 
-    ``state`` returns the state of the link. ``ended`` is called when the end of the stream has been passed on. Bytes
-    come from the source, which is paused and resumed here. They go to the sink, which is None until it is connected.
+    Data flows from ``source``, which the pipe pauses and resumes, to ``sink``, which is None until it is connected.
+    ``on_finished`` is called once the end of the stream has been forwarded.
     """
 
-    def __init__(self, state: Callable[[], LinkState], ended: Callable[[], None], clock: Callable[[], float]) -> None:
-        self._state, self._ended, self._clock = state, ended, clock
+    def __init__(
+        self, get_state: Callable[[], LinkState], on_finished: Callable[[], None], clock: Callable[[], float]
+    ) -> None:
+        self._get_state = get_state
+        self._on_finished = on_finished
+        self._clock = clock
         self.source: asyncio.Transport | None = None
         self.sink: asyncio.Transport | None = None
         self._queue: deque[tuple[float, bytes | str]] = deque()
-        self._held = 0
-        self._full = False
-        self._closed = False
-        self._last = self._free = 0.0
+        self._buffered_bytes = 0
+        self._is_sink_full = False
+        self._is_closed = False
+        self._last_due = 0.0
+        self._link_free_at = 0.0
         self._timer: asyncio.TimerHandle | None = None
 
     def feed(self, data: bytes) -> None:
-        """Bytes have come from the source."""
-        if self._closed:
+        """Forward or queue data from the source."""
+        if self._is_closed:
             return
-        state = self._state()
-        if not self._queue and self.sink is not None and state.is_open and not self._full:
+        state = self._get_state()
+        if not self._queue and self.sink is not None and state.is_healthy and not self._is_sink_full:
             self.sink.write(data)
             return
-        self._held += len(data)
+        self._buffered_bytes += len(data)
         if not state.rate:
-            self._put(data, state, len(data))
+            self._enqueue(data, state, len(data))
         else:
-            for at in range(0, len(data), PIECE):
-                piece = data[at : at + PIECE]
-                self._put(piece, state, len(piece))
-        self._flow()
+            for offset in range(0, len(data), SEGMENT_BYTES):
+                segment = data[offset : offset + SEGMENT_BYTES]
+                self._enqueue(segment, state, len(segment))
+        self._flush()
 
-    def finish(self, how: str) -> None:
-        """The source has ended (`END`) or broken off (`RESET`)."""
-        if not self._closed:
-            self._closed = True
-            self._put(how, self._state(), 0)
-            self._flow()
+    def finish(self, termination: str) -> None:
+        """Queue the end of the stream: `EOF` for a clean close, or `RESET`."""
+        if not self._is_closed:
+            self._is_closed = True
+            self._enqueue(termination, self._get_state(), 0)
+            self._flush()
 
     def connect(self, sink: asyncio.Transport) -> None:
         self.sink = sink
-        self._flow()
+        self._flush()
 
-    def changed(self) -> None:
-        """The state of the link has changed. Bytes that already wait are delayed by no more than the new state says."""
-        state, now = self._state(), self._clock()
+    def on_link_changed(self) -> None:
+        """Reschedule queued data so that none is delayed longer than the new link state allows."""
+        state = self._get_state()
+        now = self._clock()
         if self._queue and not state.cut:
-            latest = now + (state.latency + state.jitter) / 1000 if state.delays else now
-            self._queue = deque((min(due, latest), what) for due, what in self._queue)
-            self._last, self._free = min(self._last, latest), now
-        self._flow()
+            latest = now + (state.latency + state.jitter) / 1000 if state.is_slow else now
+            self._queue = deque((min(due, latest), item) for due, item in self._queue)
+            self._last_due = min(self._last_due, latest)
+            self._link_free_at = now
+        self._flush()
 
-    def full(self, is_full: bool) -> None:
-        """Whether the sink currently accepts no more bytes."""
-        self._full = is_full
-        self._flow()
+    def set_sink_full(self, is_full: bool) -> None:
+        self._is_sink_full = is_full
+        self._flush()
 
     def drop(self) -> None:
-        """The receiver is gone."""
+        """Discard all queued data because the receiver has disconnected."""
         if self._timer is not None:
             self._timer.cancel()
         self._queue.clear()
-        self._held, self._closed, self.source, self.sink = 0, True, None, None
+        self._buffered_bytes = 0
+        self._is_closed = True
+        self.source = None
+        self.sink = None
 
-    def _put(self, what: bytes | str, state: LinkState, size: int) -> None:
+    def _enqueue(self, item: bytes | str, state: LinkState, size: int) -> None:
         now = self._clock()
         due = now
-        if state.delays:
+        if state.is_slow:
             if state.rate:
-                self._free = max(now, self._free) + size / (state.rate * 1000)
-                due = self._free
+                self._link_free_at = max(now, self._link_free_at) + size / (state.rate * 1000)
+                due = self._link_free_at
             due += max(0.0, state.latency + random.uniform(-state.jitter, state.jitter)) / 1000
-            lost = 0
-            while lost < MOST_AGAIN and random.random() * 100 < state.loss:
-                lost += 1
-            due += AGAIN * (2**lost - 1)
-        # Bytes stay in order, so a delayed piece delays everything after it.
-        self._last = max(due, self._last)
-        self._queue.append((self._last, what))
+            retransmits = 0
+            while retransmits < MAX_RETRANSMITS and random.random() * 100 < state.loss:
+                retransmits += 1
+            due += RETRANSMIT_TIMEOUT_SECONDS * (2**retransmits - 1)
+        # TCP preserves order, so a delayed segment delays everything after it.
+        self._last_due = max(due, self._last_due)
+        self._queue.append((self._last_due, item))
 
-    def _flow(self) -> None:
-        """Pass on what is due, and set a timer for the next piece."""
+    def _flush(self) -> None:
+        """Forward the data that is due, and set a timer for the next segment."""
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
-        while self._queue and self.sink is not None and not self._full and not self._state().cut:
-            due, what = self._queue[0]
+        while self._queue and self.sink is not None and not self._is_sink_full and not self._get_state().cut:
+            due, item = self._queue[0]
             if due > self._clock():
-                self._timer = asyncio.get_running_loop().call_later(due - self._clock(), self._flow)
+                self._timer = asyncio.get_running_loop().call_later(due - self._clock(), self._flush)
                 break
             self._queue.popleft()
-            if isinstance(what, bytes):
-                self._held -= len(what)
-                self.sink.write(what)
-            elif what == RESET:
+            if isinstance(item, bytes):
+                self._buffered_bytes -= len(item)
+                self.sink.write(item)
+            elif item == RESET:
                 self.sink.abort()
-                self._ended()
+                self._on_finished()
             else:
                 if not self.sink.is_closing() and self.sink.can_write_eof():
                     self.sink.write_eof()
-                self._ended()
-        self._mind_the_source()
+                self._on_finished()
+        self._apply_backpressure()
 
-    def _mind_the_source(self) -> None:
+    def _apply_backpressure(self) -> None:
         if self.source is None or self.source.is_closing():
             return
-        # Before the server is connected, read from the client even if the link is cut. Otherwise the relay would not
-        # notice that the client has given up.
-        wanted = self._held < LIMIT and not self._full and (self.sink is None or not self._state().cut)
-        if wanted != self.source.is_reading():
-            if wanted:
+        # Until the server is connected, keep reading even during a partition, to notice if the client disconnects.
+        should_read = (
+            self._buffered_bytes < MAX_BUFFERED_BYTES
+            and not self._is_sink_full
+            and (self.sink is None or not self._get_state().cut)
+        )
+        if should_read != self.source.is_reading():
+            if should_read:
                 self.source.resume_reading()
             else:
                 self.source.pause_reading()
 
 
-PATIENCE = {"client": 0.0, "quorum": 0.8, "election": 0.0}
-"""Seconds during which the relay tries a port again that refuses connections. A new leader opens its quorum port a
-moment after its followers want to connect. If a follower's connection is refused, it tries again. But if it is accepted
-and closed, the follower starts a new election."""
+# How long the relay retries a port that refuses connections. A new leader opens its quorum port slightly after its
+# followers first connect. A follower retries a refused connection, but starts a new election if the connection is
+# accepted and then closed.
+CONNECT_RETRY_WINDOW_SECONDS = {"client": 0.0, "quorum": 0.8, "election": 0.0}
 
-_AGAIN = 0.02
-_GREETING = struct.Struct(">qqi")
-_LONGEST = 2_048
-"""Bytes of the longest list of addresses that a server takes in the first message of an election connection."""
+_CONNECT_RETRY_DELAY_SECONDS = 0.02
+_ELECTION_HEADER = struct.Struct(">qqi")
+# The longest address list that ZooKeeper accepts in the first message of an election connection.
+_MAX_ELECTION_ADDRESS_BYTES = 2_048
 
 
 class RelayedConnection:
-    """A connection through the relay, from a client to a server and back.
+    """A connection between a client and a server through the relay.
 
-    ``state`` returns the state of one direction of a link by its key. ``closed`` is called once, when the whole
-    connection has ended.
+    Args:
+        get_state: Returns the state of one direction of a link, given its key.
+        on_closed: Called once, when both sides have closed.
     """
 
     def __init__(
         self,
-        door: Door,
-        state: Callable[[str], LinkState],
-        closed: Callable[[RelayedConnection], None],
-        seen: SeenClients,
+        route: Route,
+        get_state: Callable[[str], LinkState],
+        on_closed: Callable[[RelayedConnection], None],
+        traced_clients: SeenClients,
     ) -> None:
-        self.door = door
-        self._seen = seen
-        self._reader = Reader("", seen.session, seen.clock) if door.use == "client" else None
-        self._closed = closed
+        self.route = route
+        self._traced_clients = traced_clients
+        self._reader = Reader("", traced_clients.session, traced_clients.clock) if route.purpose == "client" else None
+        self._on_closed = on_closed
         loop = asyncio.get_running_loop()
-        there, back = way(door.origin, door.target), way(door.target, door.origin)
-        self._passed: set[str] = set()
-        """The directions in which the end of the stream was passed on: 'there', 'back'."""
-        self._over = False
-        self._pending = True
-        """Whether the server is not connected yet."""
-        self._state_there, self._state_back = partial(state, there), partial(state, back)
-        self.there = Pipe(self._state_there, lambda: self._end("there"), loop.time)
-        self.back = Pipe(self._state_back, lambda: self._end("back"), loop.time)
-        self.near: asyncio.Transport | None = None
-        self.far: asyncio.Transport | None = None
-        self._granted = bytearray() if door.use == "election" else None
-        self._changed = asyncio.Event()
-        self._opening: asyncio.Task[None] | None = None
+        self._finished_directions: set[str] = set()
+        self._is_closed = False
+        self._is_connecting = True
+        self._get_upstream_state = partial(get_state, link_key(route.origin, route.target))
+        self._get_downstream_state = partial(get_state, link_key(route.target, route.origin))
+        self.upstream = Pipe(self._get_upstream_state, lambda: self._on_pipe_finished("upstream"), loop.time)
+        self.downstream = Pipe(self._get_downstream_state, lambda: self._on_pipe_finished("downstream"), loop.time)
+        self.client_transport: asyncio.Transport | None = None
+        self.server_transport: asyncio.Transport | None = None
+        self._handshake_buffer = bytearray() if route.purpose == "election" else None
+        self._link_changed = asyncio.Event()
+        self._connect_task: asyncio.Task[None] | None = None
 
-    def accepted(self, near: asyncio.Transport) -> None:
-        """A client has connected. Connect to the server as soon as the link allows it."""
-        self.near = self.there.source = near
-        self.back.sink = near
+    def on_client_connected(self, client_transport: asyncio.Transport) -> None:
+        """Start connecting to the server, which proceeds as soon as the link allows it."""
+        self.client_transport = self.upstream.source = client_transport
+        self.downstream.sink = client_transport
         if self._reader is not None:
-            self._reader.address = spell_address(*near.get_extra_info("peername")[:2])
-        self._opening = asyncio.create_task(self._open())
+            self._reader.address = spell_address(*client_transport.get_extra_info("peername")[:2])
+        self._connect_task = asyncio.create_task(self._connect_to_server())
 
-    def came(self, data: bytes) -> None:
-        """Bytes have come from the client."""
-        if self._granted is None:
-            self.there.feed(data)
+    def on_client_data(self, data: bytes) -> None:
+        if self._handshake_buffer is None:
+            self.upstream.feed(data)
             if self._reader is not None:
                 self._reader.asked(data)
-                self._seen.changed(self._reader.client)
+                self._traced_clients.changed(self._reader.client)
             return
-        self._granted += data
-        whole = readdressed(bytes(self._granted), self.door.back)
-        if whole is not None:
-            self._granted = None
-            self.there.feed(whole)
+        self._handshake_buffer += data
+        handshake = rewrite_election_address(bytes(self._handshake_buffer), self.route.return_address)
+        if handshake is not None:
+            self._handshake_buffer = None
+            self.upstream.feed(handshake)
 
-    def answered(self, data: bytes) -> None:
-        """Bytes have come from the server."""
-        self.back.feed(data)
+    def on_server_data(self, data: bytes) -> None:
+        self.downstream.feed(data)
         if self._reader is not None:
             self._reader.answered(data)
-            self._seen.changed(self._reader.client)
+            self._traced_clients.changed(self._reader.client)
 
-    def changed(self) -> None:
-        """The state of a link may have changed."""
-        self._changed.set()
-        self._changed = asyncio.Event()
-        self.there.changed()
-        self.back.changed()
+    def on_link_changed(self) -> None:
+        self._link_changed.set()
+        self._link_changed = asyncio.Event()
+        self.upstream.on_link_changed()
+        self.downstream.on_link_changed()
 
-    def near_ended(self, how: str) -> None:
-        """The client has sent everything. Some of it may still be on its way, even before the server is connected."""
-        if self._pending and (self._state_there().cut or self._state_back().cut):
-            # The client has given up during a cut. Nothing has reached the server, so the server never learns of it.
+    def on_client_eof(self, termination: str) -> None:
+        """Forward the client's end of stream after any queued data, even if the server is not connected yet."""
+        if self._is_connecting and (self._get_upstream_state().cut or self._get_downstream_state().cut):
+            # The client gave up during a partition, so the server must never see this connection.
             self.close()
-        elif not self._over:
-            self.there.finish(how)
+        elif not self._is_closed:
+            self.upstream.finish(termination)
 
-    def near_gone(self, how: str) -> None:
-        """The client is gone, and nothing can be sent to it."""
-        self.near_ended(how)
-        if not self._over:
-            self.back.drop()
-            self.near = None
-            self._settle()
+    def on_client_lost(self, termination: str) -> None:
+        self.on_client_eof(termination)
+        if not self._is_closed:
+            self.downstream.drop()
+            self.client_transport = None
+            self._close_finished_sides()
 
-    def far_ended(self, how: str) -> None:
-        """The server has sent everything, so the client has no watches there any more."""
+    def on_server_eof(self, termination: str) -> None:
+        """End the trace, since the client's watches are gone, and forward the server's end of stream."""
         if self._reader is not None:
             self._reader.ended()
-            self._seen.changed(self._reader.client)
-        if not self._over:
-            self.back.finish(how)
+            self._traced_clients.changed(self._reader.client)
+        if not self._is_closed:
+            self.downstream.finish(termination)
 
-    def far_gone(self, how: str) -> None:
-        """The server's side is gone. The client learns this as soon as the link allows it."""
-        self.far_ended(how)
-        if not self._over:
-            self.there.drop()
-            self.far = None
-            self._settle()
+    def on_server_lost(self, termination: str) -> None:
+        """Handle the loss of the server side. The client notices as soon as the link allows it."""
+        self.on_server_eof(termination)
+        if not self._is_closed:
+            self.upstream.drop()
+            self.server_transport = None
+            self._close_finished_sides()
 
     def close(self) -> None:
-        """End both sides at once."""
-        if self._over:
+        """Abort both sides immediately."""
+        if self._is_closed:
             return
-        self._over = True
-        if self._opening is not None:
-            self._opening.cancel()
-        self.there.drop()
-        self.back.drop()
-        for transport in (self.near, self.far):
+        self._is_closed = True
+        if self._connect_task is not None:
+            self._connect_task.cancel()
+        self.upstream.drop()
+        self.downstream.drop()
+        for transport in (self.client_transport, self.server_transport):
             if transport is not None:
                 transport.abort()
-        self._closed(self)
+        self._on_closed(self)
 
-    def _end(self, which: str) -> None:
-        self._passed.add(which)
-        self._settle()
+    def _on_pipe_finished(self, direction: str) -> None:
+        self._finished_directions.add(direction)
+        self._close_finished_sides()
 
-    def _settle(self) -> None:
-        """Close each side to which nothing more can come."""
-        if self._over or self._pending:
+    def _close_finished_sides(self) -> None:
+        """Close each side that can receive no more data."""
+        if self._is_closed or self._is_connecting:
             return
-        if self.near is None and self.far is None:
+        if self.client_transport is None and self.server_transport is None:
             self.close()
-        elif len(self._passed) == 2:
-            for transport in (self.near, self.far):
+        elif len(self._finished_directions) == 2:
+            for transport in (self.client_transport, self.server_transport):
                 if transport is not None:
                     transport.close()
-        elif self.near is None and self.far is not None and "there" in self._passed:
-            self.far.close()
-        elif self.far is None and self.near is not None and "back" in self._passed:
-            self.near.close()
+        elif self.client_transport is None and self.server_transport is not None:
+            if "upstream" in self._finished_directions:
+                self.server_transport.close()
+        elif (
+            self.client_transport is not None
+            and self.server_transport is None
+            and "downstream" in self._finished_directions
+        ):
+            self.client_transport.close()
 
-    async def _open(self) -> None:
-        """Connect to the server when the link allows it. Both directions must be open, as for a real connection."""
+    async def _connect_to_server(self) -> None:
+        """Connect to the server once neither direction is partitioned, as a TCP handshake would require."""
         loop = asyncio.get_running_loop()
-        began = loop.time()
+        started_at = loop.time()
         while True:
-            there, back = self._state_there(), self._state_back()
-            if not (there.cut or back.cut):
-                # A new connection first waits as long as a packet needs there and back. If the link changes meanwhile,
-                # the new delay counts.
-                wait = began + (there.latency + back.latency) / 1000 - loop.time()
-                if wait <= 0:
+            upstream = self._get_upstream_state()
+            downstream = self._get_downstream_state()
+            if not (upstream.cut or downstream.cut):
+                # The handshake takes one round trip. If the link changes in the meantime, the new latency applies.
+                delay_seconds = started_at + (upstream.latency + downstream.latency) / 1000 - loop.time()
+                if delay_seconds <= 0:
                     break
                 with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(wait):
-                        await self._changed.wait()
+                    async with asyncio.timeout(delay_seconds):
+                        await self._link_changed.wait()
                 continue
-            await self._changed.wait()
-            began = loop.time()
-        give_up = loop.time() + PATIENCE[self.door.use]
+            await self._link_changed.wait()
+            started_at = loop.time()
+        deadline = loop.time() + CONNECT_RETRY_WINDOW_SECONDS[self.route.purpose]
         while True:
             try:
-                far, _ = await loop.create_connection(
-                    lambda: ServerSide(self), HOST, self.door.port, local_addr=(self.door.address, 0)
+                server_transport, _ = await loop.create_connection(
+                    lambda: ServerProtocol(self), HOST, self.route.port, local_addr=(self.route.address, 0)
                 )
             except OSError:
-                if loop.time() >= give_up:
+                if loop.time() >= deadline:
                     self.close()
                     return
-                await asyncio.sleep(_AGAIN)
+                await asyncio.sleep(_CONNECT_RETRY_DELAY_SECONDS)
                 continue
-            self._pending = False
-            self.far = self.back.source = far
-            self.there.connect(far)
-            self.back.changed()
-            self._settle()
+            self._is_connecting = False
+            self.server_transport = self.downstream.source = server_transport
+            self.upstream.connect(server_transport)
+            self.downstream.on_link_changed()
+            self._close_finished_sides()
             return
 
 
-class ClientSide(asyncio.Protocol):
-    """The side of the client."""
+class ClientProtocol(asyncio.Protocol):
+    """Pass the events of the client's socket to a new `RelayedConnection`."""
 
-    def __init__(self, make: Callable[[], RelayedConnection]) -> None:
-        self._proxied = make()
+    def __init__(self, create_connection: Callable[[], RelayedConnection]) -> None:
+        self._connection = create_connection()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         assert isinstance(transport, asyncio.Transport)
-        self._proxied.accepted(transport)
+        self._connection.on_client_connected(transport)
 
     def data_received(self, data: bytes) -> None:
-        self._proxied.came(data)
+        self._connection.on_client_data(data)
 
     def eof_received(self) -> bool:
-        self._proxied.near_ended(END)
+        self._connection.on_client_eof(EOF)
         return True
 
     def connection_lost(self, error: Exception | None) -> None:
-        self._proxied.near_gone(RESET if error is not None else END)
+        self._connection.on_client_lost(RESET if error is not None else EOF)
 
     def pause_writing(self) -> None:
-        self._proxied.back.full(True)
+        self._connection.downstream.set_sink_full(True)
 
     def resume_writing(self) -> None:
-        self._proxied.back.full(False)
+        self._connection.downstream.set_sink_full(False)
 
 
-class ServerSide(asyncio.Protocol):
-    """The side of the server."""
+class ServerProtocol(asyncio.Protocol):
+    """Pass the events of the server's socket to its `RelayedConnection`."""
 
-    def __init__(self, relayed: RelayedConnection) -> None:
-        self._proxied = relayed
+    def __init__(self, connection: RelayedConnection) -> None:
+        self._connection = connection
 
     def data_received(self, data: bytes) -> None:
-        self._proxied.answered(data)
+        self._connection.on_server_data(data)
 
     def eof_received(self) -> bool:
-        self._proxied.far_ended(END)
+        self._connection.on_server_eof(EOF)
         return True
 
     def connection_lost(self, error: Exception | None) -> None:
-        self._proxied.far_gone(RESET if error is not None else END)
+        self._connection.on_server_lost(RESET if error is not None else EOF)
 
     def pause_writing(self) -> None:
-        self._proxied.there.full(True)
+        self._connection.upstream.set_sink_full(True)
 
     def resume_writing(self) -> None:
-        self._proxied.there.full(False)
+        self._connection.upstream.set_sink_full(False)
 
 
-def readdressed(data: bytes, address: str) -> bytes | None:
-    """The first message of an election connection, with ``address`` as the sender's; None until the message is
-    complete.
+def rewrite_election_address(data: bytes, address: str) -> bytes | None:
+    """Replace the sender's address in the first message of an election connection.
 
-    In this message, a server says at which address others can reach it. A server with a higher number closes the
-    connection, and opens a new one to that address. This one must go through the relay too. Other messages are not
-    changed.
+    In this message a server announces its own address. A peer with a higher ID closes the connection and opens a new
+    one to that
+    address, which must also go through the relay.
+
+    Returns:
+        The rewritten data, the original data if it is not such a message, or None if the message is incomplete.
     """
-    if len(data) < _GREETING.size:
+    if len(data) < _ELECTION_HEADER.size:
         return None
-    version, sender, length = _GREETING.unpack_from(data)
-    if version not in (-65536, -65535) or not 0 < length <= _LONGEST:
+    version, sender, length = _ELECTION_HEADER.unpack_from(data)
+    if version not in (-65536, -65535) or not 0 < length <= _MAX_ELECTION_ADDRESS_BYTES:
         return data
-    end = _GREETING.size + length
+    end = _ELECTION_HEADER.size + length
     if len(data) < end:
         return None
     with contextlib.suppress(UnicodeDecodeError):
-        port = data[_GREETING.size : end].decode("ascii").rpartition(":")[2]
-        told = f"{address}:{port}".encode()
-        return _GREETING.pack(version, sender, len(told)) + told + data[end:]
+        port = data[_ELECTION_HEADER.size : end].decode("ascii").rpartition(":")[2]
+        new_address = f"{address}:{port}".encode()
+        return _ELECTION_HEADER.pack(version, sender, len(new_address)) + new_address + data[end:]
     return data
 
 
-log = logging.getLogger("relay")
+logger = logging.getLogger("relay")
 
 
 class Relay:
-    """Call `serve` until it is cancelled. `load` applies the plan."""
+    """Listen on the routes of a plan file, and reload the plan on request."""
 
-    def __init__(self, plan: Path, socket: Path, seen: Path) -> None:
-        self._path, self._socket, self._seen = plan, socket, seen
+    def __init__(self, plan: Path, socket: Path, trace_socket: Path) -> None:
+        self._plan_path = plan
+        self._control_socket = socket
+        self._trace_socket = trace_socket
         self.clients = SeenClients(lambda: time.time() * 1000)
         self._plan = RelayPlan()
-        self._servers: dict[Door, asyncio.Server] = {}
+        self._servers: dict[Route, asyncio.Server] = {}
         self._connections: set[RelayedConnection] = set()
         self._loading = asyncio.Lock()
 
     async def serve(self) -> None:
         await self.load()
         with contextlib.suppress(FileNotFoundError):
-            os.unlink(self._socket)
-        control = await asyncio.start_unix_server(self._controlled, self._socket)
+            os.unlink(self._control_socket)
+        control = await asyncio.start_unix_server(self._handle_control, self._control_socket)
         async with control:
-            await self.clients.serve(self._seen)
+            await self.clients.serve(self._trace_socket)
 
     async def load(self) -> list[str]:
-        """Apply the plan. Returns the addresses at which the relay could not listen, with the reason."""
+        """Apply the plan, and return an error message for each address that the relay cannot listen on."""
         async with self._loading:
-            plan = msgspec.json.decode(self._path.read_bytes(), type=RelayPlan)
+            plan = msgspec.json.decode(self._plan_path.read_bytes(), type=RelayPlan)
             self._plan = plan
-            for relayed in list(self._connections):
-                relayed.changed()
-            wanted = set(plan.doors)
-            for door in self._servers.keys() - wanted:
-                # Open connections through this address continue. Only new ones are refused.
-                self._servers.pop(door).close()
+            for connection in list(self._connections):
+                connection.on_link_changed()
+            routes = set(plan.routes)
+            for route in self._servers.keys() - routes:
+                # Established connections stay open. Only new ones are refused.
+                self._servers.pop(route).close()
             failures = []
-            for door in wanted - self._servers.keys():
+            for route in routes - self._servers.keys():
                 try:
-                    self._servers[door] = await self._listen(door)
+                    self._servers[route] = await self._listen(route)
                 except OSError as error:
-                    failures.append(f"{door.address}:{door.port}: {error.strerror or error}")
+                    failures.append(f"{route.address}:{route.port}: {error.strerror or error}")
             return failures
 
-    def state(self, way: str) -> LinkState:
-        return self._plan.states.get(way, OPEN)
+    def get_link_state(self, key: str) -> LinkState:
+        return self._plan.states.get(key, HEALTHY_LINK)
 
-    async def _listen(self, door: Door) -> asyncio.Server:
-        def make() -> RelayedConnection:
-            relayed = RelayedConnection(door, self.state, self._connections.discard, self.clients)
-            self._connections.add(relayed)
-            return relayed
+    async def _listen(self, route: Route) -> asyncio.Server:
+        def create_connection() -> RelayedConnection:
+            connection = RelayedConnection(route, self.get_link_state, self._connections.discard, self.clients)
+            self._connections.add(connection)
+            return connection
 
-        return await asyncio.get_running_loop().create_server(lambda: ClientSide(make), door.address, door.port)
+        return await asyncio.get_running_loop().create_server(
+            lambda: ClientProtocol(create_connection), route.address, route.port
+        )
 
-    async def _controlled(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def _handle_control(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.suppress(OSError, asyncio.LimitOverrunError, ValueError):
             while await reader.readline():
                 try:
@@ -487,11 +506,11 @@ class Relay:
         writer.close()
 
 
-async def run(plan: Path, socket: Path, seen: Path) -> None:
-    relay = asyncio.create_task(Relay(plan, socket, seen).serve())
+async def run(plan: Path, socket: Path, trace_socket: Path) -> None:
+    relay = asyncio.create_task(Relay(plan, socket, trace_socket).serve())
     loop = asyncio.get_running_loop()
-    for number in (signal.SIGTERM, signal.SIGINT):
-        loop.add_signal_handler(number, relay.cancel)
+    for signal_number in (signal.SIGTERM, signal.SIGINT):
+        loop.add_signal_handler(signal_number, relay.cancel)
     with contextlib.suppress(asyncio.CancelledError):
         await relay
 

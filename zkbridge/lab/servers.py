@@ -1,4 +1,4 @@
-"""Plans a local ensemble: its members, their files and the commands that run them."""
+"""Plan a local ensemble: its members, their files and their command lines."""
 
 from __future__ import annotations
 
@@ -11,22 +11,23 @@ from pathlib import Path
 import msgspec
 
 from zkbridge.lab.java import Java
-from zkbridge.lab.links import HIGHEST_SERVER, HOST, names_file
+from zkbridge.lab.links import HOST, MAX_SERVER_ID, format_hosts_file
 from zkbridge.launcher.readiness import free_ports
 from zkbridge.launcher.supervisor import Program
 from zkbridge.model.observations import Member
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.ensemble import PeerType
 
-TICK = 1_000
-"""tickTime in ms. It is half of the usual value, so that a class sees a failure after about four seconds."""
+# Half the usual tickTime, so that students see a failure after about four seconds.
+TICK_TIME_MS = 1_000
 
-SIZES = (1, 3, 5, 7)
-MOST = 7
-"""Servers that a lab can have. It starts with one of `SIZES`, and can then have any number."""
+# The sizes that a lab can start with. It can later grow or shrink to any size up to MAX_SERVERS.
+ENSEMBLE_SIZES = (1, 3, 5, 7)
+MAX_SERVERS = 7
 
-MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
-FLAGS = (
+MAIN_CLASS = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
+# Tuned for a small footprint and a fast start. An idle server uses about 70 MB.
+JVM_FLAGS = (
     "-Xms24m",
     "-XX:+UseSerialGC",
     "-XX:TieredStopAtLevel=1",
@@ -34,20 +35,19 @@ FLAGS = (
     "-Djava.net.preferIPv4Stack=true",
     "-Dzookeeper.jmx.log4j.disable=true",
 )
-"""Small and quick to start. A server without work needs about 70 MB."""
 
-CLASSES = Path(sys.prefix) / "zookeeper.jsa"
-"""ZooKeeper's classes as Java has them in memory. With this file a server needs a third less processor time to start.
-`tests/support/classes.py` makes it. If it is not for this Java and these jars, Java ignores it."""
+# A class data sharing archive, which cuts the CPU time of a server's startup by a third. `tests/support/classes.py`
+# creates it. Java ignores an archive that was built for another runtime or other jars.
+CLASS_DATA_ARCHIVE = Path(sys.prefix) / "zookeeper.jsa"
 
-SUPER = "zookeeper.DigestAuthenticationProvider.superDigest"
+SUPER_DIGEST_PROPERTY = "zookeeper.DigestAuthenticationProvider.superDigest"
 
-LOGIN = "org.apache.zookeeper.server.auth.DigestLoginModule"
+LOGIN_MODULE = "org.apache.zookeeper.server.auth.DigestLoginModule"
 
-QUORUM_LOGIN = ("quorum.auth.enableSasl", "quorum.auth.learnerRequireSasl", "quorum.auth.serverRequireSasl")
+QUORUM_AUTH_SETTINGS = ("quorum.auth.enableSasl", "quorum.auth.learnerRequireSasl", "quorum.auth.serverRequireSasl")
 
-HEAP = 256
-"""Megabytes for the znodes of a server, enough for about 200,000."""
+# Enough for about 200,000 znodes.
+DEFAULT_HEAP_MB = 256
 
 
 class ServerPorts(msgspec.Struct, frozen=True):
@@ -58,19 +58,20 @@ class ServerPorts(msgspec.Struct, frozen=True):
 
 
 class EnsemblePlan(msgspec.Struct, frozen=True):
-    """``ports[i]`` are those of server ``i + 1``; everything of server N is under ``folder/server-N``."""
+    """The layout of an ensemble. ``ports[i]`` belongs to server ``i + 1``, and server N lives in
+    ``directory/server-N``.
+    """
 
-    folder: Path
+    directory: Path
     ports: tuple[ServerPorts, ...]
-    tick: int = TICK
-    heap: int = HEAP
-    """Megabytes."""
+    tick_ms: int = TICK_TIME_MS
+    heap_mb: int = DEFAULT_HEAP_MB
+    # Whether servers address each other by host name, through the relay (see `zkbridge.lab.links`).
     relayed: bool = False
-    """Whether servers reach each other by names, through the lab's network (`zkbridge.lab.links`)."""
+    # The superuser's digest, or empty for no superuser (see `zkbridge.lab.credentials`).
     super_digest: str = ""
-    """The digest of the super user, or '' if there is none; see `zkbridge.lab.credentials`."""
+    # The quorum authentication password, or empty. Without one, any local user could add a server that becomes leader.
     password: str = ""
-    """The password between servers, or ''. Without it, any local user could add a server that becomes the leader."""
 
     @property
     def members(self) -> tuple[Member, ...]:
@@ -85,85 +86,96 @@ class EnsemblePlan(msgspec.Struct, frozen=True):
         return ",".join(f"{HOST}:{ports.client}" for ports in self.ports)
 
     def host(self, number: int) -> str:
-        """The name of server ``number`` for the other servers. It is the same in all configurations."""
+        """Return the host name that peers use for server ``number``. It is the same in every server's configuration."""
         return f"server-{number}" if self.relayed else HOST
 
-    def home(self, number: int) -> Path:
-        return self.folder / f"server-{number}"
+    def server_dir(self, number: int) -> Path:
+        return self.directory / f"server-{number}"
 
     def spec(self, number: int, role: PeerType = "participant") -> str:
-        """The text after ``server.N=`` for server ``number``. It has the client port too, so that /zookeeper/config
-        shows it."""
+        """Return the value of ``server.N``. It includes the client port, so that /zookeeper/config shows it."""
         ports = self.ports[number - 1]
         return f"{self.host(number)}:{ports.quorum}:{ports.election}:{role};{HOST}:{ports.client}"
 
     def specs(self) -> dict[int, str]:
-        """The texts after ``server.N=`` for the servers with which the ensemble starts."""
+        """Return the ``server.N`` values of the initial members."""
         return {number: self.spec(number) for number in range(1, len(self.ports) + 1)}
 
-    def grown(self) -> EnsemblePlan:
-        """A plan with one more server, on free ports."""
+    def with_extra_server(self) -> EnsemblePlan:
+        """Return a copy of the plan with one more server on free ports."""
         return msgspec.structs.replace(self, ports=(*self.ports, ServerPorts(*free_ports(4))))
 
     def write(self) -> None:
-        """Write the folders and the configuration of all servers."""
+        """Write the directories and configuration files of all servers."""
         for number in range(1, len(self.ports) + 1):
-            self.write_one(number, self.specs())
+            self.write_server(number, self.specs())
 
-    def write_one(self, number: int, specs: Mapping[int, str]) -> None:
-        """Write those of one server, which first knows ``specs``. Later, ZooKeeper itself keeps the list of members
-        beside zoo.cfg."""
-        home = self.home(number)
-        (home / "data").mkdir(parents=True, mode=0o700)
-        (home / "data/myid").write_text(f"{number}\n")
-        (home / "zoo.cfg").write_text(configuration(self, number, specs))
+    def write_server(self, number: int, specs: Mapping[int, str]) -> None:
+        """Write the files of one server, with ``specs`` as the initial members.
+
+        Once started, ZooKeeper maintains the membership in a dynamic configuration file next to zoo.cfg.
+        """
+        server_dir = self.server_dir(number)
+        (server_dir / "data").mkdir(parents=True, mode=0o700)
+        (server_dir / "data/myid").write_text(f"{number}\n")
+        (server_dir / "zoo.cfg").write_text(format_zoo_cfg(self, number, specs))
         if self.relayed:
-            (home / "hosts").write_text(names_file(number))
+            (server_dir / "hosts").write_text(format_hosts_file(number))
         if self.password:
-            (home / "login").touch(mode=0o600)
-            (home / "login").write_text(
-                f'QuorumServer {{ {LOGIN} required user_server="{self.password}"; }};\n'
-                f'QuorumLearner {{ {LOGIN} required username="server" password="{self.password}"; }};\n'
+            (server_dir / "login").touch(mode=0o600)
+            (server_dir / "login").write_text(
+                f'QuorumServer {{ {LOGIN_MODULE} required user_server="{self.password}"; }};\n'
+                f'QuorumLearner {{ {LOGIN_MODULE} required username="server" password="{self.password}"; }};\n'
             )
 
     def command(self, number: int, java: Java) -> list[str]:
-        """The arguments that run server ``number`` in the foreground. Its log goes to standard error."""
-        names = (f"-Djdk.net.hosts.file={self.home(number) / 'hosts'}",) if self.relayed else ()
-        super_user = (f"-D{SUPER}={self.super_digest}",) if self.super_digest else ()
-        login = (f"-Djava.security.auth.login.config={self.home(number) / 'login'}",) if self.password else ()
-        classes = (f"-XX:SharedArchiveFile={CLASSES}",) if CLASSES.exists() else ()
-        options = (*FLAGS, *classes, *names, *super_user, *login, f"-Xmx{self.heap}m", "-cp", java.classpath)
-        return [java.java, *options, MAIN, str(self.home(number) / "zoo.cfg")]
+        """Return the command line that runs server ``number`` in the foreground, logging to standard error."""
+        hosts_file = (f"-Djdk.net.hosts.file={self.server_dir(number) / 'hosts'}",) if self.relayed else ()
+        super_user = (f"-D{SUPER_DIGEST_PROPERTY}={self.super_digest}",) if self.super_digest else ()
+        login = (f"-Djava.security.auth.login.config={self.server_dir(number) / 'login'}",) if self.password else ()
+        classes = (f"-XX:SharedArchiveFile={CLASS_DATA_ARCHIVE}",) if CLASS_DATA_ARCHIVE.exists() else ()
+        options = (
+            *JVM_FLAGS,
+            *classes,
+            *hosts_file,
+            *super_user,
+            *login,
+            f"-Xmx{self.heap_mb}m",
+            "-cp",
+            java.classpath,
+        )
+        return [java.java, *options, MAIN_CLASS, str(self.server_dir(number) / "zoo.cfg")]
 
 
-def plan(
-    folder: Path,
+def plan_ensemble(
+    directory: Path,
     size: int,
-    heap: int = HEAP,
+    heap_mb: int = DEFAULT_HEAP_MB,
     relayed: bool = False,
     super_digest: str = "",
     password: str = "",
 ) -> EnsemblePlan:
-    """An ensemble with ``size`` servers on free ports. Nothing is written or started."""
+    """Plan an ensemble of ``size`` servers on free ports, without writing or starting anything."""
     ports = free_ports(4 * size)
-    own = tuple(ServerPorts(*ports[at : at + 4]) for at in range(0, 4 * size, 4))
-    return EnsemblePlan(folder, own, TICK, heap, relayed, super_digest, password)
+    server_ports = tuple(ServerPorts(*ports[offset : offset + 4]) for offset in range(0, 4 * size, 4))
+    return EnsemblePlan(directory, server_ports, TICK_TIME_MS, heap_mb, relayed, super_digest, password)
 
 
-def configuration(ensemble: EnsemblePlan, number: int, specs: Mapping[int, str] | None = None) -> str:
-    """The text of zoo.cfg for server ``number``. ``specs`` are the members that it knows, by default all."""
-    own = ensemble.ports[number - 1]
+def format_zoo_cfg(ensemble: EnsemblePlan, number: int, specs: Mapping[int, str] | None = None) -> str:
+    """Return zoo.cfg for server ``number``. ``specs`` lists the members and defaults to all planned servers."""
+    server_ports = ensemble.ports[number - 1]
     settings: dict[str, object] = {
-        "tickTime": ensemble.tick,
+        "tickTime": ensemble.tick_ms,
         "initLimit": 10,
         "syncLimit": 4,
-        "dataDir": _one_line(ensemble.home(number) / "data"),
-        # All sessions of a lab come from one address. The usual limit for this is 60.
+        "dataDir": _escape_path(ensemble.server_dir(number) / "data"),
+        # All lab sessions come from one IP address, and the default limit is 60.
         "maxClientCnxns": 0,
-        # Do not wait for the disk. The data survive the end of a process, and a lab needs no more than that.
+        # Skip fsync. The data still survives a process crash, which is enough for a lab.
         "forceSync": "no",
         "preAllocSize": 1024,
-        # The bridge hears all that it missed one by one, however much it was (`zkbridge.zookeeper.learner`).
+        # Sync the bridge's learner from the transaction log rather than from a snapshot, however far behind it is
+        # (see `zkbridge.zookeeper.learner`).
         "snapshotSizeFactor": 0,
         "autopurge.snapRetainCount": 3,
         "autopurge.purgeInterval": 1,
@@ -171,47 +183,51 @@ def configuration(ensemble: EnsemblePlan, number: int, specs: Mapping[int, str] 
         "4lw.commands.whitelist": "srvr,mntr,cons,ruok,conf",
         "admin.enableServer": "true",
         "admin.serverAddress": HOST,
-        "admin.serverPort": own.admin,
+        "admin.serverPort": server_ports.admin,
         # This lets an ensemble with one server grow.
         "standaloneEnabled": "false",
         "reconfigEnabled": "true",
     }
     if ensemble.password:
-        settings |= dict.fromkeys(QUORUM_LOGIN, "true")
+        settings |= dict.fromkeys(QUORUM_AUTH_SETTINGS, "true")
     settings |= {f"server.{other}": spec for other, spec in (ensemble.specs() if specs is None else specs).items()}
     return "".join(f"{key}={value}\n" for key, value in settings.items())
 
 
-def _one_line(path: Path) -> str:
-    """The path as a Java properties file takes it."""
+def _escape_path(path: Path) -> str:
+    """Escape a path for a Java properties file."""
     text = str(path)
     if any(ord(character) < 32 for character in text):
         raise ValueError(f"A lab cannot run in {text!r}: the path contains a control character.")
     return text.replace("\\", "\\\\")
 
 
-_SEAT = re.compile(r"server\.(\d{1,3})=([A-Za-z0-9_.\-\[\]:|]{3,600};[A-Za-z0-9_.\-\[\]:]{1,300})")
+_SERVER_LINE = re.compile(r"server\.(\d{1,3})=([A-Za-z0-9_.\-\[\]:|]{3,600};[A-Za-z0-9_.\-\[\]:]{1,300})")
 
 
 class LabServers:
-    """The current servers of a lab. It plans and writes their files; the supervisor runs them. ``program`` makes the
-    program of a server. ``changed`` is called before each change is carried out."""
+    """Track the lab's current servers and manage their files. The supervisor runs the processes.
+
+    Args:
+        build_program: Returns the `Program` of a server.
+        on_change: Called when a server is added, before it starts, or discarded, before its files are deleted.
+    """
 
     def __init__(
         self,
         ensemble: EnsemblePlan,
-        program: Callable[[EnsemblePlan, int], Program],
-        changed: Callable[[LabServers], None],
+        build_program: Callable[[EnsemblePlan, int], Program],
+        on_change: Callable[[LabServers], None],
     ) -> None:
         self.ensemble = ensemble
-        self._program = program
-        self._changed = changed
-        self._there = set(range(1, len(ensemble.ports) + 1))
+        self._build_program = build_program
+        self._on_change = on_change
+        self._server_numbers = set(range(1, len(ensemble.ports) + 1))
 
     @property
     def members(self) -> tuple[Member, ...]:
-        """All servers of the lab, also those that have not joined yet."""
-        return tuple(member for member in self.ensemble.members if int(member.id) in self._there)
+        """All servers of the lab, including those that have not joined the ensemble yet."""
+        return tuple(member for member in self.ensemble.members if int(member.id) in self._server_numbers)
 
     @property
     def hosts(self) -> str:
@@ -219,46 +235,56 @@ class LabServers:
         return ",".join(member.address for member in self.members)
 
     def program(self, number: int) -> Program:
-        return self._program(self.ensemble, number)
+        return self._build_program(self.ensemble, number)
 
     def add(self, role: str, specs: Iterable[str]) -> tuple[int, str]:
-        """Plan and write one more server, which knows ``specs`` (``server.1=…``) and itself. Returns its number and its
-        own text. Raise `CommandError` if there are too many."""
+        """Plan one more server and write its files.
+
+        Args:
+            role: 'participant' or 'observer'.
+            specs: The ``server.N=…`` lines of the current members.
+
+        Returns:
+            The number of the new server and its ``server.N=…`` line.
+
+        Raises:
+            CommandError: An argument is invalid or the lab is full.
+        """
         if role not in ("participant", "observer"):
             raise CommandError("bad-request", f"Unknown role {role[:40]!r}.", "Roles: participant, observer.")
-        if len(self._there) >= MOST:
+        if len(self._server_numbers) >= MAX_SERVERS:
             raise CommandError(
                 "too-many",
-                f"The lab has {len(self._there)} servers, and the limit is {MOST}.",
+                f"The lab has {len(self._server_numbers)} servers, and the limit is {MAX_SERVERS}.",
                 "Remove one first.",
             )
-        told = _read(specs)
+        member_specs = _parse_specs(specs)
         number = len(self.ensemble.ports) + 1
-        if number > HIGHEST_SERVER:
-            raise CommandError("too-many", f"All {HIGHEST_SERVER} server IDs have been used.", "Start a new demo.")
-        self.ensemble = self.ensemble.grown()
+        if number > MAX_SERVER_ID:
+            raise CommandError("too-many", f"All {MAX_SERVER_ID} server IDs have been used.", "Start a new demo.")
+        self.ensemble = self.ensemble.with_extra_server()
         spec = self.ensemble.spec(number, role)  # type: ignore[arg-type]
-        self.ensemble.write_one(number, told | {number: spec})
-        self._there.add(number)
-        self._changed(self)
+        self.ensemble.write_server(number, member_specs | {number: spec})
+        self._server_numbers.add(number)
+        self._on_change(self)
         return number, f"server.{number}={spec}"
 
-    def drop(self, number: int) -> None:
-        """Forget a server whose process has ended, and delete its files."""
-        self._there.discard(number)
-        self._changed(self)
-        shutil.rmtree(self.ensemble.home(number), ignore_errors=True)
+    def discard(self, number: int) -> None:
+        """Forget a stopped server and delete its files."""
+        self._server_numbers.discard(number)
+        self._on_change(self)
+        shutil.rmtree(self.ensemble.server_dir(number), ignore_errors=True)
 
     def wipe(self, number: int) -> None:
-        """Delete the data of a server whose process has ended, but keep its number."""
-        shutil.rmtree(self.ensemble.home(number) / "data/version-2", ignore_errors=True)
+        """Delete the data of a stopped server, but keep its myid file."""
+        shutil.rmtree(self.ensemble.server_dir(number) / "data/version-2", ignore_errors=True)
 
 
-def _read(specs: Iterable[str]) -> dict[int, str]:
-    told: dict[int, str] = {}
+def _parse_specs(specs: Iterable[str]) -> dict[int, str]:
+    member_specs: dict[int, str] = {}
     for line in specs:
-        found = _SEAT.fullmatch(line)
-        if found is None:
+        match = _SERVER_LINE.fullmatch(line)
+        if match is None:
             raise CommandError("bad-request", f"Invalid server specification: {line[:80]!r}.")
-        told[int(found[1])] = found[2]
-    return told
+        member_specs[int(match[1])] = match[2]
+    return member_specs

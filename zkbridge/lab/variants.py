@@ -1,4 +1,4 @@
-"""The variants of a lab's nodes: where they meet, and whom they watch."""
+"""The election variants of lab nodes: which znodes they use and which candidate they watch."""
 
 from __future__ import annotations
 
@@ -8,23 +8,22 @@ import msgspec
 
 
 class Variant(msgspec.Struct, frozen=True):
-    """``watches``: a candidate that does not lead watches the one just 'ahead' of it, or the 'leader'. Each variant has
-    its own election and registry, so both can run at the same time."""
+    """An election recipe. Each variant has its own election and registry paths, so they can run side by side."""
 
     name: str
     election: str
     registry: str
-    watches: Literal["ahead", "leader"]
+    watches: Literal["predecessor", "leader"]
 
-    def watched(self, place: int) -> int:
-        """The place of the candidate that the one at ``place`` (from 1) watches. The leader has place 0."""
-        return place - 1 if self.watches == "ahead" else 0
+    def get_watched_position(self, position: int) -> int:
+        """Return the position that the candidate at ``position`` watches. The leader is at position 0."""
+        return position - 1 if self.watches == "predecessor" else 0
 
 
-CHAIN = Variant("chain", "/election", "/service_registry", "ahead")
-"""When a node dies, one other node wakes up."""
+# When a node dies, only its successor wakes up.
+CHAIN = Variant("chain", "/election", "/service_registry", "predecessor")
 
+# When the leader dies, all other nodes wake up (the herd effect).
 HERD = Variant("herd", "/election_herd", "/service_registry_herd", "leader")
-"""When the leader dies, all other nodes wake up, though only one of them is needed."""
 
 VARIANTS: dict[str, Variant] = {variant.name: variant for variant in (CHAIN, HERD)}

@@ -109,7 +109,7 @@ class Command(ZooscopeCommand):
             options.BadOption,
             ConfigError,
             BadSetting,
-            description.NoLab,
+            description.NoLabError,
             CannotListen,
         ) as error:
             raise CommandError(str(error)) from None

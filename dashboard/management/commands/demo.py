@@ -9,7 +9,7 @@ from dashboard.management import start
 from dashboard.management.start import Maker, SiteCommand
 from zkbridge.lab import java
 from zkbridge.lab.demo import MOST_NODES, Demo
-from zkbridge.lab.servers import SIZES
+from zkbridge.lab.servers import ENSEMBLE_SIZES
 from zkbridge.launcher import options
 from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES, PREVIEW_BYTES_RANGE, ConfigError, reject_cluster_variables
 
@@ -31,7 +31,7 @@ class Command(SiteCommand):
 
     def add_arguments(self, parser: CommandParser) -> None:
         super().add_arguments(parser)
-        sizes = ", ".join(map(str, SIZES))
+        sizes = ", ".join(map(str, ENSEMBLE_SIZES))
         start.add_option(parser, "--servers", "N", f"number of ZooKeeper servers: {sizes}", DEFAULT_SERVERS)
         start.add_option(parser, "--nodes", "N", f"number of nodes: 0 to {MOST_NODES}", DEFAULT_NODES)
         start.add_trace_port_argument(parser)
@@ -43,7 +43,7 @@ class Command(SiteCommand):
             raise ConfigError(f"ZOOSCOPE_CONFIG would have no effect in the demo. {advice}")
         # The preview size is the one cluster setting that the demo applies.
         reject_cluster_variables({**os.environ, "ZOOSCOPE_PREVIEW_BYTES": ""}, "in the demo", advice)
-        servers = options.read_integer("--servers", arguments["servers"], SIZES, DEFAULT_SERVERS)
+        servers = options.read_integer("--servers", arguments["servers"], ENSEMBLE_SIZES, DEFAULT_SERVERS)
         nodes = options.read_integer("--nodes", arguments["nodes"], range(MOST_NODES + 1), DEFAULT_NODES)
         preview = options.read_integer(
             "--preview-bytes", arguments["preview_bytes"], PREVIEW_BYTES_RANGE, DEFAULT_PREVIEW_BYTES

@@ -106,7 +106,7 @@ class Command(ZooscopeCommand):
 def _demo() -> tuple[int, str]:
     """How many servers the latest demo that runs has, and its bridge's socket; (0, '') where none runs."""
     for path in reversed(run_dir.running(settings.HOME)):
-        with contextlib.suppress(description.NoLab):
+        with contextlib.suppress(description.NoLabError):
             lab = description.read(path)
             socket = run_dir.sockets(path) / "bridge.sock"
             if path.name.startswith("demo-") and socket.exists():

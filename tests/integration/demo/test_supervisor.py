@@ -206,7 +206,7 @@ async def test_what_cannot_be_started_is_refused_and_the_rest_goes_on(lab: Lab) 
 async def test_a_supervisor_that_does_not_answer_may_have_acted_and_one_that_is_gone_has_not(lab: Lab) -> None:
     async def code() -> str:
         with pytest.raises(LabError) as error:
-            await LabClient(str(run_dir.sockets(lab.path) / "supervisor.sock"), deadline=0.2).add_nodes()
+            await LabClient(str(run_dir.sockets(lab.path) / "supervisor.sock"), timeout_seconds=0.2).add_nodes()
         return error.value.problem.code
 
     lab.process.send_signal(signal.SIGSTOP)

@@ -16,7 +16,7 @@ from tests.support.mirroring import Mirroring, clock, mirroring
 from tests.support.nodes import Nodes
 from zkbridge.cluster_state import ClusterState
 from zkbridge.events.sentence import plain
-from zkbridge.lab.servers import TICK
+from zkbridge.lab.servers import TICK_TIME_MS
 from zkbridge.launcher.process_log import Tail, Writer
 from zkbridge.model.observations import LabFacts
 from zkbridge.model.process_log import Record
@@ -33,7 +33,7 @@ class Watching:
 
     def __init__(self, made: Mirroring, ensemble: RunningEnsemble, nodes: Nodes) -> None:
         self.made, self.nodes = made, nodes
-        self.cluster_state = ClusterState(made.tree, made.log, "demo", LabFacts(TICK), clock())
+        self.cluster_state = ClusterState(made.tree, made.log, "demo", LabFacts(TICK_TIME_MS), clock())
         self._tail, self._writer = Tail(nodes.records), Writer(nodes.records)
         self._ended: set[str] = set()
         made.mirror.on_session = lambda facts: self.cluster_state.on_session(facts, clock())

@@ -277,7 +277,7 @@ async def test_ttl_znodes_need_a_setting_which_is_named(tmp_path: Path) -> None:
     running = RunningEnsemble(tmp_path, 1)
     try:
         running.plan.write()
-        file = running.plan.home(1) / "zoo.cfg"
+        file = running.plan.server_dir(1) / "zoo.cfg"
         file.write_text(file.read_text().replace("extendedTypesEnabled=true\n", ""))
         running.launch("1")
         await asyncio.to_thread(running.wait_until_serving)

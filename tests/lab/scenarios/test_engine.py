@@ -12,7 +12,7 @@ from typing import IO, Any
 import msgspec
 import pytest
 
-from zkbridge.lab.faults import TIMED
+from zkbridge.lab.faults import EXPIRING_KINDS
 from zkbridge.lab.scenarios import audience
 from zkbridge.lab.scenarios.engine import LIMIT, LOOKS, SCENARIOS, Engine
 from zkbridge.lab.scenarios.script import Denied, NotSo, Question, Scenario, ScenarioContext, Script, World, shuffled
@@ -365,7 +365,7 @@ async def test_the_world_acts_as_somebody_and_passes_refusals_on() -> None:
         world.node("node-9")
 
 
-@pytest.mark.parametrize("method", TIMED)
+@pytest.mark.parametrize("method", EXPIRING_KINDS)
 async def test_a_fault_lasts_until_the_scenario_goes_on_however_long_the_class_talks(method: str) -> None:
     lab, limits = FakeLab(), []
 

@@ -49,4 +49,4 @@ async def _forward(classroom: LabClient | None, method: str, params: Params) -> 
     request = read_params(params, request_type)
     if classroom is None:
         raise CommandError("no-lab", "The classroom is available only in a lab.", "Start one with `make demo`.")
-    return msgspec.convert(await classroom.ask(method, **msgspec.to_builtins(request)), response_type)
+    return msgspec.convert(await classroom.request(method, **msgspec.to_builtins(request)), response_type)

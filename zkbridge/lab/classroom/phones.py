@@ -35,8 +35,8 @@ import msgspec
 from zkbridge.lab import description
 from zkbridge.lab.classroom.nicknames import NAMES
 from zkbridge.lab.classroom.poll import Poll
-from zkbridge.lab.credentials import NAME as IDENTITY
-from zkbridge.lab.supervisor import Question
+from zkbridge.lab.credentials import FILE_NAME as IDENTITY
+from zkbridge.lab.supervisor import SupervisorRequest
 from zkbridge.model.connect_string import Hosts, parse
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.znode import join, name_of, unpack
@@ -142,7 +142,7 @@ class Servers:
 
     def look(self) -> Hosts:
         """Read them again."""
-        with contextlib.suppress(description.NoLab):
+        with contextlib.suppress(description.NoLabError):
             self.hosts = parse(description.read(self.run_dir).hosts)
         return self.hosts
 
@@ -690,7 +690,7 @@ class Answers:
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.suppress(OSError):  # nobody waits for it any more
             try:
-                question = msgspec.json.decode(await reader.readline(), type=Question)
+                question = msgspec.json.decode(await reader.readline(), type=SupervisorRequest)
                 if question.method == "follow":
                     await self._follow(writer)
                 answer: Message | dict[str, Problem] = await self._known[question.method](question.params)
@@ -810,7 +810,7 @@ def main() -> None:
     parser.add_argument("--lab", required=True, type=Path, help="the run directory of the lab")
     options = parser.parse_args()
     logging.basicConfig(format="%(asctime)s %(name)s %(levelname)s %(message)s", level=logging.WARNING)
-    endpoint = description.read(options.lab).phones
+    endpoint = description.read(options.lab).classroom_socket
     Path(endpoint).unlink(missing_ok=True)  # of an earlier process
     asyncio.run(serve(options.lab, endpoint))
 

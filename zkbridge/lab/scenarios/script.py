@@ -15,7 +15,7 @@ from typing import IO, Any, ClassVar, Literal, TypeVar
 
 import msgspec
 
-from zkbridge.lab.faults import LONGEST, TIMED
+from zkbridge.lab.faults import EXPIRING_KINDS, MAX_FAULT_SECONDS
 from zkbridge.lab.variants import CHAIN
 from zkbridge.model.observations import Member, WatchEvent
 from zkbridge.model.process_log import Record, RecordKind
@@ -185,8 +185,8 @@ class World:
         An action that has started is not interrupted when the run is cancelled, because half an action could not be
         undone.
         """
-        if method in TIMED:
-            params.setdefault("seconds", LONGEST)
+        if method in EXPIRING_KINDS:
+            params.setdefault("seconds", MAX_FAULT_SECONDS)
         doing = asyncio.ensure_future(self.around.answer(Call(0, method, params, self.by)))
         try:
             result = await asyncio.shield(doing)
