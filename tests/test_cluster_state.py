@@ -8,8 +8,8 @@ from unittest import mock
 import msgspec
 import pytest
 
-from tests.support.simulated_cluster import World
-from zkbridge.events.correlator import Chronicle
+from tests.support.simulated_cluster import SimulatedCluster
+from zkbridge.events.correlator import EventCorrelator
 from zkbridge.mirror.change_log import Entry
 from zkbridge.model.observations import SessionFacts, hexadecimal, signed
 from zkbridge.model.text import clean, count, duration, ordinal, short_name
@@ -20,7 +20,7 @@ from zkbridge.protocol.base import Problem
 from zkbridge.protocol.topics import TOPIC_PARAMETERS, InvalidTopicError, parse_topic
 
 
-def stamp(world: World, topic: str) -> int:
+def stamp(world: SimulatedCluster, topic: str) -> int:
     return world.cluster_state.stamp(parse_topic(topic))
 
 
@@ -33,34 +33,34 @@ def needed(name: str) -> str:
 
 
 def test_every_topic_has_a_value_that_can_be_sent() -> None:
-    world = World().nodes(3)
+    world = SimulatedCluster().start_nodes(3)
     for name in TOPICS:
         key = name + needed(name)
         assert isinstance(msgspec.json.decode(msgspec.json.encode(world.value(key))), dict)
 
 
 def test_a_tree_that_was_read_again_is_shown_as_it_is_now_whatever_the_log_left_out() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     world.put("/a/old")
     assert list(world.value("children?path=%2Fa").rows) == ["old"]
-    left_out = world.put("/a/new", tell=False)
-    found = world.put("/b", tell=False)
+    left_out = world.put("/a/new", notify=False)
+    found = world.put("/b", notify=False)
     found.found = True
     rate = world.value("status").rates
-    world.tell([Entry("gap", "/", world.now, held=True), found])
+    world.notify_changes([Entry("gap", "/", world.now, held=True), found])
     assert left_out.path == "/a/new" and list(world.value("children?path=%2Fa").rows) == ["new", "old"]
     assert world.value("status").rates == rate, "nobody knows in which second it changed"
 
 
 def test_summary_labels_counts_as_incomplete_after_a_bulk_load() -> None:
-    world = World(lab=False)
-    world.wait(60_000)
+    world = SimulatedCluster(lab=False)
+    world.advance(60_000)
     for number in range(20):
         world.put(f"/bulk/{number}")
-    world.wait(10_000)
+    world.advance(10_000)
     assert "incomplete" not in repr(world.value("summary"))
-    world.tell([Entry("gap", "/", world.now, lost=10_000, held=True)])
-    world.wait(1_000)
+    world.notify_changes([Entry("gap", "/", world.now, lost=10_000, held=True)])
+    world.advance(1_000)
     summary = world.value("summary")
     text = "".join(part.text for part in summary.entries[summary.order[-1]].parts)
     assert "created" in text
@@ -68,7 +68,7 @@ def test_summary_labels_counts_as_incomplete_after_a_bulk_load() -> None:
 
 
 def test_only_what_is_touched_gets_a_new_stamp() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     world.put("/a/b/c")
     topics = [
         "children?path=%2Fa",
@@ -84,17 +84,17 @@ def test_only_what_is_touched_gets_a_new_stamp() -> None:
 
 
 def test_an_idle_scene_rests() -> None:
-    world = World().nodes(3)
-    world.wait(70_000)
+    world = SimulatedCluster().start_nodes(3)
+    world.advance(70_000)
     restless = ("ensemble", "servers", "diagram", "status", "charts", "sessions", "session")
     topics = [name for name in TOPICS if name not in restless]
     before = [stamp(world, name + needed(name)) for name in topics]
-    world.wait(5_000)
+    world.advance(5_000)
     assert [stamp(world, name + needed(name)) for name in topics] == before
 
 
 def test_a_new_reading_touches_everything() -> None:
-    world = World().nodes(1)
+    world = SimulatedCluster().start_nodes(1)
     before = stamp(world, "children?path=%2Fx"), stamp(world, "groups")
     world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
     world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
@@ -103,16 +103,16 @@ def test_a_new_reading_touches_everything() -> None:
 
 
 def test_a_nodes_word_touches_the_rows_of_its_znodes() -> None:
-    world = World(lab=True)
+    world = SimulatedCluster(lab=True)
     world.put("/election/c_0000000000", owner=0x77)
     before = stamp(world, "children?path=%2Felection")
-    world.say("node-7", "connected", session="0x77", timeout=4000)
+    world.report("node-7", "connected", session="0x77", timeout=4000)
     assert stamp(world, "children?path=%2Felection") > before
     assert world.value("children?path=%2Felection").rows["c_0000000000"].owner_name == "node-7"
 
 
 def test_changes_are_the_logs() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     world.put("/a")
     world.put("/b/c")
     changes = world.value("changes?limit=2")
@@ -124,19 +124,19 @@ def test_changes_are_the_logs() -> None:
 
 
 def test_status_counts_changes_a_second() -> None:
-    world = World(lab=False)
-    world.wait(500)
+    world = SimulatedCluster(lab=False)
+    world.advance(500)
     for number in range(7):
         world.put(f"/n{number}")
-    world.wait(1000)
+    world.advance(1000)
     status = world.value("status")
     assert (status.rate, status.rates[-1], len(status.rates), status.znodes) == (7.0, 7, 60, 8)
-    world.wait(61_000)
+    world.advance(61_000)
     assert world.value("status").rates == []
 
 
 def test_status_is_what_the_session_says_while_the_quorum_holds() -> None:
-    world = World().nodes(1)
+    world = SimulatedCluster().start_nodes(1)
     problem = Problem("lost", "The connection broke.")
     world.cluster_state.on_session(SessionFacts("stale", world.now, 1, zxid=0x51, problem=problem), world.now)
     status = world.value("status")
@@ -144,7 +144,10 @@ def test_status_is_what_the_session_says_while_the_quorum_holds() -> None:
 
 
 def test_status_says_that_changes_are_not_recorded_unless_there_is_something_worse() -> None:
-    world, full = World(lab=False), Problem("not-recorded", "Changes are not being recorded: no space left on device.")
+    world, full = (
+        SimulatedCluster(lab=False),
+        Problem("not-recorded", "Changes are not being recorded: no space left on device."),
+    )
     before = stamp(world, "status")
     world.cluster_state.recorded(full)
     assert world.value("status").problem == full and stamp(world, "status") > before
@@ -157,11 +160,11 @@ def test_status_says_that_changes_are_not_recorded_unless_there_is_something_wor
 
 
 def test_no_quorum_needs_both_a_session_that_is_not_served_and_the_servers_word() -> None:
-    world = World().nodes(1)
+    world = SimulatedCluster().start_nodes(1)
     world.probe(s1="", s2="", s3="looking")
     assert world.value("status").state == "live"
     lost = world.now
-    world.wait(500)
+    world.advance(500)
     world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
     status = world.value("status")
     assert (status.state, status.since) == ("no-quorum", lost + 500)
@@ -180,30 +183,30 @@ def test_no_quorum_needs_both_a_session_that_is_not_served_and_the_servers_word(
     ],
 )
 def test_before_the_first_connection_only_a_diagnosis_says_no_quorum(problem: Problem | None, state: str) -> None:
-    world = World(lab=False, live=False)
+    world = SimulatedCluster(lab=False, live=False)
     world.modes = {"1": "looking", "2": "", "3": ""}
     world.probe()
     world.cluster_state.on_session(SessionFacts("connecting", world.now, problem=problem), world.now)
-    world.wait(10_000)
+    world.advance(10_000)
     status = world.value("status")
     assert (status.state, status.problem is None) == (state, problem is None)
 
 
 def test_a_connect_string_that_names_one_follower_loses_no_quorum() -> None:
-    world = World(lab=False, live=False)
+    world = SimulatedCluster(lab=False, live=False)
     world.modes = {"1": "follower"}
     world.probe()
     world.cluster_state.on_session(SessionFacts("live", world.now, 1), world.now)
-    world.wait(10_000)
+    world.advance(10_000)
     assert world.ensemble.quorum.has_quorum
     world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
-    world.wait(5_000)
+    world.advance(5_000)
     assert world.value("status").state == "stale"
-    assert not any("quorum" in sentence for sentence in world.story[1:])
+    assert not any("quorum" in sentence for sentence in world.summary[1:])
 
 
 def test_servers_that_were_not_asked_lately_prove_nothing() -> None:
-    world = World().nodes(1)
+    world = SimulatedCluster().start_nodes(1)
     world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
     world.now += 60_000
     world.cluster_state.tick(world.now)
@@ -247,7 +250,7 @@ def test_names_from_outside_are_made_fit() -> None:
 
 def test_changes_have_the_authors_that_the_leader_told() -> None:
     """Also a deletion, of which a watch tells only the highest possible zxid."""
-    world = World()
+    world = SimulatedCluster()
     world.put("/a", b"1")
     world.put("/a", b"2")
     written = signed(world.value("changes").changes["2"].zxid)
@@ -277,10 +280,10 @@ def test_changes_have_the_authors_that_the_leader_told() -> None:
 
 def test_znodes_tell_when_they_were_set_before_anybody_watched() -> None:
     """On a quiet ensemble the table of changes was empty for days after a start."""
-    world = World(live=False)
+    world = SimulatedCluster(live=False)
     for path in ("/old", "/new"):
-        world.put(path, tell=False)
-    world.put("/old", b"2", tell=False)
+        world.put(path, notify=False)
+    world.put("/old", b"2", notify=False)
     earlier = world.value("changes").earlier
     assert [(one.path, one.kind, one.version) for one in earlier] == [("/old", "data", 1), ("/new", "created", 0)]
     world.put("/new", b"seen")
@@ -292,30 +295,36 @@ def test_znodes_tell_when_they_were_set_before_anybody_watched() -> None:
 
 
 def test_precise_diagnosis_is_not_replaced_by_failed_probes() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     world.probe()
     expired = Problem("certificate-expired", "The certificate has expired.")
     world.cluster_state.on_session(SessionFacts("stale", world.now, 1, problem=expired), world.now)
     world.probe(s1="", s2="", s3="")
-    assert world.wait(10_000).value("status").problem == expired
+    assert world.advance(10_000).value("status").problem == expired
 
 
 def test_burst_of_locks_renders_only_the_chapters_that_are_kept(monkeypatch: pytest.MonkeyPatch) -> None:
-    world = World(lab=False)
-    world.wait(60_000)
+    world = SimulatedCluster(lab=False)
+    world.advance(60_000)
     rendered = set()
-    monkeypatch.setattr(story.Storyteller, "_tell", lambda self, draft, now: rendered.add(draft.id))
-    world.tell([world.put(f"/locks/{number}/lock-0000000001", owner=0x77, tell=False) for number in range(300)])
-    world.wait(1_000)
-    assert 0 < len(rendered) <= story.MOST + 1
+    monkeypatch.setattr(story.SummaryBuilder, "_render", lambda self, chain, now: rendered.add(chain.id))
+    world.notify_changes(
+        [world.put(f"/locks/{number}/lock-0000000001", owner=0x77, notify=False) for number in range(300)]
+    )
+    world.advance(1_000)
+    assert 0 < len(rendered) <= story.MAX_ENTRIES + 1
 
 
 def test_burst_of_writes_does_not_scan_all_groups_for_each_write() -> None:
-    world = World(lab=False)
-    world.wait(60_000)
-    world.tell([world.put(f"/g/{index}/m{owner}", owner=owner, tell=False) for index in range(100) for owner in (1, 2)])
-    world.wait(5_000)
-    with mock.patch.object(Chronicle, "system", autospec=True, side_effect=Chronicle.system) as system:
-        world.tell([world.put(f"/w/{number}", tell=False) for number in range(100)])
-        world.wait(1_000)
+    world = SimulatedCluster(lab=False)
+    world.advance(60_000)
+    world.notify_changes(
+        [world.put(f"/g/{index}/m{owner}", owner=owner, notify=False) for index in range(100) for owner in (1, 2)]
+    )
+    world.advance(5_000)
+    with mock.patch.object(
+        EventCorrelator, "get_application", autospec=True, side_effect=EventCorrelator.get_application
+    ) as system:
+        world.notify_changes([world.put(f"/w/{number}", notify=False) for number in range(100)])
+        world.advance(1_000)
     assert system.call_count < 2_000

@@ -19,9 +19,9 @@ from zkbridge.ensemble.rolling_restart import RestartPlan
 from zkbridge.ensemble.servers_topic import ServerDetails
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.ensemble.status_topic import Meter, Rates
-from zkbridge.events.correlator import Chronicle
-from zkbridge.events.log import Log
-from zkbridge.events.names import Names
+from zkbridge.events.correlator import EventCorrelator
+from zkbridge.events.log import EventLog
+from zkbridge.events.names import ClientNames
 from zkbridge.events.types import Event, MemberAbsent
 from zkbridge.history.markers import Marks
 from zkbridge.lab.faults_topic import LabTopicState
@@ -47,11 +47,11 @@ from zkbridge.model.seen_clients import SeenClient
 from zkbridge.model.transactions import Missed, Transaction
 from zkbridge.model.visibility import Visibility, with_ancestors
 from zkbridge.model.znode import parent_of
-from zkbridge.overview.diagram_topic import Stages
-from zkbridge.overview.groups_topic import fit
-from zkbridge.overview.leader_history import Absences, Leaderships
-from zkbridge.overview.summary import Opening, Storyteller
-from zkbridge.overview.timeline import Lanes
+from zkbridge.overview.diagram_topic import DiagramTopic
+from zkbridge.overview.groups_topic import truncate_groups
+from zkbridge.overview.leader_history import AbsenceTracker, LeaderHistory
+from zkbridge.overview.summary import InitialState, SummaryBuilder
+from zkbridge.overview.timeline import TimelineBuilder
 from zkbridge.protocol.alert_rules import DEFAULT_RULES, Rule
 from zkbridge.protocol.alerts import Alert, Delivery, Sender
 from zkbridge.protocol.base import Hex, Message, Ms, Path, Problem, Sources
@@ -105,17 +105,21 @@ class ClusterState:
 
         self._known = {lab.election: course.ELECTION, lab.registry: course.REGISTRY} if lab else {}
         self._finder = Finder(tree, self._known, cpu_clock=cpu_clock)
-        self._chronicle = Chronicle(
-            Log(CLASSROOM_PATH if lab else ""), now, owned, Names(owned), None if lab else self._finder.around
+        self._chronicle = EventCorrelator(
+            EventLog(CLASSROOM_PATH if lab else ""),
+            now,
+            owned,
+            ClientNames(owned),
+            None if lab else self._finder.around,
         )
         self._ensemble_state = EnsembleState(lab.tick if lab else 0, self._chronicle.processes)
         self._server_details = ServerDetails(self._ensemble_state, now)
         self.restart_plan = RestartPlan(lab=lab is not None)
         self._faults = LabTopicState(self._ensemble_state, self._chronicle.processes, lab)
-        self._children = ChildrenTopic(tree, log, self._finder, self._chronicle.holder)
-        self._leaderships, self._absences = Leaderships(self._chronicle), Absences(self._chronicle)
-        self._opening = Opening(cluster)
-        self._story, self._lanes = Storyteller(self._chronicle, self._opening), Lanes(self._chronicle)
+        self._children = ChildrenTopic(tree, log, self._finder, self._chronicle.name_of_session)
+        self._leaderships, self._absences = LeaderHistory(self._chronicle), AbsenceTracker(self._chronicle)
+        self._opening = InitialState(cluster)
+        self._story, self._lanes = SummaryBuilder(self._chronicle, self._opening), TimelineBuilder(self._chronicle)
         self._story_stamp = 0
         self._delayed: list[Change] = []
         self._sessions = sessions = SessionRegistry(self._ensemble_state, self._chronicle)
@@ -132,7 +136,7 @@ class ClusterState:
             tree, sessions, self._chronicle, self._finder, self._stamps, chroot, has_hidden_paths
         )
         self._lens = LensView(tree, self._chronicle, self._finder, self._visibility)
-        self._stages = Stages(
+        self._stages = DiagramTopic(
             tree, self._chronicle, self._finder, lab, sessions, self._faults.describe_links, self._lens
         )
         self._workload = WorkloadView(tree, self._chronicle, lab.registry if lab else "")
@@ -165,7 +169,7 @@ class ClusterState:
             if not (one.overloaded or self._workload.owns(one) or f"{one.path}/".startswith(_SYSTEM))
         ]
         groups = self._stages.refresh(now)
-        self._chronicle.tree(self._ready([] if held else told), groups, now)
+        self._chronicle.on_tree_changes(self._ready([] if held else told), groups, now)
         self._tell_tasks()
         self._stamps.touch("status", "changes", "timeline", "diagram", "groups", "tracing")
         self._settle(now)
@@ -186,7 +190,7 @@ class ClusterState:
 
         self._finder.note(Change(0, now, "deleted", path) for path in revocation.pruned)
         self._finder.note(Change(0, now, "acl", path) for path in revocation.protected)
-        self._chronicle.tree((), self._stages.refresh(now), now)
+        self._chronicle.on_tree_changes((), self._stages.refresh(now), now)
         self._delayed = [change for change in self._delayed if is_allowed(Sources([change.path]))]
         self._chronicle.names.retain(is_allowed)
         self._chronicle.log.retain(is_visible)
@@ -210,14 +214,14 @@ class ClusterState:
         if facts.epoch or (facts.problem is not None and facts.problem.code == "no-quorum"):
             self._answered(facts.since)
         served, was_served = facts.served, before.served
-        first = served and self._opening.live is None
+        first = served and self._opening.live_since is None
         if served and (not was_served or before.epoch != facts.epoch):
             self._reread(now, first=first)
-            self._chronicle.connected(facts.since, self._stages.standing(), first=first)
+            self._chronicle.on_connected(facts.since, self._stages.present_members(), is_initial=first)
         elif was_served and not served:
-            self._chronicle.disconnected(facts.since)
+            self._chronicle.on_disconnected(facts.since)
         if first:
-            self._opening.live = now
+            self._opening.live_since = now
         vouched = facts.state in ("live", "catching-up")
         if self._ensemble_state.vouched != vouched:
             self._ensemble_state.vouched = vouched
@@ -237,7 +241,7 @@ class ClusterState:
             self._answered(now)
         if self._ensemble_state.shift is not None:
             at = max((probe.at for probe in probes), default=now)
-            self._chronicle.members(self._ensemble_state.shift, at)
+            self._chronicle.on_reconfiguration(self._ensemble_state.shift, at)
         self._roles(differ, now)
         self._server_details.on_round(now)
         leader_sessions = (group.leader_session for group in self._chronicle.groups.values() if group.leader_session)
@@ -248,7 +252,7 @@ class ClusterState:
         ensemble = self._ensemble_state.value(now)
         if self.restart_plan.update(ensemble, now) and (restart := self.restart_plan.value) is not None:
             restarted = [ident for ident, server in restart.servers.items() if server.state == "restarted"]
-            self._chronicle.restarted(restarted, restart.user, now)
+            self._chronicle.on_rolling_restart(restarted, restart.user, now)
         touched = self.alert_monitor.probed(ensemble, now)
         self._stamps.touch("ensemble", "servers", "diagram", "status", *touched)
         if differ:
@@ -309,13 +313,13 @@ class ClusterState:
 
     def on_watches(self, lists: ListedWatches) -> None:
         """Servers listed who watches what."""
-        self._stages.watches(lists)
+        self._stages.on_listed_watches(lists)
         self._stamps.touch("diagram")
 
     @property
     def strangers(self) -> bool:
         """Whether the stage shows somebody who does not report its own watches."""
-        return self._stages.strangers
+        return self._stages.needs_watch_lists
 
     def on_transactions(self, heard: Sequence[Transaction | Missed], chroot: Path, now: Ms) -> None:
         """The leader told these. Their paths have the ``chroot``."""
@@ -351,14 +355,14 @@ class ClusterState:
 
     def on_record(self, record: Record, now: Ms) -> None:
         """A record of the lab, in the order of the file. Older records only set the initial state."""
-        self._chronicle.record(record)
+        self._chronicle.on_record(record)
         self.session_topics.changed()
         if self._faults.apply_record(record):
             self._stamps.touch("lab", "ensemble")
         node = record.to if record.kind in ("fault", "healed") and is_node(record.to) else record.who
         if is_node(node):
-            self._stages.record(msgspec.structs.replace(record, who=node))
-            for path in self._tree.owners.get(signed(self._chronicle.process(node).session), ()):
+            self._stages.on_record(msgspec.structs.replace(record, who=node))
+            for path in self._tree.owners.get(signed(self._chronicle.get_process(node).session), ()):
                 self._stamps.touch_path(path, 1)
         else:
             self._stamps.touch("ensemble", "servers")
@@ -367,18 +371,18 @@ class ClusterState:
 
     def group_of(self, node_id: str) -> str:
         """The path of a node's election. Of a client that is no node of the lab: the main group, or '' without one."""
-        return self._chronicle.process(node_id).election or self._stages.main
+        return self._chronicle.get_process(node_id).election or self._stages.main_group
 
     def on_scenarios(self, scenarios: Scenarios, now: Ms) -> None:
         """The scenarios of the lab, and the progress of the current run."""
         before, play = self._scenarios.current, scenarios.current
         self._scenarios = scenarios
-        self._story.play(play, now)
+        self._story.on_scenario(play, now)
         if play is not None and (
             before is None or (before.run, before.state, before.group) != (play.run, play.state, play.group)
         ):
             shown = play.group if play.state in ("running", "holding") else ""
-            self._stages.play(shown, play.started_at)
+            self._stages.on_scenario(shown, play.started_at)
             self._stamps.touch("diagram", "timeline")
         self._stamps.touch("scenario")
 
@@ -386,7 +390,7 @@ class ClusterState:
         """What the process with the phones of a class says."""
         self._class = value
         self.marks.on_class(value)
-        self._stamps.touch("classroom", *(["diagram"] if self._stages.on_class(value) else []))
+        self._stamps.touch("classroom", *(["diagram"] if self._stages.on_classroom(value) else []))
 
     def on_usage(self, usage: Usage) -> None:
         """What the lab's processes need of the machine."""
@@ -417,7 +421,7 @@ class ClusterState:
         if self._workload.refresh(self._facts.state == "live", now):
             self._stamps.touch("workload")
         self._tell_tasks()
-        if self._stages.restless(now):
+        if self._stages.is_time_dependent(now):
             self._stamps.touch("diagram")
         if self._facts.state == "live" and self._lens.judge():
             self._stamps.touch("tracing", "diagram")
@@ -429,8 +433,8 @@ class ClusterState:
                 self._stamps.touch("status")
         self._settle(now)
         self._story.refresh(now)
-        if self._story.stamp != self._story_stamp:
-            self._story_stamp = self._story.stamp
+        if self._story.version != self._story_stamp:
+            self._story_stamp = self._story.version
             self._stamps.touch("summary")
 
     def delivers(self, delivery: Delivery) -> None:
@@ -470,10 +474,10 @@ class ClusterState:
     @property
     def unseen(self) -> Collection[Path]:
         """Znodes that went before this process began. Call `recalled` for each one of which the history says when."""
-        return self._chronicle.unseen
+        return self._chronicle.undated_deletions
 
     def recalled(self, path: Path, at: Ms, zxid: Hex) -> None:
-        self._chronicle.recalled(path, at, zxid)
+        self._chronicle.date_deletion(path, at, zxid)
         self._stamps.touch("diagram", "timeline")
 
     def lines(self, tree: TreeReader) -> Lines:
@@ -482,16 +486,16 @@ class ClusterState:
 
     def called(self, session: Hex) -> str:
         """What a session is called on all pages; '' if nothing names it."""
-        return self._chronicle.name(self._chronicle.who(session))
+        return self._chronicle.name_of_subject(self._chronicle.subject_of(session))
 
     def get_name_sources(self, session: Hex) -> Sources:
         """Return the znodes that the result of `called` is derived from."""
-        return self._chronicle.names.sources(self._chronicle.who(session))
+        return self._chronicle.names.sources(self._chronicle.subject_of(session))
 
     def client(self, session: int) -> tuple[str, str]:
         """The address of a session's client, and the person who asked for its end; each is '' if it is not known."""
         known = self._sessions.sessions.get(session)
-        return known.client if known is not None else "", self._chronicle.ended_by(hexadecimal(session))
+        return known.client if known is not None else "", self._chronicle.expiry_requested_by(hexadecimal(session))
 
     def kept(self, problem: Problem | None) -> None:
         """Why plots cannot be kept on disk; None if they are."""
@@ -544,7 +548,7 @@ class ClusterState:
         }
         if name in plain:
             return plain[name]()
-        return znode.value(topic.parameters["path"], data, self._tree, self._finder, self._chronicle.holder)
+        return znode.value(topic.parameters["path"], data, self._tree, self._finder, self._chronicle.name_of_session)
 
     def stamp(self, topic: Topic) -> int:
         """Rises when the value of the topic may have changed."""
@@ -564,14 +568,14 @@ class ClusterState:
 
     def _called(self, session: int) -> str:
         """'' where nothing names it."""
-        return OWN if session and session == self._facts.session else self._chronicle.holder(session)
+        return OWN if session and session == self._facts.session else self._chronicle.name_of_session(session)
 
     def _regroup(self, now: Ms) -> None:
         """Tell of groups that are to be read again though no znode changed."""
         differ = self._stages.refresh(now)
         changes = self._ready(())
         if differ or changes:
-            self._chronicle.tree(changes, differ, now)
+            self._chronicle.on_tree_changes(changes, differ, now)
             self._stamps.touch("groups", "diagram", "timeline")
 
     def _ready(self, changes: Sequence[Change]) -> list[Change]:
@@ -584,9 +588,11 @@ class ClusterState:
         return ready
 
     def _groups(self, now: Ms) -> Groups:
-        groups = {path: self._absences.told(group, now) for path, group in self._finder.value().groups.items()}
+        groups = {path: self._absences.annotate(group, now) for path, group in self._finder.value().groups.items()}
         led = self._leaderships.value(now)
-        return fit(groups, {path: known for path, known in led.items() if path in groups and not groups[path].failed})
+        return truncate_groups(
+            groups, {path: known for path, known in led.items() if path in groups and not groups[path].failed}
+        )
 
     def _watch(self, now: Ms) -> None:
         """A second is over: measure, and look whether anything is wrong."""
@@ -602,7 +608,7 @@ class ClusterState:
     def _tell_tasks(self) -> None:
         """What is new of the workload, for the story."""
         for report in self._workload.news():
-            self._chronicle.workload(report, self._stages.leader, self._workload.alive)
+            self._chronicle.on_workload(report, self._stages.leader, self._workload.alive)
             self._stamps.touch("timeline")
 
     def _touch(self, change: Change) -> None:
@@ -614,7 +620,7 @@ class ClusterState:
         """The whole tree was read anew, and what came and went meanwhile was not seen."""
         self._children.forget()
         self._delayed = []
-        self._chronicle.tree((), self._stages.rescan(now), now, first=first)
+        self._chronicle.on_tree_changes((), self._stages.rescan(now), now, is_initial=first)
         self.session_topics.changed()
         self._workload.rescan()
         self._stamps.touch_all_paths()
@@ -623,19 +629,19 @@ class ClusterState:
     def _answered(self, at: Ms) -> None:
         """A server answered as ZooKeeper: the ensemble's lane begins."""
         self._ensemble_state.answered = True
-        self._chronicle.answered(at)
+        self._chronicle.on_server_response(at)
 
     def _roles(self, differ: list[tuple[str, Role, Role]], now: Ms) -> None:
         if not differ or not self._ensemble_state.answered:
             return
-        self._chronicle.roles(differ, self._ensemble_state.probes, self._ensemble_state.epoch(), now)
+        self._chronicle.on_role_changes(differ, self._ensemble_state.probes, self._ensemble_state.epoch(), now)
         self._stamps.touch("timeline")
 
     def _settle(self, now: Ms) -> None:
         """Take in how the ensemble stands. What is new is told when somebody reads the story, or at the next `tick`."""
         ensemble_state = self._ensemble_state
         quorum, leader, epoch = ensemble_state.quorum(), ensemble_state.leader, ensemble_state.epoch()
-        self._chronicle.stands(quorum, leader, epoch, ensemble_state.quorum_lost, now)
-        self._opening.znodes = len(self._tree)
-        if self._chronicle.log.new:
+        self._chronicle.on_quorum(quorum, leader, epoch, ensemble_state.quorum_lost, now)
+        self._opening.znode_count = len(self._tree)
+        if self._chronicle.log.unsummarized:
             self._stamps.touch("summary")

@@ -6,7 +6,7 @@ from typing import Any
 
 import msgspec
 
-from tests.support.simulated_cluster import World
+from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.alerts.topic import AlertEvent
 from zkbridge.cluster_state import ClusterState
 from zkbridge.model.observations import Details, Member, Probe, SessionFacts, Tally
@@ -16,7 +16,7 @@ from zkbridge.protocol.base import Problem
 from zkbridge.protocol.topics import parse_topic
 
 
-class Watched(World):
+class Watched(SimulatedCluster):
     """A world whose cluster state keeps to ``rules``."""
 
     def __init__(self, rules: dict[str, Rule], **options: Any) -> None:
@@ -62,18 +62,18 @@ class Watched(World):
 
 
 def test_no_quorum_with_when_it_began_and_its_end() -> None:
-    world = Watched({"quorum": Rule("no-quorum", "critical", for_seconds=3, clear_for=2)}).nodes(0)
+    world = Watched({"quorum": Rule("no-quorum", "critical", for_seconds=3, clear_for=2)}).start_nodes(0)
     world.probe(s1="", s3="")
     world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
     began = world.now
-    world.wait(2_000)
+    world.advance(2_000)
     assert world.said == [] and world.alerts.rules["quorum"].state == "pending"
-    world.wait(3_000)
+    world.advance(3_000)
     assert world.said == ["The ensemble has no quorum: it needs 2 of 3, has 1."]
     (alert,) = world.alerts.firing.values()
     assert alert.severity == "critical" and alert.since == began and 3_000 <= alert.fired_at - began <= 4_000
     world.probe(s1="follower", s3="follower")
-    world.wait(5_000)
+    world.advance(5_000)
     assert world.said == [] and world.alerts.resolved["1"].message.startswith("The ensemble has no quorum")
     fired, over = world.events()
     assert (fired.state, over.state) == ("firing", "resolved")
@@ -83,38 +83,38 @@ def test_no_quorum_with_when_it_began_and_its_end() -> None:
 
 
 def test_each_server_that_is_down_has_an_alert_of_its_own() -> None:
-    world = Watched({"down": Rule("server-down", for_seconds=2, clear_for=2)}).nodes(0)
+    world = Watched({"down": Rule("server-down", for_seconds=2, clear_for=2)}).start_nodes(0)
     world.probe(s1="")
-    world.wait(4_000)
+    world.advance(4_000)
     world.probe(s3="")
-    world.wait(4_000)
+    world.advance(4_000)
     assert world.said == ["Server 1 is down: connection refused.", "Server 3 is down: connection refused."]
     world.probe(s1="follower")
-    world.wait(4_000)
+    world.advance(4_000)
     assert world.said == ["Server 3 is down: connection refused."]
 
 
 def test_an_alert_says_that_it_is_over_though_it_has_to_stay_so_for_a_while() -> None:
-    world = Watched({"down": Rule("server-down", for_seconds=2, clear_for=20)}).nodes(0)
+    world = Watched({"down": Rule("server-down", for_seconds=2, clear_for=20)}).start_nodes(0)
     world.probe(s1="")
-    world.wait(4_000)
+    world.advance(4_000)
     world.probe(s1="follower")
-    world.wait(2_000)
+    world.advance(2_000)
     (alert,) = world.alerts.firing.values()
     assert alert.recovering and alert.message.startswith("Server 1 is up again, after ")
-    world.wait(20_000)
+    world.advance(20_000)
     assert world.said == []
     assert [past.message for past in world.alerts.resolved.values()] == ["Server 1 is down: connection refused."]
 
 
 def test_a_server_that_is_no_member_any_more_is_not_down_for_ever() -> None:
-    world = Watched({"down": Rule("server-down", for_seconds=2, clear_for=2)}).nodes(0)
+    world = Watched({"down": Rule("server-down", for_seconds=2, clear_for=2)}).start_nodes(0)
     world.probe(s1="")
-    world.wait(4_000)
+    world.advance(4_000)
     assert len(world.said) == 1
     del world.modes["1"]
     world.probe()
-    world.wait(4_000)
+    world.advance(4_000)
     assert world.said == []
 
 
@@ -178,17 +178,17 @@ def test_latency_of_late_goes_before_the_average_since_the_server_began() -> Non
 
 def test_members_of_a_group() -> None:
     world = Watched({"workers": Rule("members", for_seconds=0, clear_for=0, path="/workers", below=2)})
-    world.wait(1_000)
+    world.advance(1_000)
     assert world.said == ["/workers has 0 members, fewer than 2."]
     world.put("/workers/a", owner=1)
     world.put("/workers/b", owner=2)
-    world.wait(6_000)
+    world.advance(6_000)
     assert world.said == []
     world.delete("/workers/b")
-    world.wait(1_500)
+    world.advance(1_500)
     assert world.said == ["/workers has 1 member, fewer than 2."]
     world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
-    world.wait(2_000)
+    world.advance(2_000)
     (alert,) = world.alerts.firing.values()
     assert alert.unknown and world.alerts.rules["workers"].state == "firing"
 
@@ -196,31 +196,31 @@ def test_members_of_a_group() -> None:
 def test_the_bridges_own_connection() -> None:
     world = Watched({"stale": Rule("stale", for_seconds=2, clear_for=0)})
     world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
-    world.wait(4_000)
+    world.advance(4_000)
     assert world.said == ["Zooscope has lost its connection to the ensemble, so its data is stale."]
     world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
-    world.wait(1_500)
+    world.advance(1_500)
     assert world.said == []
     fresh = Watched({"stale": Rule("stale", for_seconds=2, clear_for=0)}, live=False)
-    fresh.wait(5_000)
+    fresh.advance(5_000)
     assert fresh.said == [] and fresh.alerts.rules["stale"].state == "unknown"
     fresh.cluster_state.on_session(
         SessionFacts("connecting", fresh.now, problem=Problem("x", "No such host.")), fresh.now
     )
-    fresh.wait(4_000)
+    fresh.advance(4_000)
     assert fresh.said == ["Zooscope has not connected to the ensemble yet."]
 
 
 def test_without_rules_nothing_is_said() -> None:
-    world = Watched({}).nodes(0)
+    world = Watched({}).start_nodes(0)
     world.probe(s1="", s2="", s3="")
-    world.wait(60_000)
+    world.advance(60_000)
     assert world.alerts == Alerts()
 
 
 def test_at_rest_nothing_changes() -> None:
-    world = World().nodes(2)
-    world.wait(10_000)
+    world = SimulatedCluster().start_nodes(2)
+    world.advance(10_000)
     assert set(world.value("alerts").rules) == {
         "no-quorum",
         "server-down",
@@ -231,26 +231,26 @@ def test_at_rest_nothing_changes() -> None:
         "separate-installations",
     }
     before = world.cluster_state.stamp(parse_topic("alerts"))
-    world.wait(20_000)
+    world.advance(20_000)
     assert world.cluster_state.stamp(parse_topic("alerts")) == before
 
 
 def test_what_fired_in_an_earlier_life_goes_on_and_ends_when_it_is_seen_to_be_over() -> None:
     rules = {"down": Rule("server-down", for_seconds=2, clear_for=2)}
-    before = Watched(rules).nodes(0)
+    before = Watched(rules).start_nodes(0)
     before.probe(s1="")
-    before.wait(4_000)
+    before.advance(4_000)
     kept = before.cluster_state.alert_monitor.alerts.firing()
     gone = msgspec.structs.replace(kept[0], rule="removed")
     after = Watched(rules, live=False)
     after.cluster_state.restore([*kept, gone], after.now)
     assert after.said == ["Server 1 is down: connection refused."]
-    after.wait(5_000)
+    after.advance(5_000)
     (alert,) = after.alerts.firing.values()
     assert alert.unknown and alert.since == kept[0].since
     assert [(event.state, event.rule) for event in after.events()] == [("resolved", "removed")]
     after.probe()
-    after.wait(5_000)
+    after.advance(5_000)
     (over,) = after.events()
     assert after.said == [] and over.state == "resolved"
     assert over.message.startswith("Server 1 is up again, after ")

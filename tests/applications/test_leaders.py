@@ -7,7 +7,7 @@ from itertools import permutations
 import pytest
 
 from tests.applications.test_declarations import CASES, A, Case, json_of
-from tests.support.simulated_cluster import World, seen
+from tests.support.simulated_cluster import SimulatedCluster, make_session_seen
 from zkbridge.model.observations import Member, Probe, SessionFacts
 from zkbridge.protocol.groups import Group
 
@@ -19,19 +19,19 @@ def is_leader_znode(path: str) -> bool:
     return path.rpartition("/")[2] in FIXED_NAMES
 
 
-def start_world(case: Case) -> World:
+def start_world(case: Case) -> SimulatedCluster:
     """Return a world in which the application runs, except for the leader's session."""
-    world = World(lab=False, live=False)
+    world = SimulatedCluster(lab=False, live=False)
     for path, (owner, data) in case.before.items():
         if owner != A:
-            world.put(path, data, owner, tell=False)
+            world.put(path, data, owner, notify=False)
         elif world.tree.get(parent := path.rpartition("/")[0]) is None:
-            world.put(parent, b"", 0, tell=False)
+            world.put(parent, b"", 0, notify=False)
     world.cluster_state.on_session(SessionFacts("live", world.now, 1), world.now)
     return world
 
 
-def list_names(world: World, case: Case) -> tuple[set[str], set[str]]:
+def list_names(world: SimulatedCluster, case: Case) -> tuple[set[str], set[str]]:
     """Return the names of the present and of the missing members."""
     group: Group | None = world.value("groups").groups.get(case.path)
     if group is None:
@@ -59,9 +59,11 @@ def test_leader_znode_never_becomes_a_member(case: Case, has_data: bool) -> None
                 else:
                     world.delete(path)
                 # Servers list the session's host, which is the fallback name for other members.
-                probe = Probe(Member("1", "127.0.0.1", 2181), world.now, "standalone", sessions=(seen(A, world.now),))
+                probe = Probe(
+                    Member("1", "127.0.0.1", 2181), world.now, "standalone", sessions=(make_session_seen(A, world.now),)
+                )
                 world.cluster_state.on_probes((probe,), world.now)
-                world.wait(200)
+                world.advance(200)
                 present, missing = list_names(world, case)
                 assert not present & FIXED_NAMES, steps
                 assert all(any(real.startswith(name) for real in real_names) for name in missing), (missing, steps)

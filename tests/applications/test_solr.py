@@ -6,7 +6,7 @@ import pytest
 
 from tests.applications.test_declarations import A, B, json_of
 from tests.applications.test_detector import build, find
-from tests.support.simulated_cluster import World
+from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.protocol.groups import Group
 
 STATE_PATH = "/solr/collections/products/state.json"
@@ -73,13 +73,13 @@ def test_shard_elections_belong_to_solr(root: str, group_path: str) -> None:
 
 
 def test_leaderless_shard_raises_a_critical_alert_by_default() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     world.put("/solr/live_nodes/a:8983_solr", b"", A)
     world.put("/solr/overseer_elect/leader", b"", A)
 
     def list_alerts_after(state: bytes, wait_ms: int) -> list[tuple[str, str]]:
         world.put(STATE_PATH, state)
-        return [(alert.severity, alert.message) for alert in world.wait(wait_ms).value("alerts").firing.values()]
+        return [(alert.severity, alert.message) for alert in world.advance(wait_ms).value("alerts").firing.values()]
 
     firing = [("critical", f"SolrCloud at /solr: {NO_LEADER}")]
     assert list_alerts_after(make_state("b"), 5_000) == [], "an election takes a few seconds"

@@ -7,7 +7,7 @@ import random
 import msgspec
 import pytest
 
-from tests.support.simulated_cluster import World
+from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.model.observations import Details, Member, Probe, SessionFacts, Tally
 from zkbridge.protocol.charts import Charts
 from zkbridge.protocol.frames import Delta
@@ -15,7 +15,7 @@ from zkbridge.protocol.patch import create_patch
 from zkbridge.protocol.topics import InvalidTopicError, parse_topic
 
 
-class Measured(World):
+class Measured(SimulatedCluster):
     """Servers that tell figures, of which some change all the time."""
 
     def __init__(self, servers: int, tells: bool = True) -> None:
@@ -152,4 +152,4 @@ def test_longer_spans_rest_in_between() -> None:
 
 def test_a_span_that_there_is_not() -> None:
     with pytest.raises(InvalidTopicError, match="'span' of topic 'charts' cannot be '3d'"):
-        World().value("charts?span=3d")
+        SimulatedCluster().value("charts?span=3d")

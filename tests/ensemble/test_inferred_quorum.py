@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.support.simulated_cluster import World
+from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.model.observations import Member, Probe, SessionFacts
 from zkbridge.protocol.alerts import Alerts
 from zkbridge.protocol.charts import Charts
@@ -14,7 +14,7 @@ from zkbridge.protocol.topics import parse_topic
 PORTS = {"1": 23181, "2": 23182, "3": 23183}
 
 
-class Foreign(World):
+class Foreign(SimulatedCluster):
     """A cluster of nobody's lab, whose servers are probed as ``members`` have them."""
 
     def __init__(self, **options: bool) -> None:
@@ -70,7 +70,7 @@ class Foreign(World):
                 self.ensemble.quorum.message,
                 servers.quorum.headline,
                 *servers.quorum.sentences,
-                *self.story,
+                *self.summary,
                 *self.alarms,
             ]
         )
@@ -140,13 +140,13 @@ def before_the_configuration(world: Foreign) -> None:
 def test_a_bridge_that_starts_tells_of_no_election_for_names_that_it_learnt() -> None:
     world = Foreign()
     before_the_configuration(world)
-    assert "is led by server 127.0.0.1:23182" in world.story[0]
+    assert "is led by server 127.0.0.1:23182" in world.summary[0]
     world.seconds(3, **UP)
-    assert len(world.story) == 1 and "is led by server 2" in world.story[0]
+    assert len(world.summary) == 1 and "is led by server 2" in world.summary[0]
     reigns = world.value("servers").terms
     assert [(reign.leader, reign.epoch) for reign in reigns.values()] == [("2", 10)]
     world.seconds(3, 11, s1="leader", s2="follower", s3="follower")
-    assert world.last.startswith("Server 1 was seen leading the ensemble, in epoch 11 (1).")
+    assert world.headline.startswith("Server 1 was seen leading the ensemble, in epoch 11 (1).")
 
 
 def test_the_same_where_servers_turn_out_to_be_at_other_addresses() -> None:
@@ -154,7 +154,7 @@ def test_the_same_where_servers_turn_out_to_be_at_other_addresses() -> None:
     before_the_configuration(world)
     world.members = {ident: Member(ident, f"zoo{ident}", 2181) for ident in PORTS}
     world.seconds(3, **UP)
-    assert len(world.story) == 1
+    assert len(world.summary) == 1
     assert [reign.leader for reign in world.value("servers").terms.values()] == ["2"]
 
 
@@ -178,20 +178,20 @@ def test_a_leader_that_is_stopped_leads_nobody_though_the_others_follow_it_still
     stopped(world)
     silent = world.now
     assert [one.id for one in world.cluster_state.doubted] == ["1", "3"]
-    assert world.last == "Server 2 stopped responding: connection refused (1)."
+    assert world.headline == "Server 2 stopped responding: connection refused (1)."
     assert world.value("status").state == "live"
     world.cluster_state.on_pulse(False, world.now)
     status = world.value("status")
     assert (status.state, status.since) == ("no-quorum", silent)
     assert status.problem.message == "Enough servers are up, but there is no leader. Writes fail until one is elected."
-    assert world.last.endswith("Writes are blocked until the ensemble elects a new leader.")
+    assert world.headline.endswith("Writes are blocked until the ensemble elects a new leader.")
     for _ in range(7):
         world.seconds(1, s1="follower", s3="follower")
         world.cluster_state.on_pulse(False, world.now)
     assert world.alarms[0] == (
         "The ensemble has no leader: enough servers are up, but writes fail until one is elected."
     )
-    assert world.last.endswith("There is no quorum (2): 2 of 3 servers respond, but there is no leader.")
+    assert world.headline.endswith("There is no quorum (2): 2 of 3 servers respond, but there is no leader.")
     world.session("stale")
     world.seconds(1, s1="looking", s3="looking")
     assert world.value("status").state == "no-quorum"
@@ -199,7 +199,7 @@ def test_a_leader_that_is_stopped_leads_nobody_though_the_others_follow_it_still
     world.session("live")
     world.seconds(1, 11, s1="leader", s3="follower")
     assert world.value("status").state == "live"
-    told = " ".join(world.story)
+    told = " ".join(world.summary)
     assert "server 1 was seen leading the ensemble" in told
     assert "the quorum was restored after 9.0 s" in told
 
@@ -227,7 +227,7 @@ def test_all_servers_that_do_not_answer_are_named_when_the_quorum_is_lost() -> N
     world.seconds(3, **UP)
     world.session("stale")
     world.seconds(2, s1="looking")
-    assert world.last == (
+    assert world.headline == (
         "Server 2 stopped responding: connection refused (1) and server 3 stopped responding: connection refused (2). "
         "There is no quorum (3): 1 of 3 servers responds, and 2 are needed."
     )
@@ -273,8 +273,8 @@ def test_servers_that_only_answer_late_have_lost_no_quorum(modes: dict[str, str]
     assert world.value("status").state == "stale"
     world.session("live")
     world.seconds(1, **UP)
-    assert "stopped responding: no response within 1 s" in world.last
-    assert "no quorum" not in world.told() and "lost its quorum" not in world.told() and "is back" not in world.last
+    assert "stopped responding: no response within 1 s" in world.headline
+    assert "no quorum" not in world.told() and "lost its quorum" not in world.told() and "is back" not in world.headline
 
 
 def test_servers_that_nobody_reaches_are_lost() -> None:
@@ -284,9 +284,9 @@ def test_servers_that_nobody_reaches_are_lost() -> None:
     world.late = True
     world.session("stale")
     world.seconds(7, s1="looking")
-    assert world.value("status").state == "no-quorum" and "There is no quorum" in world.last
+    assert world.value("status").state == "no-quorum" and "There is no quorum" in world.headline
     world.seconds(1, 11, s1="follower", s2="leader")
-    assert "the quorum was restored after" in world.last
+    assert "the quorum was restored after" in world.headline
 
 
 def test_a_loss_is_taken_back_where_the_same_leader_leads_on() -> None:
@@ -296,11 +296,11 @@ def test_a_loss_is_taken_back_where_the_same_leader_leads_on() -> None:
     world.late = True
     world.session("stale")
     world.seconds(7, s1="looking")
-    assert "There is no quorum" in world.last
+    assert "There is no quorum" in world.headline
     world.session("live")
     world.seconds(1, **UP)
-    assert "no quorum was seen" in world.last and "the same leader was seen again after" in world.last
-    assert "lost its quorum" not in world.told() and "is back" not in world.last
+    assert "no quorum was seen" in world.headline and "the same leader was seen again after" in world.headline
+    assert "lost its quorum" not in world.told() and "is back" not in world.headline
 
 
 def test_a_slow_leader_leads_on_until_nothing_was_agreed_on_for_long() -> None:
@@ -316,11 +316,11 @@ def test_a_slow_leader_leads_on_until_nothing_was_agreed_on_for_long() -> None:
 
 
 def test_a_lab_knows_that_servers_serve_nobody_while_they_are_paused() -> None:
-    world = World().nodes(1)
+    world = SimulatedCluster().start_nodes(1)
     world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
     for server in "12":
-        world.say(f"server-{server}", "spawned", pid=int(server))
-        world.say(f"server-{server}", "asked", action="server.pause", by="ada")
+        world.report(f"server-{server}", "spawned", pid=int(server))
+        world.report(f"server-{server}", "asked", action="server.pause", by="ada")
     late = [Probe(Member(ident, "127.0.0.1", 2181), world.now, late=True) for ident in "12"]
     world.cluster_state.on_probes((*late, Probe(Member("3", "127.0.0.1", 2183), world.now, "follower")), world.now)
     assert world.ensemble.quorum.message == "needs 2 of 3, has 1" and not world.ensemble.quorum.uncertain

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.alerts.test_rules import Watched
-from tests.support.simulated_cluster import World
+from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.model.observations import Member, Probe
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.alert_rules import Rule
@@ -16,12 +16,12 @@ from zkbridge.znodes.stat_descriptions import OVERFLOWED, explain
 def test_members_rule_has_no_data_for_an_unreadable_group(path: str) -> None:
     world = Watched({"workers": Rule("members", for_seconds=0, path=path, below=3)})
     world.tree.apply({"/app": Znode(locked=True)})
-    world.wait(2_000)
+    world.advance(2_000)
     assert world.alerts.rules["workers"].state == "unknown"
 
 
 def test_session_on_an_unreachable_server_is_not_reported_as_disconnected() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     world.put("/app/worker", owner=7)
     reachable = Probe(Member("1", "a", 2181), world.now, "leader", zxid=1 << 32, sessions=())
     unreachable = Probe(Member("2", "b", 2181, where="guess"), world.now, late=True)

@@ -2,25 +2,25 @@
 
 from __future__ import annotations
 
-from tests.support.simulated_cluster import World
+from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.model.observations import Details, Member, Probe, SessionFacts, Tally
 from zkbridge.protocol.ensemble import MissingMetrics, Servers
 
 
-def servers(world: World) -> Servers:
+def servers(world: SimulatedCluster) -> Servers:
     value = world.value("servers")
     assert isinstance(value, Servers)
     return value
 
 
 def test_nothing_is_known_at_first() -> None:
-    assert servers(World()).details == {}
-    assert servers(World()).quorum.headline == "No servers are known"
+    assert servers(SimulatedCluster()).details == {}
+    assert servers(SimulatedCluster()).quorum.headline == "No servers are known"
 
 
 def test_what_a_server_told_stands_beside_its_answer_to_srvr() -> None:
-    world = World()
+    world = SimulatedCluster()
     world.probe()
     lack = MissingMetrics("AdminServer", "its port is not known", "admin_port")
     world.cluster_state.on_details(
@@ -53,7 +53,7 @@ def test_what_a_server_told_stands_beside_its_answer_to_srvr() -> None:
 
 
 def test_when_it_began_to_serve_does_not_tremble() -> None:
-    world = World()
+    world = SimulatedCluster()
     world.probe()
     for trembling in (0, 40, -70, 900):
         world.cluster_state.on_details(
@@ -63,27 +63,27 @@ def test_when_it_began_to_serve_does_not_tremble() -> None:
 
 
 def test_the_past_of_a_server_that_is_down_is_not_shown() -> None:
-    world = World()
+    world = SimulatedCluster()
     world.probe()
     world.cluster_state.on_details(Details("2", world.now, "mntr", 7), world.now)
     world.probe(s2="")
     assert servers(world).details.keys() == {"1", "3"}
     world.probe(s2="follower")
-    world.wait(25_000)
+    world.advance(25_000)
     assert servers(world).details["2"].watches is None, "too old"
 
 
 def test_an_election_is_told_with_the_moment_of_the_kill() -> None:
-    world = World()
+    world = SimulatedCluster()
     world.probe()
     world.cluster_state.on_details(
         Details("3", world.now, "mntr", elections=Tally(1, 300.0), outages=Tally(0, 0.0)), world.now
     )
-    world.wait(400)
-    world.say("server-2", "spawned", pid=9)
-    world.say("server-2", "exited", signal=9)
+    world.advance(400)
+    world.report("server-2", "spawned", pid=9)
+    world.report("server-2", "exited", signal=9)
     killed = world.now
-    world.wait(600)
+    world.advance(600)
     world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
     world.probe(s2="", s3="looking", s1="looking")
     assert servers(world).leaderless_since == world.now
@@ -131,9 +131,9 @@ def test_a_quorum_of_groups_is_lost_by_its_own_rule() -> None:
 
 
 def test_the_status_says_no_quorum_by_the_groups() -> None:
-    world = World()
+    world = SimulatedCluster()
     world.cluster_state.on_probes(grouped(world.now, s2="leader"), world.now)
-    world.wait(500)
+    world.advance(500)
     world.cluster_state.on_probes(grouped(world.now, s2="looking", s3="looking", s4="looking", s1="", s5=""), world.now)
     world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
     assert world.value("ensemble").quorum.has_quorum is False

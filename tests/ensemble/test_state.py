@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.support.simulated_cluster import World
+from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.model.observations import Member, Probe
 from zkbridge.model.quorum import Rule, quorum
@@ -61,10 +61,10 @@ def probe(ident: str, mode: str, zxid: int | None = 5 << 32, voter: bool = True,
 
 
 def test_of_servers_that_never_answered_nothing_is_claimed() -> None:
-    world = World(lab=False, live=False)
+    world = SimulatedCluster(lab=False, live=False)
     world.modes = {"1": "", "2": ""}
     world.probe()
-    world.wait(10_000)
+    world.advance(10_000)
     ensemble = world.ensemble
     assert not ensemble.answered
     assert ensemble.quorum.message == "is not known, because no server has responded yet"
@@ -178,7 +178,7 @@ def test_after_an_election_who_has_the_last_zxid_of_before_is_in_step() -> None:
 
 
 def test_an_old_answer_is_no_answer() -> None:
-    world = World().nodes(1)
+    world = SimulatedCluster().start_nodes(1)
     world.cluster_state.tick(world.now + 6_000)
     world.now += 6_000
     assert {server.role for server in world.ensemble.servers.values()} == {"unknown"}
@@ -187,26 +187,26 @@ def test_an_old_answer_is_no_answer() -> None:
 
 
 def test_since_is_when_the_role_began() -> None:
-    world = World().nodes(1)
+    world = SimulatedCluster().start_nodes(1)
     began = world.now
     world.probe(s3="")
-    world.wait(3000)
+    world.advance(3000)
     assert world.ensemble.servers["3"].since == began
     assert world.ensemble.servers["1"].since < began
 
 
 def test_a_labs_server_says_what_became_of_its_process() -> None:
-    world = World()
-    world.say("server-1", "spawned", pid=7)
+    world = SimulatedCluster()
+    world.report("server-1", "spawned", pid=7)
     world.probe()
     one = world.ensemble.servers["1"]
     assert (one.process, one.actions) == ("running", ["stop", "kill", "pause", "remove", "wipe"])
-    world.say("server-1", "asked", action="server.pause", by="ann")
+    world.report("server-1", "asked", action="server.pause", by="ann")
     one = world.ensemble.servers["1"]
     assert (one.process, one.actions) == ("paused", ["kill", "resume", "remove", "wipe"])
-    world.say("server-1", "asked", action="server.resume", by="ann")
+    world.report("server-1", "asked", action="server.resume", by="ann")
     assert world.ensemble.servers["1"].process == "running"
-    world.say("server-1", "exited", pid=7, signal=9)
+    world.report("server-1", "exited", pid=7, signal=9)
     world.probe(s1="")
     server = world.ensemble.servers["1"]
     assert (server.process, server.reason) == ("killed", "its process was killed")
@@ -222,6 +222,6 @@ def test_a_server_that_left_the_configuration_is_gone() -> None:
 
 
 def test_an_ipv6_server_is_shown_as_a_connect_string_takes_it() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     world.cluster_state.on_probes((Probe(Member("1", "fd00::1", 2181), world.now, "standalone"),), world.now)
     assert world.ensemble.servers["1"].address == "[fd00::1]:2181"

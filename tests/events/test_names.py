@@ -6,8 +6,8 @@ from itertools import permutations
 
 import pytest
 
-from tests.support.simulated_cluster import World
-from zkbridge.events.names import MOST, Names
+from tests.support.simulated_cluster import SimulatedCluster
+from zkbridge.events.names import MAX_NAMES, ClientNames
 from zkbridge.protocol.groups import Group, GroupKind, Member
 
 
@@ -25,22 +25,22 @@ GROUPS = [
 
 @pytest.mark.parametrize("order", [*permutations(GROUPS)])
 def test_a_name_does_not_depend_on_which_group_came_first(order: tuple[Group, ...]) -> None:
-    names = Names(lambda session: ())
+    names = ClientNames(lambda session: ())
     for one in order:
-        names.read(one, one.members)
-    assert names.of("0x1") == "pg1"
+        names.update(one, one.members)
+    assert names.get("0x1") == "pg1"
 
 
 def test_who_may_not_be_read_any_more_loses_the_name_that_came_from_there() -> None:
-    names = Names(lambda session: ())
-    names.read(GROUPS[1], GROUPS[1].members)
+    names = ClientNames(lambda session: ())
+    names.update(GROUPS[1], GROUPS[1].members)
     hidden = group("/jobs", "election", "")
-    names.read(hidden, hidden.members)
-    assert names.of("0x1") == ""
+    names.update(hidden, hidden.members)
+    assert names.get("0x1") == ""
 
 
 def test_a_member_has_one_name_on_all_pages_also_after_its_end() -> None:
-    world, db = World(lab=False), "/service/db"
+    world, db = SimulatedCluster(lab=False), "/service/db"
     world.put(f"{db}/initialize")
     world.put(f"{db}/members/pg1", b'{"role":"primary"}', owner=1)
     world.put(f"{db}/leader", b"pg1", owner=1)
@@ -49,19 +49,19 @@ def test_a_member_has_one_name_on_all_pages_also_after_its_end() -> None:
     assert world.value("children?path=/service/db").rows["leader"].owner_name == "pg1"
     assert [one.name for one in world.value("sessions").sessions.values()] == ["pg1"]
     assert world.value("diagram?group=/locks").nodes["0x1"].name == "pg1"
-    world.wait(10_000).delete(*sorted(world.tree.owners[1]))
-    world.wait(1_000)
-    assert world.last.startswith("pg1's session ended")
+    world.advance(10_000).delete(*sorted(world.tree.owners[1]))
+    world.advance(1_000)
+    assert world.headline.startswith("pg1's session ended")
     assert [one.name for one in world.value("sessions").ended.values()] == ["pg1"]
-    assert [node.name for node in world.stage.nodes.values()] == ["pg1"]
+    assert [node.name for node in world.diagram.nodes.values()] == ["pg1"]
     assert [one.leader for one in world.value("groups").leader_history[db]] == ["pg1", ""]
     assert "pg1" in [lane.name for lane in world.timeline.lanes]
     assert {one.owner_name for one in world.value("changes").changes.values() if one.owner} == {"pg1"}
 
 
 def test_names_of_the_living_are_not_forgotten() -> None:
-    names = Names(lambda session: ("/m",) if session == "0x1" else ())
-    names.read(GROUPS[0], GROUPS[0].members)
-    for number in range(2, 2 * MOST):
-        names.read(GROUPS[1], [Member("/jobs/m", f"{number:#x}", label="x")])
-    assert (names.of("0x1"), names.of("0x2")) == ("pg1", "")
+    names = ClientNames(lambda session: ("/m",) if session == "0x1" else ())
+    names.update(GROUPS[0], GROUPS[0].members)
+    for number in range(2, 2 * MAX_NAMES):
+        names.update(GROUPS[1], [Member("/jobs/m", f"{number:#x}", label="x")])
+    assert (names.get("0x1"), names.get("0x2")) == ("pg1", "")

@@ -11,7 +11,7 @@ import msgspec
 import pytest
 
 from tests.support.ensemble import SCALE
-from tests.support.simulated_cluster import World
+from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.history import frame_recorder as module
 from zkbridge.history.change_recorder import Kept
 from zkbridge.history.frame_recorder import TOPICS, Recording
@@ -27,7 +27,7 @@ from zkbridge.runtime.subscriptions import Values
 class Recorded:
     """A recording of a world, whose time passes only when the test says so."""
 
-    def __init__(self, folder: Path, world: World) -> None:
+    def __init__(self, folder: Path, world: SimulatedCluster) -> None:
         self.world, self.told = world, list[Problem | None]()
         values = Values(world.cluster_state)
         lab = world.lab is not None
@@ -44,7 +44,7 @@ class Recorded:
 
     async def pass_by(self, ms: float) -> None:
         """Time passes, and what is new is recorded."""
-        self.world.wait(ms)
+        self.world.advance(ms)
         await self.recording._look()
         await self.recording._write()
 
@@ -52,7 +52,7 @@ class Recorded:
         """Time passes until the recording has told a problem, or that it is over."""
         async with asyncio.timeout(20 * SCALE):
             while not self.told or (self.told[-1] is None) is told:
-                self.world.wait(100)
+                self.world.advance(100)
                 await asyncio.sleep(0.01)
 
     async def frames(self, at: float) -> list[dict[str, Any]]:
@@ -65,18 +65,18 @@ class Recorded:
 
 
 async def test_a_stretch_begins_with_all_topics_and_goes_on_with_what_changes(tmp_path: Path) -> None:
-    recorded = Recorded(tmp_path, World().nodes(3))
+    recorded = Recorded(tmp_path, SimulatedCluster().start_nodes(3))
     await recorded.pass_by(0)
     begin = recorded.world.now
     assert [frame["topic"] for frame in await recorded.frames(begin)] == list(TOPICS)
-    recorded.world.say("node-1", "exited", signal=9)
+    recorded.world.report("node-1", "exited", signal=9)
     await recorded.pass_by(50)
     *_, last = [frame for frame in await recorded.frames(begin) if frame["topic"] == "diagram"]
     assert last["patch"]["nodes"]["node-1"]["state"] == "silent" and last["at"] == int(recorded.world.now)
 
 
 async def test_after_a_time_in_which_it_stood_still_there_is_a_gap(tmp_path: Path) -> None:
-    recorded = Recorded(tmp_path, World().nodes(1))
+    recorded = Recorded(tmp_path, SimulatedCluster().start_nodes(1))
     await recorded.pass_by(0)
     begin = recorded.world.now
     await recorded.pass_by(1_000)
@@ -89,7 +89,7 @@ async def test_after_a_time_in_which_it_stood_still_there_is_a_gap(tmp_path: Pat
 
 
 async def test_if_the_clock_is_set_back_there_is_a_gap_and_time_goes_on_from_there(tmp_path: Path) -> None:
-    recorded = Recorded(tmp_path, World().nodes(1))
+    recorded = Recorded(tmp_path, SimulatedCluster().start_nodes(1))
     await recorded.pass_by(0)
     await recorded.pass_by(4_000)
     recorded.world.now -= 3_000
@@ -104,7 +104,7 @@ async def test_a_long_stretch_is_followed_by_another_without_a_gap(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(module, "LARGEST", 1_000)
-    recorded = Recorded(tmp_path, World().nodes(3))
+    recorded = Recorded(tmp_path, SimulatedCluster().start_nodes(3))
     begin, at = recorded.world.now, recorded.world.now
     for _ in range(40):
         await recorded.pass_by(1_000)
@@ -118,7 +118,7 @@ async def test_a_long_stretch_is_followed_by_another_without_a_gap(
 
 
 async def test_where_nothing_is_recorded_the_overview_says_so(tmp_path: Path) -> None:
-    world = World()
+    world = SimulatedCluster()
     off = Recording(Kept(), Values(world.cluster_state), NOTHING, lambda: world.now, lambda problem: None, lab=True)
     assert not (await off.overview(ReadOverview())).enabled
     with pytest.raises(CommandError, match="Recording is disabled"):
@@ -127,22 +127,22 @@ async def test_where_nothing_is_recorded_the_overview_says_so(tmp_path: Path) ->
 
 async def test_it_begins_when_the_tree_is_known(tmp_path: Path) -> None:
     """Pages of the first second said that no nodes were running."""
-    recorded = Recorded(tmp_path, World(live=False))
+    recorded = Recorded(tmp_path, SimulatedCluster(live=False))
     running = asyncio.create_task(recorded.recording.run())
     await asyncio.sleep(0.2)
     assert not recorded.recording._begin
     live = recorded.world.now + 1_000
-    recorded.world.wait(1_000).cluster_state.on_session(SessionFacts("live", live, 1), live)
+    recorded.world.advance(1_000).cluster_state.on_session(SessionFacts("live", live, 1), live)
     async with asyncio.timeout(20 * SCALE):
         while not recorded.recording._begin:
-            recorded.world.wait(10)
+            recorded.world.advance(10)
             await asyncio.sleep(0.01)
     running.cancel()
     assert recorded.recording._begin >= live
 
 
 async def test_outside_a_lab_measurements_are_recorded_now_and_then(tmp_path: Path) -> None:
-    recorded = Recorded(tmp_path, World(lab=False))
+    recorded = Recorded(tmp_path, SimulatedCluster(lab=False))
     recorded.world.probe()
     begin = recorded.world.now
     for _ in range(30):
@@ -154,7 +154,7 @@ async def test_outside_a_lab_measurements_are_recorded_now_and_then(tmp_path: Pa
 
 async def test_without_room_it_says_so_and_goes_on_later(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "AGAIN", 0.01)
-    recorded = Recorded(tmp_path / "file" / "below", World().nodes(1))
+    recorded = Recorded(tmp_path / "file" / "below", SimulatedCluster().start_nodes(1))
     (tmp_path / "file").write_text("no folder")
     running = asyncio.create_task(recorded.recording.run())
     await recorded.until(told=True)
@@ -169,19 +169,19 @@ async def test_without_room_it_says_so_and_goes_on_later(tmp_path: Path, monkeyp
 
 
 async def test_playback_and_live_topics_drop_names_from_a_protected_subtree(tmp_path: Path) -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     recorded = Recorded(tmp_path, world)
     world.put("/locks")
-    member = world.sequential("/locks", "lock-", b"secret-label", 0x77)
+    member = world.create_sequential("/locks", "lock-", b"secret-label", 0x77)
     world.put("/other")
-    world.sequential("/other", "c_", b"public-label", 0x78)
+    world.create_sequential("/other", "c_", b"public-label", 0x78)
     await recorded.pass_by(5_000)
     before = world.now
     recorded.recording.on_protected(["/unrelated"])
     assert "secret-label" in repr(await recorded.frames(before))
 
     world.tree.apply({"/locks": Znode(locked=True), member: None})
-    world.wait(1_000)
+    world.advance(1_000)
     world.cluster_state.on_protected(Revocation(["/locks"], [member]), world.now)
     recorded.recording.on_protected(["/locks"])
     await recorded.pass_by(1_000)
@@ -198,10 +198,10 @@ async def test_playback_and_live_topics_drop_names_from_a_protected_subtree(tmp_
 
 
 async def test_restart_keeps_the_recording_of_a_member_that_was_never_readable(tmp_path: Path) -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     recorded = Recorded(tmp_path, world)
     world.put("/locks")
-    member = world.sequential("/locks", "lock-", b"", 0x77)
+    member = world.create_sequential("/locks", "lock-", b"", 0x77)
     world.tree.apply({member: Znode(owner=0x77, locked=True)})
     await recorded.pass_by(5_000)
     frames = await recorded.frames(world.now)
@@ -213,7 +213,7 @@ async def test_restart_keeps_the_recording_of_a_member_that_was_never_readable(t
 async def test_application_alert_does_not_reveal_a_path_that_was_protected_later(
     tmp_path: Path, has_ended: bool
 ) -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     recorded = Recorded(tmp_path, world)
     paths = ["/apps"]
     for name in ("secret-name", "brokers", "topics", "t", "partitions", "0", "state"):

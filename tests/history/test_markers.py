@@ -4,28 +4,28 @@ from __future__ import annotations
 
 from tests.overview.test_outage import lose, regain
 from tests.overview.test_summary import kill
-from tests.support.simulated_cluster import World
+from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.protocol.classroom import Classroom, Phone
 
 
-def told(world: World) -> list[tuple[str, str]]:
+def told(world: SimulatedCluster) -> list[tuple[str, str]]:
     return [(mark.kind, mark.message) for mark in world.cluster_state.marks.take(world.now)]
 
 
 def test_a_leader_is_killed_and_another_node_leads() -> None:
-    world = World().nodes(3)
+    world = SimulatedCluster().start_nodes(3)
     assert told(world) == [("leader", "node-1 leads /election")]
     kill(world, "node-1")
-    world.wait(4_000)
+    world.advance(4_000)
     world.expire("node-1")
-    world.say("node-2", "elected", path=world.candidates["node-2"])
+    world.report("node-2", "elected", path=world.candidates["node-2"])
     assert told(world) == [("fault", "node-1 was killed by ada")]
-    world.wait(3_000)
+    world.advance(3_000)
     assert told(world) == [("session", "node-1's session expired"), ("leader", "node-2 leads /election")]
 
 
 def test_the_quorum_is_lost_and_comes_back() -> None:
-    world = regain(lose(World())).wait(20_000)
+    world = regain(lose(SimulatedCluster())).advance(20_000)
     marks = told(world)
     quorum = [("quorum", "The ensemble lost its quorum"), ("quorum", "The quorum was restored after 1 min 7 s")]
     assert [mark for mark in marks if mark[0] == "quorum"] == quorum
@@ -34,7 +34,7 @@ def test_the_quorum_is_lost_and_comes_back() -> None:
 
 
 def test_each_leader_of_a_class_is_found_again() -> None:
-    world = World()
+    world = SimulatedCluster()
     maple, otter = Phone("in", world.now, 0), Phone("in", world.now, 1, watches="maple")
     world.cluster_state.on_class(Classroom("open", 4_000, {"maple": maple, "otter": otter}, "maple"))
     world.cluster_state.on_class(Classroom("open", 4_000, {"otter": otter}))

@@ -4,30 +4,30 @@ from __future__ import annotations
 
 from tests.overview.test_outage import lose
 from tests.overview.test_summary import ask, kill
-from tests.support.simulated_cluster import TIMEOUT, World, seen
+from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, SimulatedCluster, make_session_seen
 from zkbridge.model.observations import Member, Probe, SessionFacts, hexadecimal
 
 
-def stop(world: World, who: str) -> None:
+def stop(world: SimulatedCluster, who: str) -> None:
     """It wants to close its session, cannot, and ends."""
     ask(world, who, "stop")
-    world.say(who, "stopping")
-    world.wait(200)
-    world.say(who, "exited", code=0)
+    world.report(who, "stopping")
+    world.advance(200)
+    world.report(who, "exited", code=0)
 
 
-def without_leader() -> World:
-    world = World().nodes(3)
+def without_leader() -> SimulatedCluster:
+    world = SimulatedCluster().start_nodes(3)
     world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
     world.probe(0, s1="looking", s2="", s3="")
-    return world.wait(250)
+    return world.advance(250)
 
 
 def test_no_session_is_counted_down_while_nobody_leads() -> None:
     world = without_leader()
     kill(world, "node-2")
-    world.wait(10_000)
-    stage = world.stage
+    world.advance(10_000)
+    stage = world.diagram
     assert stage.leaderless
     assert stage.nodes["node-2"].state == "silent"
     assert (stage.nodes["node-2"].expires_at, stage.nodes["node-2"].expiry) == (None, "")
@@ -36,12 +36,12 @@ def test_no_session_is_counted_down_while_nobody_leads() -> None:
 def test_a_new_leader_gives_each_session_its_whole_timeout() -> None:
     world = without_leader()
     kill(world, "node-2")
-    world.wait(10_000)
+    world.advance(10_000)
     world.probe(6, s1="leader", s2="follower")
-    stage = world.stage
+    stage = world.diagram
     assert not stage.leaderless
     due = stage.nodes["node-2"].expires_at
-    assert due is not None and world.now + TIMEOUT <= due <= world.now + TIMEOUT + 1_000
+    assert due is not None and world.now + SESSION_TIMEOUT_MS <= due <= world.now + SESSION_TIMEOUT_MS + 1_000
     listed = world.value("sessions").sessions[hexadecimal(world.sessions["node-2"])]
     assert (listed.expires_at, listed.expiry) == (due, "estimated"), (
         "the list of sessions counts down to the same moment"
@@ -54,50 +54,50 @@ def test_a_node_is_no_silent_one_while_nobody_leads() -> None:
         Member("1", "127.0.0.1", 2181),
         world.now,
         "looking",
-        sessions=(seen(world.sessions["node-2"], world.now - 5_000),),
+        sessions=(make_session_seen(world.sessions["node-2"], world.now - 5_000),),
     )
     world.cluster_state.on_probes((probe,), world.now)
-    assert world.stage.nodes["node-2"].state == "alive"
+    assert world.diagram.nodes["node-2"].state == "alive"
 
 
 def test_a_word_that_is_old_makes_nobody_silent() -> None:
     """One server that does not answer keeps a round of probes waiting: of the others it tells what was then."""
-    world = World().nodes(2)
+    world = SimulatedCluster().start_nodes(2)
     said = world.now
-    sessions = (seen(world.sessions["node-2"], said - 1_200),)
+    sessions = (make_session_seen(world.sessions["node-2"], said - 1_200),)
     probe = Probe(Member("2", "127.0.0.1", 2182), said, "leader", zxid=5 << 32, sessions=sessions)
     world.now += 2_000
     world.cluster_state.on_probes((probe,), world.now)
-    assert world.stage.nodes["node-2"].state == "alive"
+    assert world.diagram.nodes["node-2"].state == "alive"
 
 
 def test_of_two_servers_the_one_that_heard_a_session_last_is_believed() -> None:
-    world = World().nodes(2)
+    world = SimulatedCluster().start_nodes(2)
     session = world.sessions["node-2"]
-    heard, earlier = (seen(session, world.now),), (seen(session, world.now - 9_000),)
+    heard, earlier = (make_session_seen(session, world.now),), (make_session_seen(session, world.now - 9_000),)
     told = (
         Probe(Member("1", "127.0.0.1", 2181), world.now, "leader", zxid=5 << 32, sessions=heard),
         Probe(Member("2", "127.0.0.1", 2182), world.now, "follower", zxid=5 << 32, sessions=earlier),
     )
     world.cluster_state.on_probes(told, world.now)
-    assert world.stage.nodes["node-2"].state == "alive"
+    assert world.diagram.nodes["node-2"].state == "alive"
 
 
 def test_of_a_node_that_ends_without_a_quorum_it_is_told_that_its_session_stands() -> None:
-    world = lose(World())
+    world = lose(SimulatedCluster())
     stop(world, "node-3")
     told = "node-3 was stopped by ada (1). Its session cannot expire without a quorum."
-    assert world.wait(20_000).story[-2] == told
-    assert world.last.endswith("There is no quorum (2): 1 of 3 servers responds, and 2 are needed.")
+    assert world.advance(20_000).summary[-2] == told
+    assert world.headline.endswith("There is no quorum (2): 1 of 3 servers responds, and 2 are needed.")
 
 
 def test_a_session_that_could_not_be_closed_has_expired() -> None:
-    world = World().nodes(3)
+    world = SimulatedCluster().start_nodes(3)
     stop(world, "node-3")
-    world.wait(51_000)
+    world.advance(51_000)
     world.expire("node-3")
-    world.wait(1_000)
-    assert world.last.startswith("node-3 was stopped by ada (1), its session expired 51.2 s later (2), ")
+    world.advance(1_000)
+    assert world.headline.startswith("node-3 was stopped by ada (1), its session expired 51.2 s later (2), ")
     labels = [moment.label for moment in world.timeline.events.values() if moment.lane == "node-3"]
     assert "session expired" in labels
     assert "closed its session" not in labels

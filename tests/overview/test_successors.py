@@ -7,56 +7,56 @@ from collections.abc import Callable
 import pytest
 
 from tests.overview.test_summary import ask, inherit, kill, relink
-from tests.support.simulated_cluster import START, World
+from tests.support.simulated_cluster import START_MS, SimulatedCluster
 from zkbridge.model.observations import SessionFacts
 
 
-def kill_both(world: World, first: str, second: str) -> World:
-    kill(world.nodes(5), first)
-    world.wait(50)
+def kill_both(world: SimulatedCluster, first: str, second: str) -> SimulatedCluster:
+    kill(world.start_nodes(5), first)
+    world.advance(50)
     kill(world, second)
-    return world.wait(4000)
+    return world.advance(4000)
 
 
-def newest(world: World, count: int = 2) -> list[str]:
-    return world.wait(20_000).story[-count:]
+def newest(world: SimulatedCluster, count: int = 2) -> list[str]:
+    return world.advance(20_000).summary[-count:]
 
 
-def leader_first(w: World) -> list[str]:
+def leader_first(w: SimulatedCluster) -> list[str]:
     kill_both(w, "node-1", "node-2")
     w.expire("node-1")
-    w.wait(100)
+    w.advance(100)
     w.expire("node-2")
     inherit(w, "node-3", "node-2")
     return newest(w)
 
 
-def leader_first_so_far(w: World) -> list[str]:
+def leader_first_so_far(w: SimulatedCluster) -> list[str]:
     kill_both(w, "node-1", "node-2")
     w.expire("node-1")
-    return w.wait(500).story[-2:]
+    return w.advance(500).summary[-2:]
 
 
-def next_first_and_watched(w: World) -> list[str]:
+def next_first_and_watched(w: SimulatedCluster) -> list[str]:
     kill_both(w, "node-1", "node-2")
     w.expire("node-2")
     relink(w, "node-3", "node-2", "node-1")
-    w.wait(500)
+    w.advance(500)
     w.expire("node-1")
     inherit(w, "node-3", "node-1")
     return newest(w)
 
 
-def the_whole_line(w: World) -> list[str]:
-    kill(w.nodes(2), "node-1")
+def the_whole_line(w: SimulatedCluster) -> list[str]:
+    kill(w.start_nodes(2), "node-1")
     kill(w, "node-2")
-    w.wait(4000)
+    w.advance(4000)
     w.expire("node-1")
     w.expire("node-2")
     return newest(w)
 
 
-def middle_two(w: World) -> list[str]:
+def middle_two(w: SimulatedCluster) -> list[str]:
     kill_both(w, "node-2", "node-3")
     w.expire("node-2")
     w.expire("node-3")
@@ -64,65 +64,65 @@ def middle_two(w: World) -> list[str]:
     return newest(w)
 
 
-def last_and_leader(w: World) -> list[str]:
+def last_and_leader(w: SimulatedCluster) -> list[str]:
     kill_both(w, "node-5", "node-1")
     w.expire("node-5")
-    w.wait(100)
+    w.advance(100)
     w.expire("node-1")
     inherit(w, "node-2", "node-1")
     return newest(w)
 
 
-def heir_dies_before_it_takes_over(w: World) -> list[str]:
-    kill(w.nodes(5), "node-1")
-    w.wait(4000)
+def heir_dies_before_it_takes_over(w: SimulatedCluster) -> list[str]:
+    kill(w.start_nodes(5), "node-1")
+    w.advance(4000)
     w.expire("node-1")
-    w.say("node-2", "fired", path=w.candidates["node-1"])
-    w.wait(5)
-    w.say("node-2", "exited", signal=9)
-    return w.wait(1000).story[-2:]
+    w.report("node-2", "fired", path=w.candidates["node-1"])
+    w.advance(5)
+    w.report("node-2", "exited", signal=9)
+    return w.advance(1000).summary[-2:]
 
 
-def heir_killed_after_50_ms(w: World) -> list[str]:
-    kill(w.nodes(5), "node-1")
-    w.wait(4000)
+def heir_killed_after_50_ms(w: SimulatedCluster) -> list[str]:
+    kill(w.start_nodes(5), "node-1")
+    w.advance(4000)
     w.expire("node-1")
     inherit(w, "node-2", "node-1")
-    w.wait(47)
+    w.advance(47)
     kill(w, "node-2")
-    w.wait(4200)
+    w.advance(4200)
     w.expire("node-2")
     inherit(w, "node-3", "node-2")
     return newest(w)
 
 
-def heir_is_paused(w: World) -> list[str]:
-    ask(w.nodes(5), "node-2", "pause")
+def heir_is_paused(w: SimulatedCluster) -> list[str]:
+    ask(w.start_nodes(5), "node-2", "pause")
     kill(w, "node-1")
-    w.wait(3000)
+    w.advance(3000)
     w.expire("node-1")
-    return w.wait(900).story[-2:]
+    return w.advance(900).summary[-2:]
 
 
-def heir_is_paused_and_wakes(w: World) -> list[str]:
+def heir_is_paused_and_wakes(w: SimulatedCluster) -> list[str]:
     heir_is_paused(w)
-    w.say("node-2", "asked", action="node.resume")
+    w.report("node-2", "asked", action="node.resume")
     inherit(w, "node-2", "node-1")
     return newest(w)
 
 
-def died_with_its_heir_in_a_gap(w: World) -> list[str]:
-    w.nodes(5).cluster_state.on_session(SessionFacts("stale", w.now, 1), w.now)
+def died_with_its_heir_in_a_gap(w: SimulatedCluster) -> list[str]:
+    w.start_nodes(5).cluster_state.on_session(SessionFacts("stale", w.now, 1), w.now)
     kill(w, "node-1")
     kill(w, "node-2")
-    w.wait(6000)
-    entries = [*w.expire("node-1", tell=False, found=True), *w.expire("node-2", tell=False, found=True)]
+    w.advance(6000)
+    entries = [*w.expire("node-1", tell=False, found=True), *w.expire("node-2", notify=False, inferred=True)]
     w.cluster_state.on_session(SessionFacts("live", w.now, 2), w.now)
-    w.tell(entries)
+    w.notify_changes(entries)
     return newest(w)
 
 
-TOLD: list[tuple[Callable[[World], list[str]], list[str]]] = [
+TOLD: list[tuple[Callable[[SimulatedCluster], list[str]], list[str]]] = [
     (
         leader_first_so_far,
         [
@@ -225,32 +225,34 @@ TOLD: list[tuple[Callable[[World], list[str]], list[str]]] = [
 
 
 @pytest.mark.parametrize(("scenario", "sentences"), TOLD, ids=[scenario.__name__ for scenario, _ in TOLD])
-def test_who_leads_is_said_only_of_the_living(scenario: Callable[[World], list[str]], sentences: list[str]) -> None:
-    assert scenario(World()) == sentences
+def test_who_leads_is_said_only_of_the_living(
+    scenario: Callable[[SimulatedCluster], list[str]], sentences: list[str]
+) -> None:
+    assert scenario(SimulatedCluster()) == sentences
 
 
 def test_a_foreign_leader_that_led_briefly_is_not_said_to_lead() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     world.probe()
     for number in range(3):
-        world.put(f"/app/leader/c_{number:010d}", f"host-{number}:80".encode(), owner=number + 7, tell=False)
+        world.put(f"/app/leader/c_{number:010d}", f"host-{number}:80".encode(), owner=number + 7, notify=False)
     world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
-    world.wait(5000)
+    world.advance(5000)
     world.delete("/app/leader/c_0000000000")
-    world.wait(1500)
+    world.advance(1500)
     world.delete("/app/leader/c_0000000001")
-    world.wait(1000)
-    assert world.story[1:] == [
+    world.advance(1000)
+    assert world.summary[1:] == [
         "host-0:80 left /app/leader (1), host-1:80 leads /app/leader (2), left /app/leader (3), and host-2:80 leads "
         "/app/leader (4)."
     ]
 
 
 def test_in_a_long_line_the_sentences_stay_short() -> None:
-    world = World().nodes(14)
+    world = SimulatedCluster().start_nodes(14)
     for number in range(1, 13):
         kill(world, f"node-{number}")
-    world.wait(4000)
+    world.advance(4000)
     for number in range(1, 13):
         world.expire(f"node-{number}")
     inherit(world, "node-13", "node-12")
@@ -258,4 +260,4 @@ def test_in_a_long_line_the_sentences_stay_short() -> None:
     assert max(map(len, sentences)) < 220
     assert sentences[1].endswith("and ZooKeeper deleted c_0000000000 (3). node-13 now leads /election.")
     assert sentences[-1].endswith("node-13's watch fired (3), and it leads /election (4).")
-    assert world.now > START
+    assert world.now > START_MS

@@ -6,489 +6,489 @@ from collections.abc import Callable
 
 import pytest
 
-from tests.support.simulated_cluster import World
+from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.mirror.change_log import Entry
 from zkbridge.model.observations import SessionFacts, hexadecimal
 from zkbridge.protocol.base import Problem
 
 
-def ask(world: World, who: str, action: str) -> None:
-    world.say(who, "asked", action=f"node.{action}", by="ada")
-    world.wait(3)
+def ask(world: SimulatedCluster, who: str, action: str) -> None:
+    world.report(who, "asked", action=f"node.{action}", by="ada")
+    world.advance(3)
 
 
-def kill(world: World, who: str) -> None:
+def kill(world: SimulatedCluster, who: str) -> None:
     ask(world, who, "kill")
-    world.say(who, "exited", signal=9)
+    world.report(who, "exited", signal=9)
 
 
-def inherit(world: World, heir: str, gone: str) -> None:
+def inherit(world: SimulatedCluster, heir: str, gone: str) -> None:
     """``heir``'s watch fires and it learns that it leads."""
-    world.say(heir, "fired", path=world.candidates[gone])
-    world.say(heir, "elected", path=world.candidates[heir])
+    world.report(heir, "fired", path=world.candidates[gone])
+    world.report(heir, "elected", path=world.candidates[heir])
 
 
-def relink(world: World, who: str, gone: str, ahead: str) -> None:
-    world.say(who, "fired", path=world.candidates[gone])
-    world.say(who, "watching", path=world.candidates[ahead])
+def relink(world: SimulatedCluster, who: str, gone: str, ahead: str) -> None:
+    world.report(who, "fired", path=world.candidates[gone])
+    world.report(who, "watching", path=world.candidates[ahead])
 
 
-def opening(w: World) -> str:
-    return w.nodes(5).last
+def opening(w: SimulatedCluster) -> str:
+    return w.start_nodes(5).headline
 
 
-def opening_alone(w: World) -> str:
-    return w.nodes(1).last
+def opening_alone(w: SimulatedCluster) -> str:
+    return w.start_nodes(1).headline
 
 
-def opening_of_many(w: World) -> str:
-    return w.nodes(12).last
+def opening_of_many(w: SimulatedCluster) -> str:
+    return w.start_nodes(12).headline
 
 
-def kill_leader_waiting(w: World) -> str:
-    kill(w.nodes(5), "node-1")
-    return w.wait(1000).last
+def kill_leader_waiting(w: SimulatedCluster) -> str:
+    kill(w.start_nodes(5), "node-1")
+    return w.advance(1000).headline
 
 
-def kill_leader(w: World) -> str:
+def kill_leader(w: SimulatedCluster) -> str:
     kill_leader_waiting(w)
-    w.wait(3200)
+    w.advance(3200)
     w.expire("node-1")
     inherit(w, "node-2", "node-1")
-    return w.wait(20_000).last
+    return w.advance(20_000).headline
 
 
-def kill_leader_at_work(w: World) -> str:
+def kill_leader_at_work(w: SimulatedCluster) -> str:
     kill_leader_waiting(w)
-    w.wait(3200)
+    w.advance(3200)
     w.expire("node-1")
     inherit(w, "node-2", "node-1")
-    w.wait(2_000)
-    w.say("node-2", "inherited", path=w.candidates["node-2"], count=12)
-    return w.wait(20_000).last
+    w.advance(2_000)
+    w.report("node-2", "inherited", path=w.candidates["node-2"], count=12)
+    return w.advance(20_000).headline
 
 
-def kill_middle_at_work(w: World) -> str:
-    entry = w.nodes(5).entries["node-3"].rpartition("/")[2]
+def kill_middle_at_work(w: SimulatedCluster) -> str:
+    entry = w.start_nodes(5).registry_entries["node-3"].rpartition("/")[2]
     kill(w, "node-3")
-    w.wait(4200)
+    w.advance(4200)
     w.expire("node-3")
     relink(w, "node-4", "node-3", "node-2")
-    w.say("node-1", "reassigned", path=f"/assign/{entry}", count=7)
-    return w.wait(20_000).last
+    w.report("node-1", "reassigned", path=f"/assign/{entry}", count=7)
+    return w.advance(20_000).headline
 
 
-def kill_leader_tree_only(w: World) -> str:
+def kill_leader_tree_only(w: SimulatedCluster) -> str:
     kill_leader_waiting(w)
-    w.wait(3200)
+    w.advance(3200)
     w.expire("node-1")
-    return w.wait(20_000).last
+    return w.advance(20_000).headline
 
 
-def kill_middle(w: World) -> str:
-    kill(w.nodes(5), "node-3")
-    w.wait(4200)
+def kill_middle(w: SimulatedCluster) -> str:
+    kill(w.start_nodes(5), "node-3")
+    w.advance(4200)
     w.expire("node-3")
     relink(w, "node-4", "node-3", "node-2")
-    return w.last
+    return w.headline
 
 
-def kill_middle_tree_only(w: World) -> str:
-    kill(w.nodes(5), "node-3")
-    w.wait(4200)
+def kill_middle_tree_only(w: SimulatedCluster) -> str:
+    kill(w.start_nodes(5), "node-3")
+    w.advance(4200)
     w.expire("node-3")
-    return w.last
+    return w.headline
 
 
-def kill_last_from_outside(w: World) -> str:
-    w.nodes(5).say("node-5", "exited", signal=9)
-    w.wait(5100)
+def kill_last_from_outside(w: SimulatedCluster) -> str:
+    w.start_nodes(5).report("node-5", "exited", signal=9)
+    w.advance(5100)
     w.expire("node-5")
-    return w.last
+    return w.headline
 
 
-def kill_only_node(w: World) -> str:
-    kill(w.nodes(1), "node-1")
-    w.wait(4200)
+def kill_only_node(w: SimulatedCluster) -> str:
+    kill(w.start_nodes(1), "node-1")
+    w.advance(4200)
     w.expire("node-1")
-    return w.last
+    return w.headline
 
 
-def stop_asked(w: World) -> str:
-    ask(w.nodes(5), "node-1", "stop")
-    return w.last
+def stop_asked(w: SimulatedCluster) -> str:
+    ask(w.start_nodes(5), "node-1", "stop")
+    return w.headline
 
 
-def stop_leader(w: World) -> str:
+def stop_leader(w: SimulatedCluster) -> str:
     stop_asked(w)
-    w.say("node-1", "stopping")
-    w.wait(6)
+    w.report("node-1", "stopping")
+    w.advance(6)
     w.expire("node-1")
     inherit(w, "node-2", "node-1")
-    w.wait(20)
-    w.say("node-1", "exited", code=0)
-    return w.last
+    w.advance(20)
+    w.report("node-1", "exited", code=0)
+    return w.headline
 
 
-def stop_from_outside(w: World) -> str:
-    w.nodes(2).say("node-2", "stopping")
+def stop_from_outside(w: SimulatedCluster) -> str:
+    w.start_nodes(2).report("node-2", "stopping")
     w.expire("node-2")
-    w.say("node-2", "exited", code=0)
-    return w.last
+    w.report("node-2", "exited", code=0)
+    return w.headline
 
 
-def crash(w: World) -> str:
-    w.nodes(5).say("node-3", "exited", code=1)
-    w.wait(4000)
+def crash(w: SimulatedCluster) -> str:
+    w.start_nodes(5).report("node-3", "exited", code=1)
+    w.advance(4000)
     w.expire("node-3")
     relink(w, "node-4", "node-3", "node-2")
-    return w.last
+    return w.headline
 
 
-def crash_by_signal(w: World) -> str:
-    w.nodes(2).say("node-2", "exited", signal=11)
-    return w.last
+def crash_by_signal(w: SimulatedCluster) -> str:
+    w.start_nodes(2).report("node-2", "exited", signal=11)
+    return w.headline
 
 
-def crash_before_joining(w: World) -> str:
-    w.nodes(2).start("node-3")
-    w.wait(500)
-    w.say("node-3", "exited", code=1)
-    return w.last
+def crash_before_joining(w: SimulatedCluster) -> str:
+    w.start_nodes(2).start_node("node-3")
+    w.advance(500)
+    w.report("node-3", "exited", code=1)
+    return w.headline
 
 
-def pause(w: World) -> str:
-    ask(w.nodes(5), "node-3", "pause")
-    return w.wait(1200).last
+def pause(w: SimulatedCluster) -> str:
+    ask(w.start_nodes(5), "node-3", "pause")
+    return w.advance(1200).headline
 
 
-def resume_in_time(w: World) -> str:
+def resume_in_time(w: SimulatedCluster) -> str:
     pause(w)
-    w.say("node-3", "asked", action="node.resume")
-    return w.wait(20_000).last
+    w.report("node-3", "asked", action="node.resume")
+    return w.advance(20_000).headline
 
 
-def stop_just_after_a_resume(w: World) -> str:
+def stop_just_after_a_resume(w: SimulatedCluster) -> str:
     pause(w)
-    w.say("node-3", "asked", action="node.resume")
-    w.wait(50)
+    w.report("node-3", "asked", action="node.resume")
+    w.advance(50)
     ask(w, "node-3", "stop")
-    w.say("node-3", "stopping")
+    w.report("node-3", "stopping")
     w.expire("node-3")
-    w.wait(2000)
-    return w.last
+    w.advance(2000)
+    return w.headline
 
 
-def pause_leader_too_long(w: World) -> str:
-    ask(w.nodes(5), "node-1", "pause")
-    w.wait(4297)
+def pause_leader_too_long(w: SimulatedCluster) -> str:
+    ask(w.start_nodes(5), "node-1", "pause")
+    w.advance(4297)
     w.expire("node-1")
     inherit(w, "node-2", "node-1")
-    return w.wait(3000).last
+    return w.advance(3000).headline
 
 
-def zombie(w: World) -> str:
+def zombie(w: SimulatedCluster) -> str:
     pause_leader_too_long(w)
-    w.say("node-1", "asked", action="node.resume")
-    w.wait(5)
-    w.say("node-1", "suspended")
-    w.say("node-1", "lost")
-    w.wait(20)
-    w.connect("node-1", again=True)
+    w.report("node-1", "asked", action="node.resume")
+    w.advance(5)
+    w.report("node-1", "suspended")
+    w.report("node-1", "lost")
+    w.advance(20)
+    w.connect("node-1", is_new_session=True)
     w.join("node-1")
-    return w.wait(30_000).last
+    return w.advance(30_000).headline
 
 
-def zombie_without_a_word(w: World) -> str:
+def zombie_without_a_word(w: SimulatedCluster) -> str:
     pause_leader_too_long(w)
-    w.say("node-1", "asked", action="node.resume")
-    return w.last
+    w.report("node-1", "asked", action="node.resume")
+    return w.headline
 
 
-def zombie_much_later(w: World) -> str:
-    ask(w.nodes(5), "node-3", "pause")
-    w.wait(4297)
+def zombie_much_later(w: SimulatedCluster) -> str:
+    ask(w.start_nodes(5), "node-3", "pause")
+    w.advance(4297)
     w.expire("node-3")
-    w.wait(10_000)
+    w.advance(10_000)
     kill(w, "node-5")
-    w.wait(4000)
+    w.advance(4000)
     w.expire("node-5")
-    w.wait(60_000)
-    w.say("node-3", "asked", action="node.resume")
-    w.wait(5)
-    w.say("node-3", "lost")
-    w.connect("node-3", again=True)
+    w.advance(60_000)
+    w.report("node-3", "asked", action="node.resume")
+    w.advance(5)
+    w.report("node-3", "lost")
+    w.connect("node-3", is_new_session=True)
     w.join("node-3")
-    return w.wait(5000).last
+    return w.advance(5000).headline
 
 
-def resume_too_late(w: World) -> str:
-    ask(w.nodes(3), "node-3", "pause")
-    w.wait(4000)
-    w.say("node-3", "asked", action="node.resume")
-    w.wait(2)
+def resume_too_late(w: SimulatedCluster) -> str:
+    ask(w.start_nodes(3), "node-3", "pause")
+    w.advance(4000)
+    w.report("node-3", "asked", action="node.resume")
+    w.advance(2)
     w.expire("node-3")
-    return w.last
+    return w.headline
 
 
-def kill_while_paused(w: World) -> str:
-    ask(w.nodes(5), "node-1", "pause")
-    w.wait(1000)
+def kill_while_paused(w: SimulatedCluster) -> str:
+    ask(w.start_nodes(5), "node-1", "pause")
+    w.advance(1000)
     kill(w, "node-1")
-    w.wait(3000)
+    w.advance(3000)
     w.expire("node-1")
-    return w.last
+    return w.headline
 
 
-def add(w: World) -> str:
-    w.nodes(5).start("node-6")
-    return w.last
+def add(w: SimulatedCluster) -> str:
+    w.start_nodes(5).start_node("node-6")
+    return w.headline
 
 
-def added(w: World) -> str:
+def added(w: SimulatedCluster) -> str:
     add(w)
     w.join("node-6")
-    return w.last
+    return w.headline
 
 
-def added_tree_only(w: World) -> str:
+def added_tree_only(w: SimulatedCluster) -> str:
     add(w)
-    w.join("node-6", quiet=True)
-    return w.wait(10_000).last
+    w.join("node-6", candidate_only=True)
+    return w.advance(10_000).headline
 
 
-def added_to_none(w: World) -> str:
+def added_to_none(w: SimulatedCluster) -> str:
     kill_only_node(w)
-    w.wait(1000)
-    w.start("node-2")
+    w.advance(1000)
+    w.start_node("node-2")
     w.join("node-2")
-    return w.last
+    return w.headline
 
 
-def deleted_by_hand(w: World) -> str:
-    w.nodes(5).delete(w.candidates["node-2"])
+def deleted_by_hand(w: SimulatedCluster) -> str:
+    w.start_nodes(5).delete(w.candidates["node-2"])
     relink(w, "node-3", "node-2", "node-1")
-    return w.wait(1_250).last
+    return w.advance(1_250).headline
 
 
-def network_loss(w: World) -> str:
-    w.nodes(5).say("node-3", "suspended")
-    w.wait(4000)
+def network_loss(w: SimulatedCluster) -> str:
+    w.start_nodes(5).report("node-3", "suspended")
+    w.advance(4000)
     w.expire("node-3")
-    w.wait(200)
-    w.say("node-3", "lost")
-    w.connect("node-3", again=True)
+    w.advance(200)
+    w.report("node-3", "lost")
+    w.connect("node-3", is_new_session=True)
     w.join("node-3")
-    return w.last
+    return w.headline
 
 
-def server_killed(w: World) -> str:
-    w.nodes(2).say("server-1", "asked", action="server.kill")
-    w.wait(3)
-    w.say("server-1", "exited", signal=9)
-    w.wait(400)
+def server_killed(w: SimulatedCluster) -> str:
+    w.start_nodes(2).report("server-1", "asked", action="server.kill")
+    w.advance(3)
+    w.report("server-1", "exited", signal=9)
+    w.advance(400)
     w.probe(s1="")
-    return w.wait(5000).last
+    return w.advance(5000).headline
 
 
-def leading_server_killed_waiting(w: World) -> str:
-    w.nodes(2).say("server-2", "asked", action="server.kill")
-    w.wait(3)
-    w.say("server-2", "exited", signal=9)
-    w.wait(400)
+def leading_server_killed_waiting(w: SimulatedCluster) -> str:
+    w.start_nodes(2).report("server-2", "asked", action="server.kill")
+    w.advance(3)
+    w.report("server-2", "exited", signal=9)
+    w.advance(400)
     w.probe(s1="looking", s2="", s3="looking")
-    return w.last
+    return w.headline
 
 
-def leading_server_killed(w: World) -> str:
+def leading_server_killed(w: SimulatedCluster) -> str:
     leading_server_killed_waiting(w)
-    w.wait(800)
+    w.advance(800)
     for node in ("node-1", "node-2"):
-        w.say(node, "suspended")
-        w.say(node, "connected", session=hexadecimal(w.sessions[node]), server="127.0.0.1:2181")
+        w.report(node, "suspended")
+        w.report(node, "connected", session=hexadecimal(w.sessions[node]), server="127.0.0.1:2181")
     w.probe(6, s1="follower", s3="leader")
-    return w.wait(20_000).last
+    return w.advance(20_000).headline
 
 
-def leading_server_killed_and_all_dropped(w: World) -> str:
-    w.nodes(5).probe(s1="leader", s2="follower")
-    w.wait(20_000)
-    w.say("server-1", "exited", signal=9)
+def leading_server_killed_and_all_dropped(w: SimulatedCluster) -> str:
+    w.start_nodes(5).probe(s1="leader", s2="follower")
+    w.advance(20_000)
+    w.report("server-1", "exited", signal=9)
     for number in range(1, 6):
-        w.say(f"node-{number}", "suspended")
-    w.wait(900)
+        w.report(f"node-{number}", "suspended")
+    w.advance(900)
     for number in range(1, 6):
         session = hexadecimal(w.sessions[f"node-{number}"])
-        w.say(f"node-{number}", "connected", session=session, server="127.0.0.1:2182")
+        w.report(f"node-{number}", "connected", session=session, server="127.0.0.1:2182")
     w.probe(6, s1="", s2="leader")
-    return w.last
+    return w.headline
 
 
-def server_killed_under_zooscope(w: World) -> str:
-    w.nodes(2).say("server-1", "exited", signal=9)
+def server_killed_under_zooscope(w: SimulatedCluster) -> str:
+    w.start_nodes(2).report("server-1", "exited", signal=9)
     w.cluster_state.on_session(SessionFacts("stale", w.now, 1), w.now)
-    w.wait(200)
+    w.advance(200)
     w.probe(s1="")
     w.cluster_state.on_session(SessionFacts("live", w.now, 2), w.now)
-    return w.wait(10_000).last
+    return w.advance(10_000).headline
 
 
-def two_servers_killed_under_zooscope(w: World) -> str:
-    w.nodes(2)
+def two_servers_killed_under_zooscope(w: SimulatedCluster) -> str:
+    w.start_nodes(2)
     for server in ("1", "2"):
-        w.say(f"server-{server}", "asked", action="server.kill")
-        w.say(f"server-{server}", "exited", signal=9)
+        w.report(f"server-{server}", "asked", action="server.kill")
+        w.report(f"server-{server}", "exited", signal=9)
     w.cluster_state.on_session(SessionFacts("stale", w.now, 1), w.now)
-    w.wait(200)
+    w.advance(200)
     w.probe(s1="", s2="", s3="looking")
-    w.wait(8_000)
+    w.advance(8_000)
     w.probe(6, s1="follower", s2="follower", s3="leader")
     w.cluster_state.on_session(SessionFacts("live", w.now, 2), w.now)
-    return w.wait(10_000).last
+    return w.advance(10_000).headline
 
 
-def server_started(w: World) -> str:
+def server_started(w: SimulatedCluster) -> str:
     leading_server_killed(w)
-    w.say("server-2", "asked", action="server.start")
-    w.say("server-2", "spawned", pid=7)
-    w.wait(900)
+    w.report("server-2", "asked", action="server.start")
+    w.report("server-2", "spawned", pid=7)
+    w.advance(900)
     w.probe(6, s2="follower")
-    return w.wait(20_000).last
+    return w.advance(20_000).headline
 
 
-def server_ended_by_itself(w: World) -> str:
-    w.nodes(2).say("server-3", "exited", code=1)
-    return w.last
+def server_ended_by_itself(w: SimulatedCluster) -> str:
+    w.start_nodes(2).report("server-3", "exited", code=1)
+    return w.headline
 
 
-def foreign_server_down(w: World) -> str:
-    w.nodes(2).probe(s3="")
-    return w.wait(5000).last
+def foreign_server_down(w: SimulatedCluster) -> str:
+    w.start_nodes(2).probe(s3="")
+    return w.advance(5000).headline
 
 
-def foreign_server_back(w: World) -> str:
+def foreign_server_back(w: SimulatedCluster) -> str:
     foreign_server_down(w)
     w.probe(s3="follower")
-    return w.wait(5000).last
+    return w.advance(5000).headline
 
 
-def quorum_lost(w: World) -> str:
-    w.nodes(2).probe(s1="")
-    w.wait(400)
+def quorum_lost(w: SimulatedCluster) -> str:
+    w.start_nodes(2).probe(s1="")
+    w.advance(400)
     w.probe(s2="", s3="looking")
     w.cluster_state.on_session(SessionFacts("stale", w.now, 1), w.now)
-    return w.last
+    return w.headline
 
 
-def quorum_regained(w: World) -> str:
+def quorum_regained(w: SimulatedCluster) -> str:
     quorum_lost(w)
-    w.wait(12_000)
+    w.advance(12_000)
     w.probe(6, s1="follower", s3="leader")
-    w.wait(500)
-    return w.last
+    w.advance(500)
+    return w.headline
 
 
-def ensemble_elects(w: World) -> str:
-    w.nodes(2).probe(6, s1="leader", s2="follower")
-    return w.last
+def ensemble_elects(w: SimulatedCluster) -> str:
+    w.start_nodes(2).probe(6, s1="leader", s2="follower")
+    return w.headline
 
 
-def gap(w: World) -> str:
-    w.nodes(3).cluster_state.on_session(SessionFacts("stale", w.now, 1), w.now)
-    return w.last
+def gap(w: SimulatedCluster) -> str:
+    w.start_nodes(3).cluster_state.on_session(SessionFacts("stale", w.now, 1), w.now)
+    return w.headline
 
 
-def gap_without_changes(w: World) -> str:
+def gap_without_changes(w: SimulatedCluster) -> str:
     gap(w)
-    w.wait(3200)
+    w.advance(3200)
     w.cluster_state.on_session(SessionFacts("live", w.now, 2), w.now)
-    return w.wait(20_000).last
+    return w.advance(20_000).headline
 
 
-def gap_with_changes(w: World) -> str:
+def gap_with_changes(w: SimulatedCluster) -> str:
     gap(w)
-    w.wait(3200)
-    entries = w.delete(w.candidates["node-2"], w.entries["node-2"], tell=False, found=True)
+    w.advance(3200)
+    entries = w.delete(w.candidates["node-2"], w.registry_entries["node-2"], notify=False, inferred=True)
     w.cluster_state.on_session(SessionFacts("live", w.now, 2), w.now)
-    w.tell(entries)
-    return w.wait(20_000).story[-2]
+    w.notify_changes(entries)
+    return w.advance(20_000).summary[-2]
 
 
-def found_gone(w: World) -> str:
+def found_gone(w: SimulatedCluster) -> str:
     gap_with_changes(w)
-    return w.last
+    return w.headline
 
 
-def died_in_a_gap(w: World) -> str:
+def died_in_a_gap(w: SimulatedCluster) -> str:
     gap(w)
     kill(w, "node-1")
-    w.wait(6000)
-    entries = w.expire("node-1", tell=False, found=True)
+    w.advance(6000)
+    entries = w.expire("node-1", notify=False, inferred=True)
     w.cluster_state.on_session(SessionFacts("live", w.now, 2), w.now)
-    w.tell(entries)
-    return w.wait(20_000).last
+    w.notify_changes(entries)
+    return w.advance(20_000).headline
 
 
-def created(w: World) -> str:
-    w.nodes(1).put("/config", b"x")
-    return w.last
+def created(w: SimulatedCluster) -> str:
+    w.start_nodes(1).put("/config", b"x")
+    return w.headline
 
 
-def written(w: World) -> str:
+def written(w: SimulatedCluster) -> str:
     created(w)
-    w.wait(40_000)
+    w.advance(40_000)
     w.put("/config", b"y")
-    return w.last
+    return w.headline
 
 
-def written_often(w: World) -> str:
+def written_often(w: SimulatedCluster) -> str:
     written(w)
     for _ in range(13):
-        w.wait(500)
+        w.advance(500)
         w.put("/config", b"y")
-    return w.last
+    return w.headline
 
 
-def deleted(w: World) -> str:
+def deleted(w: SimulatedCluster) -> str:
     created(w)
-    w.wait(40_000)
+    w.advance(40_000)
     w.delete("/config")
-    return w.last
+    return w.headline
 
 
-def burst(w: World) -> str:
-    w.nodes(1).put("/tasks")
+def burst(w: SimulatedCluster) -> str:
+    w.start_nodes(1).put("/tasks")
     for number in range(119):
         w.put(f"/tasks/task-{number}")
-    w.wait(1300)
+    w.advance(1300)
     w.delete("/tasks/task-1", "/tasks/task-2", "/tasks/task-3")
-    return w.last
+    return w.headline
 
 
-def written_while_nodes_start(w: World) -> str:
+def written_while_nodes_start(w: SimulatedCluster) -> str:
     """The lab sets the root's access rules once there is a quorum."""
     w.probe()
-    w.start("node-1")
-    w.tell([Entry("acl", "/", w.now, w.zxid)])
+    w.start_node("node-1")
+    w.notify_changes([Entry("acl", "/", w.now, w.zxid)])
     w.join("node-1")
-    w.start("node-2")
+    w.start_node("node-2")
     w.put("/config")
     w.join("node-2")
-    return w.wait(5_000).last
+    return w.advance(5_000).headline
 
 
-def server_started_without_a_quorum(w: World) -> str:
+def server_started_without_a_quorum(w: SimulatedCluster) -> str:
     quorum_lost(w)
-    w.wait(20_000)
-    w.say("server-2", "spawned", pid=7)
-    return w.wait(20_000).last
+    w.advance(20_000)
+    w.report("server-2", "spawned", pid=7)
+    return w.advance(20_000).headline
 
 
-def node_killed_without_a_quorum(w: World) -> str:
+def node_killed_without_a_quorum(w: SimulatedCluster) -> str:
     quorum_lost(w)
-    w.wait(20_000)
+    w.advance(20_000)
     kill(w, "node-2")
-    return w.wait(20_000).last
+    return w.advance(20_000).headline
 
 
 RESULT = (
@@ -497,65 +497,65 @@ RESULT = (
 )
 
 
-def scenario(w: World) -> str:
+def scenario(w: SimulatedCluster) -> str:
     """What its last step found stays, whatever is done to put everything back."""
-    w.nodes(3).play("running")
-    assert w.last == "Shown."
+    w.start_nodes(3).set_scenario_state("running")
+    assert w.headline == "Shown."
     kill_leader_in(w)
-    w.play("running", RESULT)
-    w.wait(5_000)
-    w.play("holding", RESULT)
-    w.wait(5_000)
-    w.play("resetting", RESULT, "Servers, nodes and znodes are back in their initial state.")
-    w.start("node-4")
-    w.play("passed")
-    w.wait(500)
+    w.set_scenario_state("running", RESULT)
+    w.advance(5_000)
+    w.set_scenario_state("holding", RESULT)
+    w.advance(5_000)
+    w.set_scenario_state("resetting", RESULT, "Servers, nodes and znodes are back in their initial state.")
+    w.start_node("node-4")
+    w.set_scenario_state("passed")
+    w.advance(500)
     w.join("node-4")
-    return w.wait(20_000).last
+    return w.advance(20_000).headline
 
 
-def scenario_without_a_quorum(w: World) -> str:
-    w.nodes(2).play("running")
+def scenario_without_a_quorum(w: SimulatedCluster) -> str:
+    w.start_nodes(2).set_scenario_state("running")
     quorum_lost(w)
-    w.play("running", "With 2 of 3 servers lost, a write is refused.")
-    return w.wait(5_000).last
+    w.set_scenario_state("running", "With 2 of 3 servers lost, a write is refused.")
+    return w.advance(5_000).headline
 
 
-def killed_after_a_scenario(w: World) -> str:
+def killed_after_a_scenario(w: SimulatedCluster) -> str:
     """Its end is still there, and somebody goes on by hand."""
-    w.nodes(3).play("running")
-    w.play("running", "node-1 leads.")
-    w.wait(5_000)
-    w.play("holding", "node-1 leads.")
+    w.start_nodes(3).set_scenario_state("running")
+    w.set_scenario_state("running", "node-1 leads.")
+    w.advance(5_000)
+    w.set_scenario_state("holding", "node-1 leads.")
     kill(w, "node-3")
-    return w.wait(1_000).last
+    return w.advance(1_000).headline
 
 
-def kill_leader_in(w: World) -> None:
+def kill_leader_in(w: SimulatedCluster) -> None:
     kill(w, "node-1")
-    w.wait(4_197)
+    w.advance(4_197)
     w.expire("node-1")
     inherit(w, "node-2", "node-1")
 
 
-def written_after_a_scenario(w: World) -> str:
+def written_after_a_scenario(w: SimulatedCluster) -> str:
     scenario(w)
     w.put("/config")
-    return w.last
+    return w.headline
 
 
-def created_ephemeral(w: World) -> str:
-    w.nodes(1).put("/config")
+def created_ephemeral(w: SimulatedCluster) -> str:
+    w.start_nodes(1).put("/config")
     w.put("/config/e", owner=99)
-    return w.last
+    return w.headline
 
 
-def hostile(w: World) -> str:
-    w.nodes(1).put("/<img src=x onerror=alert(1)>\u202egnp." + "x" * 90)
-    return w.last
+def hostile(w: SimulatedCluster) -> str:
+    w.start_nodes(1).put("/<img src=x onerror=alert(1)>\u202egnp." + "x" * 90)
+    return w.headline
 
 
-STORIES: list[tuple[Callable[[World], str], str]] = [
+STORIES: list[tuple[Callable[[SimulatedCluster], str], str]] = [
     (
         opening,
         "node-1 leads /election (1); 4 more are in line. 4 members are in /service_registry. The ensemble of 3 "
@@ -842,14 +842,14 @@ STORIES: list[tuple[Callable[[World], str], str]] = [
 
 
 @pytest.mark.parametrize(("scenario", "sentence"), STORIES, ids=[scenario.__name__ for scenario, _ in STORIES])
-def test_each_scenario_is_told_in_these_words(scenario: Callable[[World], str], sentence: str) -> None:
-    assert scenario(World()) == sentence
+def test_each_scenario_is_told_in_these_words(scenario: Callable[[SimulatedCluster], str], sentence: str) -> None:
+    assert scenario(SimulatedCluster()) == sentence
 
 
 def test_marks_are_numbered_in_reading_order_and_stand_on_moments() -> None:
-    world = World()
+    world = SimulatedCluster()
     kill_leader(world)
-    chapter = world.chapters[-1]
+    chapter = world.summary_entries[-1]
     assert [(mark.n, mark.on, mark.ref) for mark in chapter.marks] == [
         (1, "node", "node-1"),
         (2, "session", "node-1"),
@@ -866,40 +866,40 @@ def test_marks_are_numbered_in_reading_order_and_stand_on_moments() -> None:
 
 def test_what_a_scenario_found_is_told_when_it_happened() -> None:
     """And not when the scenario had waited for the rest, or began to."""
-    w = World()
-    w.nodes(3).play("running")
+    w = SimulatedCluster()
+    w.start_nodes(3).set_scenario_state("running")
     kill_leader_in(w)
-    w.wait(3_000).play(
+    w.advance(3_000).set_scenario_state(
         "running", "node-1 was killed [process_killed node-1], and node-2 leads [leader_elected node-2]."
     )
-    told = w.chapters[-1]
+    told = w.summary_entries[-1]
     killed, led = (mark.at for mark in told.marks)
     assert (told.at, told.end) == (killed, led) and led > killed + 4_000
 
 
 def test_a_chapter_keeps_its_id_and_numerals_while_it_grows() -> None:
-    world = World()
+    world = SimulatedCluster()
     kill_leader_waiting(world)
-    before = world.chapters[-1]
+    before = world.summary_entries[-1]
     assert before.open
-    world.wait(3200)
+    world.advance(3200)
     world.expire("node-1")
     inherit(world, "node-2", "node-1")
-    after = world.chapters[-1]
+    after = world.summary_entries[-1]
     assert after.id == before.id
     assert after.marks[0] == before.marks[0]
 
 
 def test_two_happenings_at_once_are_kept_apart() -> None:
-    world = World().nodes(5)
+    world = SimulatedCluster().start_nodes(5)
     kill(world, "node-1")
     kill(world, "node-4")
-    world.wait(4197)
+    world.advance(4197)
     world.expire("node-1")
     inherit(world, "node-2", "node-1")
     world.expire("node-4")
     relink(world, "node-5", "node-4", "node-3")
-    assert world.story[-2:] == [
+    assert world.summary[-2:] == [
         "node-1 was killed by ada (1), its session expired 4.2 s later (2), node-2's watch fired (3), and it leads "
         "/election (4).",
         "node-4 was killed by ada (1), its session expired 4.2 s later (2), node-5's watch fired (3), and it now "
@@ -909,127 +909,127 @@ def test_two_happenings_at_once_are_kept_apart() -> None:
 
 def test_story_and_timeline_agree_on_a_candidate_that_was_deleted_by_hand() -> None:
     """Its session is still alive: nobody may say that it expired."""
-    world = World()
+    world = SimulatedCluster()
     deleted_by_hand(world)
-    assert "node-2's session is still alive" in world.wait(10_000).last
+    assert "node-2's session is still alive" in world.advance(10_000).headline
     labels = [moment.label for moment in world.timeline.events.values()]
     assert "c_0000000001 of node-2 was deleted" in labels
     assert not any("expired" in label or "session ended" in label for label in labels)
 
 
 def test_deletions_of_one_transaction_are_the_end_of_a_session_though_they_come_one_by_one() -> None:
-    world = World().nodes(3)
-    candidate, entry = world.candidates["node-2"], world.entries["node-2"]
+    world = SimulatedCluster().start_nodes(3)
+    candidate, entry = world.candidates["node-2"], world.registry_entries["node-2"]
     [first] = world.delete(candidate)
     world.zxid -= 1
     world.delete(entry)
     assert first.zxid == world.zxid
-    assert world.wait(1_250).last == (
+    assert world.advance(1_250).headline == (
         "node-2's session ended (1) and ZooKeeper deleted c_0000000001 and n_0000000000 (2). node-1 still leads "
         "/election."
     )
 
 
 def test_every_group_of_the_tree_is_told_of_by_its_name() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     world.probe()
     for group in ("/app/leader", "/jobs/leader"):
         for number in range(2):
             data = f"{group[1:4]}-{number}:80".encode()
-            world.put(f"{group}/c_{number:010d}", data, owner=len(group) * 10 + number, tell=False)
+            world.put(f"{group}/c_{number:010d}", data, owner=len(group) * 10 + number, notify=False)
     world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
-    world.wait(5_000)
-    assert "app-0:80 leads /app/leader (1)" in world.last and "job-0:80 leads /jobs/leader (2)" in world.last
+    world.advance(5_000)
+    assert "app-0:80 leads /app/leader (1)" in world.headline and "job-0:80 leads /jobs/leader (2)" in world.headline
     world.delete("/app/leader/c_0000000000")
     world.delete("/jobs/leader/c_0000000000")
-    assert world.wait(1_000).story[-2:] == [
+    assert world.advance(1_000).summary[-2:] == [
         "app-0:80 left /app/leader (1) and app-1:80 leads /app/leader (2).",
         "job-0:80 left /jobs/leader (1) and job-1:80 leads /jobs/leader (2).",
     ]
 
 
 def test_before_the_connection_the_opening_says_what_is_wrong() -> None:
-    world = World(lab=False, live=False)
+    world = SimulatedCluster(lab=False, live=False)
     problem = Problem("refused", "127.0.0.1:2181 refused the connection.")
     world.cluster_state.on_session(SessionFacts("connecting", world.now, problem=problem), world.now)
-    assert world.last == "Zooscope is connecting to demo. 127.0.0.1:2181 refused the connection."
-    assert world.chapters[0].open
+    assert world.headline == "Zooscope is connecting to demo. 127.0.0.1:2181 refused the connection."
+    assert world.summary_entries[0].open
 
 
 def test_what_zooscope_writes_for_itself_is_not_told() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     world.probe()
     for number in range(2):
         world.put(f"/zooscope/zooscope-{number:010d}", b"host-%d" % number, owner=number + 7)
     world.put("/zooscope/alerts", b"{}")
-    world.wait(20_000)
-    before = world.story
+    world.advance(20_000)
+    before = world.summary
     world.put("/zooscope/alerts", b'{"firing":[]}')
-    assert world.wait(5_000).story == before
+    assert world.advance(5_000).summary == before
     world.put("/settings", b"new")
-    assert world.wait(5_000).last == "/settings was created (1)."
+    assert world.advance(5_000).headline == "/settings was created (1)."
 
 
 def test_the_story_keeps_fifty_chapters() -> None:
-    world = World().nodes(1)
+    world = SimulatedCluster().start_nodes(1)
     for number in range(60):
         world.put(f"/z{number}")
-        world.wait(4000)
-    assert len(world.story) == 50
-    assert world.last == "/z59 was created (1)."
+        world.advance(4000)
+    assert len(world.summary) == 50
+    assert world.headline == "/z59 was created (1)."
     value = world.value("summary")
     assert list(value.entries) == value.order
 
 
 def test_a_restarted_bridge_does_not_tell_old_records_anew() -> None:
-    world = World()
+    world = SimulatedCluster()
     world.probe()
-    world.say("node-1", "spawned", at=world.now - 90_000, pid=4)
-    world.say("node-1", "exited", at=world.now - 60_000, pid=4, signal=9)
-    world.wait(5000)
-    assert len(world.story) == 1
-    assert world.stage.nodes["node-1"].state == "dead"
+    world.report("node-1", "spawned", at=world.now - 90_000, pid=4)
+    world.report("node-1", "exited", at=world.now - 60_000, pid=4, signal=9)
+    world.advance(5000)
+    assert len(world.summary) == 1
+    assert world.diagram.nodes["node-1"].state == "dead"
 
 
 def test_a_busy_lock_is_counted_not_told_one_by_one() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     world.probe()
     world.put("/lock/x-1-0000000000", owner=1)
-    world.wait(5000)
+    world.advance(5000)
     for number in range(1, 60):
         world.put(f"/lock/x-1-{number:010d}", owner=number + 1)
         world.delete(f"/lock/x-1-{number - 1:010d}")
-        world.wait(20)
-    world.wait(5000)
-    assert world.last == (
+        world.advance(20)
+    world.advance(5000)
+    assert world.headline == (
         "59 members joined /lock (1), 59 members left /lock (2), and /lock changed holders 59 times (3). Session "
         "0x3c now holds /lock."
     )
 
 
 def test_a_foreign_cluster_tells_only_what_the_tree_tells() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     world.probe()
     for number in range(3):
-        world.put(f"/app/leader/c_{number:010d}", f"host-{number}:80".encode(), owner=number + 7, tell=False)
-        world.put(f"/app/live/m{number}", owner=number + 7, tell=False)
+        world.put(f"/app/leader/c_{number:010d}", f"host-{number}:80".encode(), owner=number + 7, notify=False)
+        world.put(f"/app/live/m{number}", owner=number + 7, notify=False)
     world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
-    world.wait(5000)
-    assert world.story == [
+    world.advance(5000)
+    assert world.summary == [
         "host-0:80 leads /app/leader (1); 2 more are in line. 3 sessions own ephemeral znodes in /app/live. The "
         "ensemble of 3 servers is led by server 2 (2)."
     ]
     world.delete("/app/leader/c_0000000000", "/app/live/m0")
-    world.wait(5000)
+    world.advance(5000)
     world.delete("/app/leader/c_0000000001")
-    world.wait(5000)
+    world.advance(5000)
     world.put("/app/leader/c_0000000003", b"host-3:80", owner=77)
-    assert world.story[1:] == [
+    assert world.summary[1:] == [
         "host-0:80's session ended (1) and host-1:80 leads /app/leader (2).",
         "host-1:80 left /app/leader (1) and host-2:80 leads /app/leader (2).",
         "host-3:80 joined /app/leader (1).",
     ]
-    assert [(node.name, node.state, node.slot) for node in world.stage.nodes.values()] == [
+    assert [(node.name, node.state, node.slot) for node in world.diagram.nodes.values()] == [
         ("host-0:80", "dead", 0),
         ("host-1:80", "dead", 1),
         ("host-2:80", "alive", 2),
@@ -1038,7 +1038,7 @@ def test_a_foreign_cluster_tells_only_what_the_tree_tells() -> None:
 
 
 def test_of_what_happens_at_the_same_time_the_worst_is_the_headline() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     world.probe()
     for name in ("orders", "stock"):
         world.put(f"/service/{name}/initialize", b"7")
@@ -1046,98 +1046,98 @@ def test_of_what_happens_at_the_same_time_the_worst_is_the_headline() -> None:
             owner = len(name) * 10 + number
             world.put(f"/service/{name}/members/pg{number}", b"{}", owner=owner)
         world.put(f"/service/{name}/leader", b"pg0", owner=len(name) * 10)
-    world.wait(20_000)
+    world.advance(20_000)
     world.delete("/service/orders/leader", "/service/orders/members/pg0")
     world.delete("/service/stock/leader", "/service/stock/members/pg0")
     world.put("/service/stock/leader", b"pg1", owner=51)
-    world.wait(5_000)
-    assert "pg1 became the primary of stock" in world.story[-2]
-    assert world.last == "pg0's session ended (1). orders has no primary."
+    world.advance(5_000)
+    assert "pg1 became the primary of stock" in world.summary[-2]
+    assert world.headline == "pg0's session ended (1). orders has no primary."
 
     # Nobody leads it still: what happens elsewhere is told before that.
     world.put("/service/stock/members/pg2", b"{}", owner=52)
-    world.wait(5_000)
-    assert "orders" in world.last
+    world.advance(5_000)
+    assert "orders" in world.headline
     world.put("/service/orders/leader", b"pg1", owner=61)
-    world.wait(20_000)
+    world.advance(20_000)
     world.put("/service/stock/members/pg3", b"{}", owner=53)
-    world.wait(5_000)
-    assert "pg3 joined" in world.last
+    world.advance(5_000)
+    assert "pg3 joined" in world.headline
 
 
 def test_the_opening_begins_with_what_has_no_leader_and_counts_systems() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     world.probe()
     for owner, name in enumerate(("billing", "mail", "orders", "stock", "users"), 1):
-        world.put(f"/service/{name}/initialize", b"7", tell=False)
-        world.put(f"/service/{name}/members/pg1", b"{}", owner=owner, tell=False)
+        world.put(f"/service/{name}/initialize", b"7", notify=False)
+        world.put(f"/service/{name}/members/pg1", b"{}", owner=owner, notify=False)
         if name != "stock":
-            world.put(f"/service/{name}/leader", b"pg1", owner=owner, tell=False)
+            world.put(f"/service/{name}/leader", b"pg1", owner=owner, notify=False)
     for owner in (1, 2):
-        world.put(f"/legacy/{owner}", owner=owner, tell=False)
+        world.put(f"/legacy/{owner}", owner=owner, notify=False)
     world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
-    world.wait(5000)
-    assert world.last == (
+    world.advance(5000)
+    assert world.headline == (
         "stock has no primary. pg1 is the primary of billing (1). pg1 is the primary of mail (2). There are "
         "2 more applications. The ensemble of 3 servers is led by server 2 (3)."
     )
 
 
 def test_many_who_join_a_system_are_counted() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     world.probe()
-    world.wait(20_000)
+    world.advance(20_000)
     for number in range(4):
         world.put(f"/jobs/leader/_c_c9c0fe03-1e4d-4f2b-9d3c-0a3b5f1d2e4f-latch-{number:010d}", owner=100 + number)
-    world.wait(5_000)
-    assert world.last == "4 members joined /jobs/leader (1) and session 0x64 leads /jobs/leader (2)."
+    world.advance(5_000)
+    assert world.headline == "4 members joined /jobs/leader (1) and session 0x64 leads /jobs/leader (2)."
 
 
 def test_servers_that_are_too_slow_again_and_again_are_counted() -> None:
-    world = World().nodes(1).wait(10_000)
+    world = SimulatedCluster().start_nodes(1).advance(10_000)
     for _ in range(6):
         for mode in ("", "follower"):
             world.probe(s1=mode)
-            world.wait(1_000)
-    assert "Servers stopped responding 6 times (1) and followers rejoined 6 times (2)." in world.last
-    assert len(world.last) < 200
+            world.advance(1_000)
+    assert "Servers stopped responding 6 times (1) and followers rejoined 6 times (2)." in world.headline
+    assert len(world.headline) < 200
 
 
 def test_a_znode_that_was_deleted_with_all_below_it_is_not_said_to_be_below_itself() -> None:
-    world = World().nodes(1).wait(10_000)
+    world = SimulatedCluster().start_nodes(1).advance(10_000)
     paths = ["/app", "/app/a", "/app/b", "/app/b/c"]
     for path in paths:
         world.put(path)
-    world.wait(5_000).delete(*reversed(paths))
-    assert world.last.startswith("4 znodes were deleted at and under /app (1).")
+    world.advance(5_000).delete(*reversed(paths))
+    assert world.headline.startswith("4 znodes were deleted at and under /app (1).")
 
 
 @pytest.mark.parametrize("lab", [True, False])
 def test_the_phones_of_a_class_have_their_own_page(lab: bool) -> None:
     """In a lab. Elsewhere, ``/class`` is an election like any other."""
-    world = World(lab=lab).wait(5_000)
-    before = world.story
+    world = SimulatedCluster(lab=lab).advance(5_000)
+    before = world.summary
     for number in range(3):
         world.put(f"/class/c_{number:010d}", f"phone-{number}".encode(), owner=number + 7)
-    world.wait(3_000)
+    world.advance(3_000)
     world.delete("/class/c_0000000000")
-    world.wait(3_000)
-    assert (world.story == before) is lab
+    world.advance(3_000)
+    assert (world.summary == before) is lab
     assert "/class" in world.value("groups").groups
 
 
 def test_the_numeral_of_a_scenario_stands_at_each_node_to_which_it_happened() -> None:
-    world = World().nodes(4)
-    world.play("running")
+    world = SimulatedCluster().start_nodes(4)
+    world.set_scenario_state("running")
     kill(world, "node-1")
     first = world.candidates["node-1"]
     for who in ("node-2", "node-3", "node-4"):
-        world.say(who, "fired", path=first)
-        world.say(who, "suspended")
-    world.play(
+        world.report(who, "fired", path=first)
+        world.report(who, "suspended")
+    world.set_scenario_state(
         "running",
         f"The end of <node-1> [process_killed node-1] woke up all [watch_fired {first}], and all lost "
         "[client_suspended *].",
     )
-    marks = world.wait(2_000).chapters[-1].marks
+    marks = world.advance(2_000).summary_entries[-1].marks
     assert [sorted([mark.ref, *mark.also]) for mark in marks] == [["node-1"], *[["node-2", "node-3", "node-4"]] * 2]

@@ -28,13 +28,13 @@ def poll(
         is_leader = server == LEADER
         counters = SessionCounters(is_leader, opened, closed if is_leader else 0, 0, local)
         world.cluster_state.on_details(Details(server, world.now, serving=start, session_counters=counters), world.now)
-    world.wait(5_000)
+    world.advance(5_000)
 
 
 def close_sessions(world: Watched, count: int) -> None:
     transactions = [Transaction(number, world.now, number, closed=True) for number in range(1, count + 1)]
     world.cluster_state.on_transactions(transactions, "", world.now)
-    world.wait(1_000)
+    world.advance(1_000)
 
 
 def start_streaming(world: Watched) -> None:
@@ -70,7 +70,7 @@ def test_counters_of_different_processes_are_not_subtracted(world: Watched) -> N
 def test_alert_keeps_firing_when_the_counters_stop(world: Watched) -> None:
     poll(world, closed=0)
     poll(world, closed=250)
-    world.wait(90_000)
+    world.advance(90_000)
     assert [alert.unknown for alert in world.alerts.firing.values()] == [True]
 
 
@@ -78,7 +78,7 @@ def test_transactions_fire_and_resolve_the_rule(world: Watched) -> None:
     start_streaming(world)
     close_sessions(world, 101)
     assert world.alerts.rules["churn"].state == "firing"
-    world.wait(61_000)
+    world.advance(61_000)
     assert world.alerts.rules["churn"].state == "inactive"
 
 
@@ -103,7 +103,7 @@ def test_own_probe_sessions_are_not_counted(world: Watched, source: str) -> None
         poll(world, closed=0)
     else:
         start_streaming(world)
-    world.wait(1_000)
+    world.advance(1_000)
     world.cluster_state.session_topics.churn.add_probe_session(world.now)
     if source == "counters":
         poll(world, closed=3)

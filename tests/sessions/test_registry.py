@@ -8,13 +8,13 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tests.support.simulated_cluster import START, TIMEOUT, World
+from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, START_MS, SimulatedCluster
 from zkbridge.applications.detector import Finder
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.events import types as ev
-from zkbridge.events.correlator import Chronicle
-from zkbridge.events.log import Log
-from zkbridge.events.names import Names
+from zkbridge.events.correlator import EventCorrelator
+from zkbridge.events.log import EventLog
+from zkbridge.events.names import ClientNames
 from zkbridge.model.observations import Member, Probe, SessionFacts, SessionSeen, hexadecimal
 from zkbridge.protocol.sessions import ExpiryPreview, Sessions
 from zkbridge.protocol.topics import InvalidTopicError, parse_topic
@@ -30,9 +30,9 @@ def probe(
     mode: str = "follower",
     told: bool = True,
     expiries: dict[int, float] | None = None,
-    now: float = START,
+    now: float = START_MS,
 ) -> Probe:
-    sessions = tuple(SessionSeen(session, f"10.0.0.{server}:99", TIMEOUT, at) for session, at in heard)
+    sessions = tuple(SessionSeen(session, f"10.0.0.{server}:99", SESSION_TIMEOUT_MS, at) for session, at in heard)
     return Probe(
         Member(server, "127.0.0.1", 2180 + int(server)),
         now,
@@ -47,10 +47,10 @@ class Round:
     """A roster in front of two servers, the second of which leads."""
 
     def __init__(self) -> None:
-        self.ensemble, self.log = EnsembleState(1_000), Log()
-        chronicle = Chronicle(self.log, START, lambda session: (), Names(lambda session: ()))
+        self.ensemble, self.log = EnsembleState(1_000), EventLog()
+        chronicle = EventCorrelator(self.log, START_MS, lambda session: (), ClientNames(lambda session: ()))
         self.session_registry = SessionRegistry(self.ensemble, chronicle)
-        self.now = START
+        self.now = START_MS
 
     def take(
         self,
@@ -76,19 +76,23 @@ class Round:
 
 def test_a_countdown_is_the_leaders_own_or_estimated() -> None:
     ensemble_state = Round()
-    known = ensemble_state.take([(A, START - 500)], expiries={A: START + 3_700}).sessions[A]
-    assert (known.expires, known.sure, known.connected, known.server) == (START + 3_700, True, True, "1")
-    known = Round().take([(A, START - 500)]).sessions[A]
-    assert (known.expires, known.sure) == (START + 4_000, False), "heard + timeout, up to the next tick"
-    assert Round().take([(A, START)], expiries={A: START + 1}, held=False).sessions[A].expires is None
+    known = ensemble_state.take([(A, START_MS - 500)], expiries={A: START_MS + 3_700}).sessions[A]
+    assert (known.expires, known.sure, known.connected, known.server) == (START_MS + 3_700, True, True, "1")
+    known = Round().take([(A, START_MS - 500)]).sessions[A]
+    assert (known.expires, known.sure) == (START_MS + 4_000, False), "heard + timeout, up to the next tick"
+    assert Round().take([(A, START_MS)], expiries={A: START_MS + 1}, held=False).sessions[A].expires is None
 
 
 def test_one_without_a_connection_is_known_by_the_leader_or_its_ephemerals() -> None:
     ensemble_state = Round()
-    ensemble_state.take([(A, START), (B, START)], owners=(B,), expiries={A: START + 4_000, B: START + 4_000})
-    session_registry = ensemble_state.wait(1_000).take([], owners=(B,), expiries={A: START + 4_000, B: START + 4_000})
+    ensemble_state.take(
+        [(A, START_MS), (B, START_MS)], owners=(B,), expiries={A: START_MS + 4_000, B: START_MS + 4_000}
+    )
+    session_registry = ensemble_state.wait(1_000).take(
+        [], owners=(B,), expiries={A: START_MS + 4_000, B: START_MS + 4_000}
+    )
     assert session_registry.sessions[A].connected is False and session_registry.sessions[B].connected is False
-    assert session_registry.sessions[A].heard == START, "when it was heard last stays known"
+    assert session_registry.sessions[A].heard == START_MS, "when it was heard last stays known"
 
 
 @pytest.mark.parametrize(
@@ -103,15 +107,15 @@ def test_one_without_a_connection_is_known_by_the_leader_or_its_ephemerals() -> 
 )
 def test_why_one_went(heard: float, expiries: bool, owners: tuple[int, ...], cause: str) -> None:
     ensemble_state = Round()
-    ensemble_state.take([(A, START + heard)], owners=owners, expiries={A: START + 4_000} if expiries else None)
+    ensemble_state.take([(A, START_MS + heard)], owners=owners, expiries={A: START_MS + 4_000} if expiries else None)
     session_registry = ensemble_state.wait(1_000).take([], expiries={} if expiries else None)
     assert A not in session_registry.sessions and session_registry.gone[A].cause == cause
 
 
 def test_one_that_ran_out_has_expired() -> None:
     ensemble_state = Round()
-    ensemble_state.take([(A, START)], expiries={A: START + 4_000})
-    ensemble_state.wait(1_000).take([], expiries={A: START + 4_000})
+    ensemble_state.take([(A, START_MS)], expiries={A: START_MS + 4_000})
+    ensemble_state.wait(1_000).take([], expiries={A: START_MS + 4_000})
     session_registry = ensemble_state.wait(3_000).take([], expiries={})
     assert session_registry.gone[A].cause == "expired"
     assert (
@@ -123,16 +127,16 @@ def test_one_that_ran_out_has_expired() -> None:
 
 def test_one_that_was_ended_here() -> None:
     ensemble_state = Round()
-    ensemble_state.take([(A, START)], expiries={A: START + 4_000})
-    ensemble_state.log.add(ev.ExpiryRequested(ensemble_state.now, user="ann"), key=("asked", hexadecimal(A)))
+    ensemble_state.take([(A, START_MS)], expiries={A: START_MS + 4_000})
+    ensemble_state.log.add(ev.ExpiryRequested(ensemble_state.now, user="ann"), key=("expiry_requested", hexadecimal(A)))
     gone = ensemble_state.wait(1_000).take([], expiries={}).gone[A]
     assert (gone.cause, gone.by) == ("ended", "ann")
 
 
 def test_one_that_outlived_the_attempt_is_not_said_to_be_ended_by_anybody() -> None:
     ensemble_state = Round()
-    ensemble_state.take([(A, START)], expiries={A: START + 4_000})
-    ensemble_state.log.add(ev.ExpiryRequested(ensemble_state.now, user="ann"), key=("asked", hexadecimal(A)))
+    ensemble_state.take([(A, START_MS)], expiries={A: START_MS + 4_000})
+    ensemble_state.log.add(ev.ExpiryRequested(ensemble_state.now, user="ann"), key=("expiry_requested", hexadecimal(A)))
     ensemble_state.wait(60_000).take([(A, ensemble_state.now)], expiries={A: ensemble_state.now + 4_000})
     gone = ensemble_state.wait(1_000).take([], expiries={}).gone[A]
     assert (gone.cause, gone.by) == ("closed", "")
@@ -140,27 +144,27 @@ def test_one_that_outlived_the_attempt_is_not_said_to_be_ended_by_anybody() -> N
 
 def test_silence_of_a_server_is_no_end_of_its_sessions() -> None:
     ensemble_state = Round()
-    ensemble_state.take([(A, START)])
+    ensemble_state.take([(A, START_MS)])
     session_registry = ensemble_state.wait(1_000).take([], told=False)
     assert session_registry.sessions[A].connected is True, "its word is taken for some seconds"
     session_registry = ensemble_state.wait(FRESH + 1).take([], told=False)
     assert (
         session_registry.sessions[A].connected is None and not session_registry.connections and session_registry.missing
     )
-    session_registry = ensemble_state.wait(TIMEOUT + 2 * FRESH).take([], told=False)
+    session_registry = ensemble_state.wait(SESSION_TIMEOUT_MS + 2 * FRESH).take([], told=False)
     assert A not in session_registry.sessions and A not in session_registry.gone, "nobody knows whether it ended"
 
 
 def test_nothing_counts_down_that_may_be_heard_by_a_server_that_does_not_tell() -> None:
     ensemble_state = Round()
-    ensemble_state.take([(A, START)], owners=(A,))
+    ensemble_state.take([(A, START_MS)], owners=(A,))
     known = ensemble_state.wait(FRESH + 1).take([], owners=(A,), told=False).sessions[A]
     assert (known.connected, known.heard, known.expires) == (None, None, None)
 
 
 def test_without_a_leader_nothing_is_lost() -> None:
     ensemble_state = Round()
-    ensemble_state.take([(A, START)], expiries={A: START + 4_000, B: START + 4_000})
+    ensemble_state.take([(A, START_MS)], expiries={A: START_MS + 4_000, B: START_MS + 4_000})
     for _ in range(60):
         session_registry = ensemble_state.wait(1_000).take([], told=False, held=False)
     assert set(session_registry.sessions) == {A, B} and not session_registry.gone
@@ -168,9 +172,9 @@ def test_without_a_leader_nothing_is_lost() -> None:
 
 def test_two_readings_of_one_moment_are_one() -> None:
     ensemble_state = Round()
-    ensemble_state.take([(A, START - 500.0)], expiries={A: START + 4_000})
-    known = ensemble_state.wait(1_000).take([(A, START - 497.3)], expiries={A: START + 4_002.4}).sessions[A]
-    assert (known.heard, known.expires) == (START - 500, START + 4_000)
+    ensemble_state.take([(A, START_MS - 500.0)], expiries={A: START_MS + 4_000})
+    known = ensemble_state.wait(1_000).take([(A, START_MS - 497.3)], expiries={A: START_MS + 4_002.4}).sessions[A]
+    assert (known.heard, known.expires) == (START_MS - 500, START_MS + 4_000)
 
 
 happenings = st.lists(
@@ -210,30 +214,35 @@ def test_what_a_source_tells_is_there_and_nobody_is_both_there_and_gone(rounds: 
 # ---- the topics ----
 
 
-def listed(world: World, topic: str = "sessions") -> Sessions:
+def listed(world: SimulatedCluster, topic: str = "sessions") -> Sessions:
     value = world.value(topic)
     assert isinstance(value, Sessions)
     return value
 
 
-def parting(world: World, session: int) -> ExpiryPreview:
+def parting(world: SimulatedCluster, session: int) -> ExpiryPreview:
     value = world.value(f"session?id={hexadecimal(session)}")
     assert isinstance(value, ExpiryPreview)
     return value
 
 
 def test_a_node_of_the_lab_is_known_by_its_name_with_all_that_it_stands_for() -> None:
-    world = World().nodes(3)
+    world = SimulatedCluster().start_nodes(3)
     found = listed(world)
     assert [found.sessions[ident].name for ident in found.order] == ["node-1", "node-2", "node-3"]
     first = found.sessions[found.order[0]]
-    assert (first.node, first.timeout, first.requested_timeout, first.owned) == ("node-1", TIMEOUT, TIMEOUT, 1)
+    assert (first.node, first.timeout, first.requested_timeout, first.owned) == (
+        "node-1",
+        SESSION_TIMEOUT_MS,
+        SESSION_TIMEOUT_MS,
+        1,
+    )
     assert [(place.group, place.leads) for place in first.roles] == [("/election", True)]
     assert found.total == found.matching == 3 and found.ephemerals == 5
 
 
 def test_several_znodes_in_one_group_are_one_place() -> None:
-    world = World()
+    world = SimulatedCluster()
     for number in range(4):
         world.put(f"/locks/n{number}", owner=A)
     world.put("/locks/other", owner=B)
@@ -245,7 +254,7 @@ def test_several_znodes_in_one_group_are_one_place() -> None:
 
 
 def test_the_bridges_own_is_known_and_refused() -> None:
-    world = World().nodes(1)
+    world = SimulatedCluster().start_nodes(1)
     world.cluster_state.on_session(SessionFacts("live", world.now, 1, session=C, timeout=6_000), world.now)
     own = listed(world).sessions[hexadecimal(C)]
     assert own.own and own.name == "Zooscope" and own.connected and own.timeout == 6_000
@@ -254,12 +263,12 @@ def test_the_bridges_own_is_known_and_refused() -> None:
 
 
 def test_it_is_sorted_filtered_and_comes_in_windows() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     for number in range(12):
         world.put(f"/members/host-{number}", owner=A + number)
         if number % 3 == 0:
             world.put(f"/other/{number}", owner=A + number)
-    world.wait(500)
+    world.advance(500)
     names = [listed(world).sessions[ident].name for ident in listed(world).order]
     assert names == [f"host-{number}" for number in range(12)], "9 before 10"
     assert listed(world, "sessions?order=owned&limit=4").order == [hexadecimal(A + n) for n in (0, 3, 6, 9)]
@@ -286,11 +295,11 @@ def test_it_is_sorted_filtered_and_comes_in_windows() -> None:
 )
 def test_what_cannot_be_asked(topic: str) -> None:
     with pytest.raises(InvalidTopicError):
-        World().value(topic)
+        SimulatedCluster().value(topic)
 
 
 def test_who_leads_next_when_the_leader_goes() -> None:
-    world = World().nodes(3)
+    world = SimulatedCluster().start_nodes(3)
     lost = parting(world, world.sessions["node-1"]).losses
     assert [(loss.group, loss.led, loss.successor, loss.successor_name) for loss in lost] == [
         ("/election", True, world.candidates["node-2"], "node-2")
@@ -302,104 +311,106 @@ def test_who_leads_next_when_the_leader_goes() -> None:
 
 
 def test_what_was_seen_of_one_is_known_again() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     for number, session in enumerate((A, B)):
         world.put(f"/election/c_{number:010d}", owner=session)
-    world.wait(500)
+    world.advance(500)
     seen = parting(world, B).mark
     world.put("/elsewhere", owner=A)
-    world.wait(500)
+    world.advance(500)
     assert since(seen, parting(world, B).mark) == ""
     world.delete("/election/c_0000000000")
-    world.wait(500)
+    world.advance(500)
     assert "leader roles have changed" in since(seen, parting(world, B).mark), "with the same znodes"
     seen = parting(world, B).mark
     world.put("/mine", owner=B)
-    world.wait(500)
+    world.advance(500)
     newer = parting(world, B).mark
     assert "created ephemeral znodes" in since(seen, newer)
     world.delete("/mine")
-    world.wait(500)
+    world.advance(500)
     assert since(newer, parting(world, B).mark) == "", "less goes than was seen"
     world.put("/other", owner=B)
-    world.wait(500)
+    world.advance(500)
     assert "created ephemeral znodes" in since(newer, parting(world, B).mark), "as many as before, but another"
 
 
 def test_nobody_follows_the_last_and_nobody_guesses_where_a_znode_says_who_leads() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     world.put("/locks/a/lock-0000000001", owner=A)
-    world.wait(500)
+    world.advance(500)
     (alone,) = parting(world, A).losses
     assert alone.led and alone.successor == "" and "it is the only member" in alone.message
     world.put("/app/leader", b"b", owner=B)
     world.put("/app/workers/w-1", b"a", owner=A)
     world.put("/app/workers/w-2", b"b", owner=B)
-    world.wait(500)
+    world.advance(500)
     assert all(loss.successor == "" for loss in parting(world, B).losses)
 
 
 def test_readers_of_a_lock_have_no_heir() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     for number, session in enumerate((A, B)):
         world.put(f"/lock/_c_x-__READ__{number:010d}", owner=session)
-    world.wait(500)
+    world.advance(500)
     assert [loss.successor for loss in parting(world, A).losses] == [""]
 
 
 def test_a_session_that_is_not_there() -> None:
-    assert parting(World(), A) == ExpiryPreview(hexadecimal(A), False)
+    assert parting(SimulatedCluster(), A) == ExpiryPreview(hexadecimal(A), False)
 
 
 # ---- the story ----
 
 
 def test_the_story_says_that_a_person_ended_it() -> None:
-    world = World().nodes(3)
-    world.say("lab", "asked", action="session.expire", by="ann", session=hexadecimal(world.sessions["node-1"]))
+    world = SimulatedCluster().start_nodes(3)
+    world.report("lab", "asked", action="session.expire", by="ann", session=hexadecimal(world.sessions["node-1"]))
     # Its client hears of it before the bridge does.
-    world.say("node-1", "suspended")
-    world.say("node-1", "lost")
+    world.report("node-1", "suspended")
+    world.report("node-1", "lost")
     world.expire("node-1")
-    world.wait(200)
-    world.connect("node-1", again=True)
+    world.advance(200)
+    world.connect("node-1", is_new_session=True)
     world.join("node-1")
-    world.wait(3_000)
-    assert world.last.startswith("node-1's session was expired by ann"), world.last
-    assert "session expired" not in world.last and "joined /election as" in world.last
+    world.advance(3_000)
+    assert world.headline.startswith("node-1's session was expired by ann"), world.headline
+    assert "session expired" not in world.headline and "joined /election as" in world.headline
     words = [moment.label for moment in world.timeline.events.values()]
     assert any("session was expired by ann" in label for label in words), words
     assert listed(world).ended[hexadecimal(0x200000000001000)].user == "ann"
 
 
 def test_one_that_was_paused_and_ended_did_not_expire() -> None:
-    world = World().nodes(3)
-    world.say("node-2", "asked", action="node.pause", by="ann")
-    world.wait(1_000)
-    world.say("lab", "asked", action="session.expire", by="bob", session=hexadecimal(world.sessions["node-2"]))
+    world = SimulatedCluster().start_nodes(3)
+    world.report("node-2", "asked", action="node.pause", by="ann")
+    world.advance(1_000)
+    world.report("lab", "asked", action="session.expire", by="bob", session=hexadecimal(world.sessions["node-2"]))
     world.expire("node-2")
-    world.wait(3_000)
-    assert "its session was expired by bob" in world.last and "session expired" not in world.last, world.last
+    world.advance(3_000)
+    assert "its session was expired by bob" in world.headline and "session expired" not in world.headline, (
+        world.headline
+    )
 
 
 def test_another_session_that_ends_later_is_not_blamed_on_anybody() -> None:
-    world = World().nodes(3)
-    world.say("lab", "asked", action="session.expire", by="ann", session=hexadecimal(world.sessions["node-1"]))
-    world.wait(60_000)
+    world = SimulatedCluster().start_nodes(3)
+    world.report("lab", "asked", action="session.expire", by="ann", session=hexadecimal(world.sessions["node-1"]))
+    world.advance(60_000)
     world.expire("node-1")
-    world.wait(3_000)
-    assert "ann" not in world.last
+    world.advance(3_000)
+    assert "ann" not in world.headline
 
 
 def test_the_list_and_the_timeline_agree_on_why_a_session_ended() -> None:
-    world = World().nodes(3)
-    world.say("node-2", "stopping")
-    world.say("node-3", "asked", action="node.pause", by="ada")
+    world = SimulatedCluster().start_nodes(3)
+    world.report("node-2", "stopping")
+    world.report("node-3", "asked", action="node.pause", by="ada")
     for who, after, cause, words in (
         ("node-2", 5, "closed", "closed its session"),
         ("node-3", 4_500, "expired", "session expired"),
     ):
-        world.wait(after)
+        world.advance(after)
         world.expire(who)
         world.probe()
         assert world.value("sessions").ended[hexadecimal(world.sessions[who])].cause == cause
@@ -407,8 +418,8 @@ def test_the_list_and_the_timeline_agree_on_why_a_session_ended() -> None:
 
 
 def test_the_timeline_tells_why_a_session_ended_as_soon_as_the_servers_do() -> None:
-    world = World(lab=False)
-    paths = [world.sequential("/locks", "lock-", b"", session) for session in (A, A, B)]
+    world = SimulatedCluster(lab=False)
+    paths = [world.create_sequential("/locks", "lock-", b"", session) for session in (A, A, B)]
     leader = probe("2", (A, world.now), mode="leader", expiries={A: world.now + 4_000, B: 0}, now=world.now)
     world.cluster_state.on_probes((leader,), world.now)
     world.now += 900
@@ -427,20 +438,20 @@ def test_the_timeline_tells_why_a_session_ended_as_soon_as_the_servers_do() -> N
 
 def test_requests_are_counted_over_some_seconds() -> None:
     """`cons` is asked every 2.5 s, so some answers come again."""
-    rate = Rate("1", START, 1_000, 1_000)
+    rate = Rate("1", START_MS, 1_000, 1_000)
     for second, count in ((1, 1_000), (2, 1_250), (5, 1_250)):
-        rate.take(count, START + second * 1_000)
+        rate.take(count, START_MS + second * 1_000)
         assert rate.second is None
-    rate.take(1_600, START + 6_000)
+    rate.take(1_600, START_MS + 6_000)
     assert rate.second == 100
-    rate.take(1_600, START + 12_000)
+    rate.take(1_600, START_MS + 12_000)
     assert rate.second == 100, "it may be the same answer"
-    rate.take(1_600, START + 16_000)
+    rate.take(1_600, START_MS + 16_000)
     assert rate.second == 0
 
 
 def test_watches_are_known_of_sessions_that_were_there_when_their_server_answered() -> None:
-    counts = WatchCounts(START, frozenset("1"), {A: 3})
-    known = [Known(A, server="1"), Known(B, server="1"), Known(A, server="2"), Known(A, START + 1, server="1")]
+    counts = WatchCounts(START_MS, frozenset("1"), {A: 3})
+    known = [Known(A, server="1"), Known(B, server="1"), Known(A, server="2"), Known(A, START_MS + 1, server="1")]
     assert [counts.of(one) for one in known] == [3, 0, None, None]
     assert WatchCounts().of(known[0]) is None

@@ -16,7 +16,7 @@ from typing import Any
 from tests.support.ensemble import RunningEnsemble
 from tests.support.mirroring import Mirroring, clock, mirroring
 from zkbridge.cluster_state import ClusterState
-from zkbridge.events.sentence import plain
+from zkbridge.events.sentence import format_plain
 from zkbridge.lab.client import LabClient
 from zkbridge.lab.servers import TICK_TIME_MS
 from zkbridge.lab.workload.commands import WorkloadCommands
@@ -109,7 +109,7 @@ class Labour:
     def told(self) -> list[str]:
         story = self.cluster_state.value(parse_topic("summary"), clock())
         assert isinstance(story, Summary)
-        return [plain(story.entries[ident].parts) for ident in story.order]
+        return [format_plain(story.entries[ident].parts) for ident in story.order]
 
     @property
     def journal(self) -> list[dict[str, Any]]:

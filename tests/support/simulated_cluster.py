@@ -1,4 +1,4 @@
-"""A cluster state with plain values: znodes, records, probes, and a clock that the test sets."""
+"""A `ClusterState` that is driven by simulated znodes, process records and probes, with a manual clock."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from zkbridge.cluster_state import ClusterState
-from zkbridge.events.sentence import plain
+from zkbridge.events.sentence import format_plain
 from zkbridge.lab.scenarios.script import result_of
 from zkbridge.mirror.change_log import ChangeLog, Entry
 from zkbridge.mirror.tree import Tree
@@ -19,47 +19,49 @@ from zkbridge.protocol.groups import Diagram
 from zkbridge.protocol.scenarios import RunState, Scenario, ScenarioRun, Scenarios, Step
 from zkbridge.protocol.topics import parse_topic
 
-START = 1_000_000_000_000.0
-TIMEOUT = 4_000
-TICK = 1_000
+START_MS = 1_000_000_000_000.0
+SESSION_TIMEOUT_MS = 4_000
+TICK_MS = 1_000
 
 
-class World:
+class SimulatedCluster:
+    """Simulate a lab with three servers, in which server 2 is the leader."""
+
     def __init__(self, *, lab: bool = True, live: bool = True) -> None:
-        self.now = START
+        self.now = START_MS
         self.zxid = 0x500000000
-        self.probed, self.epoch = 0.0, 5
-        self.tree, self.log = Tree(), ChangeLog()
+        self.last_probe_ms = 0.0
+        self.epoch = 5
+        self.tree = Tree()
+        self.log = ChangeLog()
         self.tree.apply({"/": Znode()})
-        self.lab = LabFacts(TICK) if lab else None
+        self.lab = LabFacts(TICK_MS) if lab else None
         self.cluster_state = ClusterState(self.tree, self.log, "demo", self.lab, self.now)
         self.scenarios = Scenarios({}, [])
-        self.connections = 0
+        self.connection_count = 0
         self.sessions: dict[str, int] = {}
         self.candidates: dict[str, str] = {}
-        self.entries: dict[str, str] = {}
-        self.numbers: dict[str, int] = {}
+        self.registry_entries: dict[str, str] = {}
+        self.sequence_numbers: dict[str, int] = {}
         self.modes = {"1": "follower", "2": "leader", "3": "follower"}
         if live:
             self.cluster_state.on_session(SessionFacts("live", self.now, 1), self.now)
 
-    # time
-
-    def wait(self, ms: float) -> World:
+    def advance(self, ms: float) -> SimulatedCluster:
         end = self.now + ms
         while self.now < end:
             self.now = min(end, self.now + 250)
-            if self.now - self.probed >= 1_000 and self.probed:
+            if self.now - self.last_probe_ms >= 1_000 and self.last_probe_ms:
                 self.probe(self.epoch)
             self.cluster_state.tick(self.now)
         return self
 
-    # the tree
-
-    def put(self, path: str, data: bytes = b"", owner: int = 0, *, at: float | None = None, tell: bool = True) -> Entry:
+    def put(
+        self, path: str, data: bytes = b"", owner: int = 0, *, at: float | None = None, notify: bool = True
+    ) -> Entry:
         self.zxid += 1
         if self.tree.get(parent_of(path)) is None and path != "/":
-            self.put(parent_of(path), at=at, tell=tell)
+            self.put(parent_of(path), at=at, notify=notify)
         old = self.tree.get(path)
         znode = Znode(
             czxid=old.czxid if old else self.zxid,
@@ -75,130 +77,124 @@ class World:
         self.tree.apply({path: znode}, self.zxid)
         kind = "data" if old else "created"
         entry = Entry(kind, path, at or self.now, self.zxid, version=znode.version, owner=owner)
-        if tell:
-            self.tell([entry])
+        if notify:
+            self.notify_changes([entry])
         return entry
 
-    def delete(self, *paths: str, at: float | None = None, tell: bool = True, found: bool = False) -> list[Entry]:
-        """Apply all changes in one transaction."""
+    def delete(self, *paths: str, at: float | None = None, notify: bool = True, inferred: bool = False) -> list[Entry]:
+        """Delete all paths in one transaction."""
         self.zxid += 1
         entries = []
         for path in paths:
             znode = self.tree.get(path)
             assert znode is not None
             self.tree.apply({path: None}, self.zxid)
-            entries.append(Entry("deleted", path, at or self.now, self.zxid, owner=znode.owner, found=found))
-        if tell:
-            self.tell(entries)
+            entries.append(Entry("deleted", path, at or self.now, self.zxid, owner=znode.owner, found=inferred))
+        if notify:
+            self.notify_changes(entries)
         return entries
 
-    def tell(self, entries: Sequence[Entry]) -> None:
+    def notify_changes(self, entries: Sequence[Entry]) -> None:
         self.cluster_state.on_changes([self.log.append(entry) for entry in entries], self.now)
 
-    def sequential(self, parent: str, prefix: str, data: bytes, owner: int) -> str:
-        number = self.numbers.get(parent, 0)
-        self.numbers[parent] = number + 1
+    def create_sequential(self, parent: str, prefix: str, data: bytes, owner: int) -> str:
+        number = self.sequence_numbers.get(parent, 0)
+        self.sequence_numbers[parent] = number + 1
         path = join(parent, f"{prefix}{number:010d}")
         self.put(path, data, owner)
         return path
 
-    # the lab
+    def report(self, node_id: str, kind: str, at: float | None = None, **fields: Any) -> None:
+        """Add a record to the lab's process log."""
+        self.cluster_state.on_record(Record(at or self.now, node_id, kind, **fields), self.now)  # type: ignore[arg-type]
 
-    def say(self, who: str, kind: str, at: float | None = None, **fields: Any) -> None:
-        self.cluster_state.on_record(Record(at or self.now, who, kind, **fields), self.now)  # type: ignore[arg-type]
+    def start_node(self, node_id: str) -> None:
+        self.report(node_id, "spawned", pid=1000 + len(self.sessions))
+        self.advance(100)
+        self.report(node_id, "starting", pid=1000 + len(self.sessions))
+        self.connect(node_id)
 
-    def start(self, who: str) -> None:
-        self.say(who, "spawned", pid=1000 + len(self.sessions))
-        self.wait(100)
-        self.say(who, "starting", pid=1000 + len(self.sessions))
-        self.connect(who)
-
-    def connect(self, who: str, *, again: bool = False) -> None:
-        session = 0x100000000000000 * 2 + 0x1000 + self.connections
-        self.connections += 1
-        self.sessions[who] = session
-        self.say(
-            who,
+    def connect(self, node_id: str, *, is_new_session: bool = False) -> None:
+        session = 0x100000000000000 * 2 + 0x1000 + self.connection_count
+        self.connection_count += 1
+        self.sessions[node_id] = session
+        self.report(
+            node_id,
             "connected",
             session=hexadecimal(session),
             server="127.0.0.1:2182",
-            timeout=TIMEOUT,
-            asked=TIMEOUT,
-            again=again,
+            timeout=SESSION_TIMEOUT_MS,
+            asked=SESSION_TIMEOUT_MS,
+            again=is_new_session,
         )
 
-    def join(self, who: str, *, quiet: bool = False) -> str:
-        """Create the node's candidate, let it watch or lead, and create its entry in the registry."""
-        queue = self.queue()
-        path = self.candidates[who] = self.sequential("/election", "c_", b"", self.sessions[who])
-        self.say(who, "joined", path=path)
-        if quiet:
+    def join(self, node_id: str, *, candidate_only: bool = False) -> str:
+        """Create the node's candidate. The first node becomes the leader; others watch their predecessor and register."""
+        queue = self.election_queue()
+        path = self.candidates[node_id] = self.create_sequential("/election", "c_", b"", self.sessions[node_id])
+        self.report(node_id, "joined", path=path)
+        if candidate_only:
             return path
         if queue:
-            self.say(who, "watching", path=queue[-1])
-            entry = self.sequential("/service_registry", "n_", b"http://127.0.0.1:9000", self.sessions[who])
-            self.entries[who] = entry
-            self.say(who, "registered", path=entry)
+            self.report(node_id, "watching", path=queue[-1])
+            entry = self.create_sequential("/service_registry", "n_", b"http://127.0.0.1:9000", self.sessions[node_id])
+            self.registry_entries[node_id] = entry
+            self.report(node_id, "registered", path=entry)
         else:
-            self.say(who, "elected", path=path)
+            self.report(node_id, "elected", path=path)
         return path
 
-    def queue(self) -> list[str]:
+    def election_queue(self) -> list[str]:
         return [join("/election", name) for name in sorted(self.tree.names("/election"))]
 
-    def expire(self, who: str, at: float | None = None, **options: Any) -> list[Entry]:
+    def expire(self, node_id: str, at: float | None = None, **options: Any) -> list[Entry]:
         """End the session. Its znodes are deleted in one transaction."""
-        return self.delete(*sorted(self.tree.owners[self.sessions[who]]), at=at, **options)
+        return self.delete(*sorted(self.tree.owners[self.sessions[node_id]]), at=at, **options)
 
-    def nodes(self, count: int) -> World:
-        """Three servers and ``count`` nodes. The story has already reported their start."""
+    def start_nodes(self, count: int) -> SimulatedCluster:
+        """Start ``count`` nodes, and advance the clock until the summary's initial entry is final."""
         self.probe()
         for number in range(1, count + 1):
-            self.start(f"node-{number}")
+            self.start_node(f"node-{number}")
             self.join(f"node-{number}")
-        self.wait(5_000)
+        self.advance(5_000)
         return self
 
-    # the ensemble
-
     def probe(self, epoch: int = 5, **modes: str) -> None:
-        self.probed, self.epoch = self.now, epoch
+        self.last_probe_ms = self.now
+        self.epoch = epoch
         self.modes.update({server.removeprefix("s"): mode for server, mode in modes.items()})
         self.cluster_state.on_probes(
             tuple(
                 Probe(
-                    Member(ident, "127.0.0.1", 2180 + int(ident)),
+                    Member(server_id, "127.0.0.1", 2180 + int(server_id)),
                     self.now,
                     mode,  # type: ignore[arg-type]
                     reason="" if mode else "connection refused",
                     zxid=(epoch << 32) + 7 if mode else None,
                 )
-                for ident, mode in self.modes.items()
+                for server_id, mode in self.modes.items()
             ),
             self.now,
         )
 
-    # a scenario
-
-    def play(self, state: RunState, *words: str, group: str = "") -> None:
-        """Record the ``state`` of a scenario's run, and the results of its steps. ``group``: what it is about."""
-        known = Scenario("shown", "Shown", "", "")
-        began = self.scenarios.current.started_at if self.scenarios.current is not None else self.now
+    def set_scenario_state(self, state: RunState, *results: str, group: str = "") -> None:
+        """Report the state of a scenario run and the results of its steps. ``group`` is the group that it acts on."""
+        scenario = Scenario("shown", "Shown", "", "")
+        started_ms = self.scenarios.current.started_at if self.scenarios.current is not None else self.now
         steps = []
-        for result in words:
+        for result in results:
             text, spans = result_of(result)
             steps.append(Step("Do it", self.now, "done", 0.0, text, spans))
-        play = ScenarioRun("run", "shown", "Shown", state, "ada", began, steps, group=group)
-        self.scenarios = Scenarios({"shown": known}, ["shown"], play)
+        run = ScenarioRun("run", "shown", "Shown", state, "ada", started_ms, steps, group=group)
+        self.scenarios = Scenarios({"shown": scenario}, ["shown"], run)
         self.cluster_state.on_scenarios(self.scenarios, self.now)
-
-    # what is shown
 
     def value(self, topic: str) -> Any:
         return self.cluster_state.value(parse_topic(topic), self.now)
 
     @property
-    def stage(self) -> Diagram:
+    def diagram(self) -> Diagram:
         value = self.value("diagram")
         assert isinstance(value, Diagram)
         return value
@@ -216,19 +212,19 @@ class World:
         return value
 
     @property
-    def chapters(self) -> list[SummaryEntry]:
+    def summary_entries(self) -> list[SummaryEntry]:
         value = self.value("summary")
         assert isinstance(value, Summary)
-        return [value.entries[ident] for ident in value.order]
+        return [value.entries[entry_id] for entry_id in value.order]
 
     @property
-    def story(self) -> list[str]:
-        return [plain(chapter.parts) for chapter in self.chapters]
+    def summary(self) -> list[str]:
+        return [format_plain(entry.parts) for entry in self.summary_entries]
 
     @property
-    def last(self) -> str:
-        return self.story[-1]
+    def headline(self) -> str:
+        return self.summary[-1]
 
 
-def seen(session: int, heard: float) -> SessionSeen:
-    return SessionSeen(session, "127.0.0.1:5000", TIMEOUT, heard)
+def make_session_seen(session: int, last_seen_ms: float) -> SessionSeen:
+    return SessionSeen(session, "127.0.0.1:5000", SESSION_TIMEOUT_MS, last_seen_ms)

@@ -11,7 +11,7 @@ import pytest
 from kazoo.protocol.serialization import Connect, Create, Delete, Exists, GetChildren, int_struct, write_string
 from kazoo.security import OPEN_ACL_UNSAFE
 
-from tests.support.simulated_cluster import World
+from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.model.seen_clients import SeenClient
 from zkbridge.model.znode import join, name_of, parent_of
 from zkbridge.protocol.tracing import TracedClient
@@ -26,7 +26,7 @@ class Ensemble:
     """Answers clients, and keeps their watches."""
 
     def __init__(self) -> None:
-        self.world = World(lab=False)
+        self.world = SimulatedCluster(lab=False)
         self.clients: list[Client] = []
         self.blamed: list[str] = []
         """Whatever any client was blamed for at any moment."""
@@ -38,14 +38,14 @@ class Ensemble:
                 if client.connected:
                     client.send(-2, struct.pack("!i", 11))
                     client.answer(-2)
-            self.world.wait(PING)
+            self.world.advance(PING)
             self.tell()
 
     def tell(self) -> None:
         for client in self.clients:
             seen = msgspec.json.decode(msgspec.json.encode(client.session.seen), type=SeenClient)
             self.world.cluster_state.on_client(seen)
-        self.world.wait(1)
+        self.world.advance(1)
         self.blamed += [one.message for one in self.world.value("tracing").clients if one.verdict == "wrong"]
 
     def delete(self, path: str) -> None:
@@ -101,7 +101,7 @@ class Client:
     def join(self, data: bytes = b"", flags: int = EPHEMERAL) -> str:
         """Create a znode in line. Returns its name."""
         owner = self.number if flags == EPHEMERAL else 0
-        path = self.ensemble.world.sequential(self.path, self.prefix, data, owner)
+        path = self.ensemble.world.create_sequential(self.path, self.prefix, data, owner)
         request = Create(f"{self.path}/{self.prefix}", data, OPEN_ACL_UNSAFE, flags)
         if flags == TTL:
             body = int_struct.pack(21) + request.serialize() + struct.pack("!q", 60_000)

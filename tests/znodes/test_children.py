@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.support.simulated_cluster import World
+from tests.support.simulated_cluster import SimulatedCluster
 from tests.znodes import windows
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.znode import Znode
@@ -19,14 +19,14 @@ from zkbridge.protocol.znodes import Children, get_sequence_number
 from zkbridge.znodes.children_topic import ORDERS, SortedList, SortedLists
 
 
-def window(world: World, **parameters: str | int) -> Children:
+def window(world: SimulatedCluster, **parameters: str | int) -> Children:
     value = world.value(format_topic("children", **parameters))
     assert isinstance(value, Children)
     return value
 
 
 def test_rows_say_kind_holder_and_leader() -> None:
-    world = World().nodes(2)
+    world = SimulatedCluster().start_nodes(2)
     children = window(world, path="/election")
     assert (children.exists, children.total, children.offset) == (True, 2, 0)
     assert children.order == ["c_0000000000", "c_0000000001"]
@@ -36,7 +36,7 @@ def test_rows_say_kind_holder_and_leader() -> None:
 
 
 def test_orders() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     world.put("/p/b_0000000002", b"xx")
     world.put("/p/a_0000000010", b"x")
     world.put("/p/c", b"xxx")
@@ -47,7 +47,7 @@ def test_orders() -> None:
 
 
 def test_a_window_and_a_filter() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     for number in range(30):
         world.put(f"/p/n{number:02d}")
     children = window(world, path="/p", offset=10, limit=5)
@@ -59,11 +59,11 @@ def test_a_window_and_a_filter() -> None:
 
 
 def test_what_is_not_there_is_said_not_to_be() -> None:
-    assert window(World(), path="/nowhere") == Children("/nowhere", False, 0, 0, [], {})
+    assert window(SimulatedCluster(), path="/nowhere") == Children("/nowhere", False, 0, 0, [], {})
 
 
 def test_a_deleted_child_is_a_ghost_for_ten_seconds() -> None:
-    world = World().nodes(2)
+    world = SimulatedCluster().start_nodes(2)
     topic = parse_topic("children?path=%2Felection")
     world.expire("node-2")
     ghosts = window(world, path="/election").deleted
@@ -71,13 +71,13 @@ def test_a_deleted_child_is_a_ghost_for_ten_seconds() -> None:
         ("c_0000000001", "ephemeral", "node-2")
     ]
     before = world.cluster_state.stamp(topic)
-    assert world.wait(9_500).cluster_state.stamp(topic) == before
-    assert world.wait(1_000).cluster_state.stamp(topic) > before
+    assert world.advance(9_500).cluster_state.stamp(topic) == before
+    assert world.advance(1_000).cluster_state.stamp(topic) > before
     assert window(world, path="/election").deleted == {}
 
 
 def test_a_child_that_comes_back_is_no_ghost() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     world.put("/p/a")
     world.delete("/p/a")
     world.put("/p/a")
@@ -102,7 +102,7 @@ def test_a_child_that_comes_back_is_no_ghost() -> None:
 )
 def test_bad_parameters_are_refused_with_a_reason(query: str) -> None:
     with pytest.raises(InvalidTopicError) as refusal:
-        World().value(f"children?path=%2F&{query.replace('٣', '%D9%A3')}")
+        SimulatedCluster().value(f"children?path=%2F&{query.replace('٣', '%D9%A3')}")
     problem = refusal.value.problem
     assert problem.code == "bad-topic"
     assert repr(query.partition("=")[0]) in problem.message

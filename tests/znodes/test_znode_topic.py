@@ -6,7 +6,7 @@ from base64 import b64decode
 
 import pytest
 
-from tests.support.simulated_cluster import World
+from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.model.hidden import Hidden
 from zkbridge.model.znode import CONTAINER_OWNER, kind_shown
 from zkbridge.model.znode import Znode as Kept
@@ -16,7 +16,7 @@ from zkbridge.znodes.stat_descriptions import explain
 from zkbridge.znodes.znode_topic import Redacted
 
 
-def look(world: World, path: str) -> Znode:
+def look(world: SimulatedCluster, path: str) -> Znode:
     value = world.value(format_topic("znode", path=path))
     assert isinstance(value, Znode)
     return value
@@ -27,14 +27,14 @@ def words(znode: Kept, holder: str = "") -> dict[str, str]:
 
 
 def test_a_candidate_says_whose_it_is_and_where_it_stands() -> None:
-    world = World().nodes(4)
+    world = SimulatedCluster().start_nodes(4)
     third = look(world, "/election/c_0000000002")
     assert third.summary == "node-3's candidacy in the election at /election; 3rd in line."
     assert (third.owner_name, third.group, third.is_leader, third.sequential) == ("node-3", "/election", False, True)
     first = look(world, "/election/c_0000000000")
     assert first.summary == "node-1's candidacy in the election at /election; it is the leader."
     assert first.is_leader
-    entry = look(world, world.entries["node-2"])
+    entry = look(world, world.registry_entries["node-2"])
     assert entry.summary == (
         "node-2's entry in the registry at /service_registry, with the address http://127.0.0.1:9000."
     )
@@ -44,7 +44,7 @@ def test_a_candidate_says_whose_it_is_and_where_it_stands() -> None:
 
 
 def test_plain_znodes_are_described() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     world.put("/config/limits", b"12")
     assert look(world, "/config/limits").summary == "A znode with 2 bytes of data."
     assert look(world, "/").summary.startswith("The root of the tree")
@@ -104,7 +104,7 @@ def test_each_kind_of_owner(owner: int, holder: str, said: str) -> None:
 
 
 def test_a_locked_znode_says_so_and_nothing_else() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     world.tree.apply({"/secret": Kept(locked=True)})
     locked = look(world, "/secret")
     assert locked.locked and locked.stat is None and locked.data == ""
@@ -112,7 +112,7 @@ def test_a_locked_znode_says_so_and_nothing_else() -> None:
 
 
 def test_data_that_was_read_on_demand_is_shown() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     world.put("/big", b"ab")
     from zkbridge.protocol.topics import parse_topic
 
@@ -126,7 +126,7 @@ def test_hostile_times_do_not_break_it() -> None:
 
 
 def test_znodes_and_rows_say_where_data_are_kept_back() -> None:
-    world = World(lab=False)
+    world = SimulatedCluster(lab=False)
     world.put("/app/keys/one", b"")
     world.put("/app/open", b"x")
     source = Redacted(world.cluster_state, Hidden([], ["/app/keys"]))

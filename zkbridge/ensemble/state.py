@@ -267,7 +267,7 @@ class EnsembleState:
     def _late(self, ident: str) -> bool:
         """Whether a server did not answer in time, and nothing else shows that it does not run."""
         process = self._processes.get(f"server-{ident}")
-        stands = process is not None and (process.ended is not None or process.state == "paused")
+        stands = process is not None and (process.exited_at is not None or process.state == "paused")
         return self.role(ident) == "down" and self._probes[ident].late and not stands
 
     def _lasts(self, ident: str, now: Ms) -> bool:
@@ -299,7 +299,7 @@ class EnsembleState:
     def ended(self, ident: str) -> Ms | None:
         """When the process of a server ended, if that is known and it was not started again."""
         process = self._processes.get(f"server-{ident}")
-        return process.ended if process is not None else None
+        return process.exited_at if process is not None else None
 
     def why_not(self, ident: str, now: Ms) -> str:
         """Why a server that led no longer leads; '' while it does."""
@@ -421,7 +421,7 @@ class EnsembleState:
         return {
             ident: process.state
             for who, process in self._processes.items()
-            if (ident := server_of(who)) not in ("", *self._probes) and process.state and not process.dismissed
+            if (ident := server_of(who)) not in ("", *self._probes) and process.state and not process.is_dismissed
         }
 
     def _reason(self, ident: str, probe: Probe, now: Ms) -> str:
@@ -437,7 +437,7 @@ class EnsembleState:
             return f"the other servers follow it, but it does not respond to Zooscope: {probe.reason}"
         if process is not None and process.state == "paused" and role in _SILENT:
             return "its process is paused"
-        if process is not None and process.ended is not None and role in _SILENT:
+        if process is not None and process.exited_at is not None and role in _SILENT:
             stranger = f"; {probe.reason}" if "not ZooKeeper" in probe.reason else ""
             return _ENDED[process.state] + stranger
         if role == "down" and probe.mode:
@@ -521,7 +521,7 @@ class EnsembleState:
             outstanding=probe.outstanding,
             znodes=probe.znodes,
             process=process.state if process else "",
-            pid=process.pid if process and process.runs else None,
+            pid=process.pid if process and process.is_running else None,
             recent=pace.mean if pace is not None else None,
             requests=pace.requests if pace is not None else None,
             reason=self._reason(ident, probe, now),

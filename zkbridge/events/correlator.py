@@ -1,8 +1,8 @@
-"""Makes events of all that is known: transactions, groups, records of processes, roles of servers, gaps. Keeps what is
-known of each process, and decides why a session ended. Pure.
+"""Correlates observations into events: znode changes, groups, process records, server roles and connection gaps.
 
-Each kind of observation comes in by one method. What different sources tell comes in any order; which event caused
-which follows from whom and which path they name.
+Each kind of observation has one ``on_*`` method. The sources are not ordered relative to each other, so causes and
+effects are matched by key: a label plus a session, a path or a subject, such as ``("session_ended", session)``. The
+``"zombie"`` key holds the latest event after which a node may act on a session that has already expired.
 """
 
 from __future__ import annotations
@@ -17,8 +17,8 @@ import msgspec
 from zkbridge.applications.detector import MOST_MEMBERS
 from zkbridge.events import types as ev
 from zkbridge.events.detection import LeadershipLoss, LossTracker
-from zkbridge.events.log import Key, Log, causes, follow
-from zkbridge.events.names import Names, keep
+from zkbridge.events.log import EventKey, EventLog, iter_causes, link_cause
+from zkbridge.events.names import ClientNames, put_bounded
 from zkbridge.events.process import Process
 from zkbridge.events.types import Event
 from zkbridge.model.members import Shift
@@ -32,30 +32,31 @@ from zkbridge.protocol.groups import Group, Member
 from zkbridge.protocol.sessions import SessionEndCause
 from zkbridge.protocol.znodes import Change, get_sequence_number
 
-AT_ONCE = 500
-"""ms from the end of a process within which it may have closed its session itself."""
+# A session that ends this soon after its process was probably closed by that process.
+CLEAN_CLOSE_WINDOW_MS = 500
 
+# A member that rejoins within this time is not reported as having left.
 IMMEDIATE_REJOIN_MS = 2_000
-"""A member that rejoins within this time is not reported as having left."""
 
-_AFTER = 2_000
-"""ms within which what a node does follows from its watch, or from its joining."""
+# A node's action is attributed to its watch or its join if it follows within this time.
+_REACTION_WINDOW_MS = 2_000
 
-_ASIDE, _ASKED = 1_000, 30_000
-"""In ms: how far clocks may differ; and how soon after the request to end it a session has to end, so that the request
-counts as the cause."""
+_CLOCK_SKEW_MS = 1_000
 
-_UNLED = 5_000
-"""If enough servers answer and none leads for this many ms, it is more than a normal election."""
+# An expiry request counts as the cause if the session ends within this time.
+_EXPIRY_REQUEST_WINDOW_MS = 30_000
 
-_RESTARTS = 60_000
-"""If a member comes back later than this many ms after it left, this is a new event, not the end of a restart."""
+# If a majority responds but has no leader for longer than this, the quorum counts as lost.
+_MAX_ELECTION_MS = 5_000
 
-_VACANT = 60_000
-"""ms without a leader after which the next one is news of its own."""
+# A member that rejoins within this time is treated as having restarted.
+_MAX_RESTART_MS = 60_000
 
-_MOST = 5_000
-"""Sessions and paths that are remembered beside those that live."""
+# After a longer vacancy, an election is reported separately from the loss of the previous leader.
+_LONG_VACANCY_MS = 60_000
+
+# The limit for each lookup table. Entries for live sessions and znodes are retained beyond it.
+_MAX_CACHE_ENTRIES = 5_000
 
 _ZNODE_EVENTS: dict[str, type[ev.ZnodeEvent]] = {
     "data": ev.ZnodeChanged,
@@ -66,317 +67,375 @@ _ZNODE_EVENTS: dict[str, type[ev.ZnodeEvent]] = {
 EventT = TypeVar("EventT", bound=Event)
 
 
-def about_node(record: Record) -> Record:
-    """A record of a link, told from the node's side: its action then ends in '-back' where only what goes to it is
-    meant. Other records are as they were."""
+def normalize_link_record(record: Record) -> Record:
+    """Rewrite a link record so that the node is its subject, and return other records unchanged.
+
+    The action gets the suffix '-back' if the fault affects only traffic to the node.
+    """
     if record.kind not in ("fault", "healed") or not is_node(record.to):
         return record
     action = record.action if record.both else f"{record.action}-back"
     return msgspec.structs.replace(record, who=record.to, to=record.who, action=action)
 
 
-class Chronicle:
-    """``owned``: the ephemerals of a session as of now. What is older than ``start`` was read from old records.
-    ``around``: path of the system that a znode is part of, '' for none. None for a lab: that is told of by its znodes,
-    and other ensembles by the systems that run on them."""
+class EventCorrelator:
+    """Create events from observations, and track the state of processes, groups and the quorum.
+
+    A *subject* is a process ID ('node-1', 'server-2', 'bridge'), or the session ID of an external client.
+
+    Args:
+        started_at: When the bridge started. Older records are replayed from a previous run.
+        get_ephemerals: Returns the ephemerals that a session owns now.
+        find_application: Returns the path of the application that contains a znode, or ''. It is None in the lab,
+            where events describe individual znodes instead of applications.
+    """
 
     def __init__(
         self,
-        log: Log,
-        start: Ms,
-        owned: Callable[[Hex], Collection[Path]],
-        names: Names,
-        around: Callable[[Path], Path] | None = None,
+        log: EventLog,
+        started_at: Ms,
+        get_ephemerals: Callable[[Hex], Collection[Path]],
+        names: ClientNames,
+        find_application: Callable[[Path], Path] | None = None,
     ) -> None:
-        self.log, self.start, self.owned = log, start, owned
-        self.lab, self._around = around is None, around or (lambda path: "")
+        self.log = log
+        self.started_at = started_at
+        self.get_ephemerals = get_ephemerals
+        self.is_lab = find_application is None
+        self._find_application = find_application or (lambda path: "")
+        # The lab's nodes and servers, by ID.
         self.processes: dict[str, Process] = {}
-        """What is known of each node and server of a lab, by their ids."""
         self.groups: dict[Path, Group] = {}
         self.names = names
         self.quorum: Quorum | None = None
-        self.leader = ""
-        """Id of the server that leads."""
-        self.led = ""
-        """Who leads, or led last."""
-        self.led_since = start
-        """Since when it does."""
-        self.lost: ev.QuorumLost | None = None
-        """The loss of the quorum, while it lasts."""
-        self._regained: ev.QuorumRestored | None = None
-        """Its end, until it is known in which epoch the ensemble is led."""
+        # The ID of the ensemble's leader, or '' if there is none.
+        self.leader_id = ""
+        # The current or most recent leader.
+        self.last_leader_id = ""
+        self.last_leader_since = started_at
+        # Set while there is no quorum.
+        self.quorum_loss: ev.QuorumLost | None = None
+        # Set from the recovery until the new epoch is known.
+        self._quorum_recovery: ev.QuorumRestored | None = None
+        # The last epoch in which a leader was observed.
         self._epoch = 0
-        """The last one in which it was seen to be led."""
-        self.gap: Event | None = None
-        """The loss of Zooscope's own connection, while it lasts."""
-        self.ended: Event | None = None
-        """How the bridge before this one ended."""
-        self._back: Event | None = None
-        self._leading: dict[Path, tuple[Path, str, bool]] = {}
-        """Of each group, the member that leads, whose it is, and `led_by_one`, as the log tells it."""
-        self._began: dict[Path, Event] = {}
-        """The event by which that began."""
-        self.losses = LossTracker(owned)
+        # Set while the bridge is disconnected from ZooKeeper.
+        self.disconnection: Event | None = None
+        self.previous_bridge_exit: Event | None = None
+        self._reconnection: Event | None = None
+        # For each group, as last logged: the leader's znode, its subject, and whether a single leader is expected.
+        self._group_leaders: dict[Path, tuple[Path, str, bool]] = {}
+        # For each group, the event that started the current term or vacancy.
+        self._leadership_events: dict[Path, Event] = {}
+        self.losses = LossTracker(get_ephemerals)
+        # For each leaderless group, how its last term ended.
         self._vacancies: dict[Path, LeadershipLoss] = {}
-        """For each leaderless group, how its last term ended."""
-        self._again = False
-        self._whose: dict[Hex, str] = {}
+        self._is_restart_logged = False
+        self._nodes_by_session: dict[Hex, str] = {}
         self._owners: dict[Path, str] = {}
-        self._groups: dict[Path, Path] = {}
-        """Members, those that are gone too, and their groups."""
-        self._entries: dict[Path, str] = {}
-        """Nodes' entries in a registry, and their names."""
-        self._stored: dict[Hex, str] = {}
-        self._deleted: dict[Hex, Hex] = {}
-        """The transaction in which a session last lost a znode that is not told of."""
-        self._servers: set[str] = set()
-        """Those that were seen serving."""
-        self._down: set[str] = set()
-        """Servers that have not served since they were down."""
-        self._unseen: dict[Path, Event] = {}
-        """See `unseen`."""
-        self._held = False
-        self._looked: Ms = inf
-        """When the tree was read for the first time."""
+        # Includes former members.
+        self._groups_by_member: dict[Path, Path] = {}
+        # The names of the nodes' service registry entries, by path.
+        self._registry_entries: dict[Path, str] = {}
+        self._token_holders: dict[Hex, str] = {}
+        # For each session, the last transaction that deleted one of its znodes without creating an event.
+        self._unlogged_deletion_zxids: dict[Hex, Hex] = {}
+        # Servers that have been observed serving clients.
+        self._known_servers: set[str] = set()
+        # Servers that have not served since they were down.
+        self._down_servers: set[str] = set()
+        self._undated_deletions: dict[Path, Event] = {}
+        self._had_quorum = False
+        self._first_read_at: Ms = inf
 
-    # ---- who is who ----
+    # Lookups
 
-    def who(self, session: Hex) -> str:
-        """The node that has a session; where none is known, the session itself."""
-        return self._whose.get(session, session)
+    def subject_of(self, session: Hex) -> str:
+        """Return the ID of the node that owns a session, or the session ID if no node does."""
+        return self._nodes_by_session.get(session, session)
 
-    def owner(self, path: Path) -> str:
-        """Whose ephemeral is, or was, at ``path``; '' where it is not known."""
-        return self.who(self._owners.get(path, ""))
+    def owner_of(self, path: Path) -> str:
+        """Return the subject that owns or last owned the ephemeral at ``path``, or '' if it is unknown."""
+        return self.subject_of(self._owners.get(path, ""))
 
-    def process(self, who: str) -> Process:
-        """What is known of a node or server. Of a client that is neither, that is its session."""
-        return self.processes.get(who) or Process(who, session=who if who.startswith("0x") else "")
+    def get_process(self, subject: str) -> Process:
+        """Return the state of a node or server. For an external client, the result holds only the session."""
+        return self.processes.get(subject) or Process(subject, session=subject if subject.startswith("0x") else "")
 
-    def leads(self, group: Path) -> str:
-        """Who is first in line in the tree; '' for nobody."""
-        known = self.groups.get(group)
-        return self.owner(known.leader) if known is not None and known.leader else ""
+    def leader_of(self, group: Path) -> str:
+        """Return the subject that leads the group according to the tree, or '' if there is none."""
+        group_state = self.groups.get(group)
+        return self.owner_of(group_state.leader) if group_state is not None and group_state.leader else ""
 
-    def leads_since(self, group: Path) -> Ms | None:
-        """When its leader began to lead; None where nobody saw that."""
-        event = self._began.get(group)
-        return event.at if isinstance(event, ev.LeaderElected) and not event.found else None
+    def leader_since(self, group: Path) -> Ms | None:
+        """Return the start of the current leader term, or None if it was not observed."""
+        event = self._leadership_events.get(group)
+        return event.at if isinstance(event, ev.LeaderElected) and not event.is_inferred else None
 
-    def name(self, who: str) -> str:
-        """What a node or a client is called; '' where that is not known."""
-        return who if is_node(who) else self.names.of(who)
+    def name_of_subject(self, subject: str) -> str:
+        """Return the name of a node or client, or '' if it is unknown."""
+        return subject if is_node(subject) else self.names.get(subject)
 
-    def holder(self, session: int) -> str:
-        """The name of who has a session; '' where that is not known."""
-        return self.name(self.who(hexadecimal(session)))
+    def name_of_session(self, session: int) -> str:
+        """Return the name of the client that owns a session, or '' if it is unknown."""
+        return self.name_of_subject(self.subject_of(hexadecimal(session)))
 
-    def called(self, who: str) -> str:
-        """Its name, else its session."""
-        return self.name(who) or (f"session {who}" if who else "an unknown session")
+    def display_name(self, subject: str) -> str:
+        """Return the subject's name, falling back to its session ID."""
+        return self.name_of_subject(subject) or (f"session {subject}" if subject else "an unknown session")
 
-    def led_by_one(self, group: Path) -> bool:
-        """Whether one member leads it, or should. Readers hold a lock together, and members may be equals."""
-        known = self.groups.get(group)
-        if known is None or any(member.shares for member in known.members):
+    def has_single_leader(self, group: Path) -> bool:
+        """Return whether the group should have exactly one leader. Shared locks and plain memberships do not."""
+        group_state = self.groups.get(group)
+        if group_state is None or any(member.shares for member in group_state.members):
             return False
-        return known.kind == "election" or (known.kind == "lock" and known.line)
+        return group_state.kind == "election" or (group_state.kind == "lock" and group_state.line)
 
-    def system(self, group: Path) -> Group | None:
-        """What is known by its declaration, and told of in its own words."""
-        known = self.groups.get(group)
-        return None if self.lab or known is None or not known.kind else known
+    def get_application(self, group: Path) -> Group | None:
+        """Return the group if it is a recognized application outside the lab."""
+        group_state = self.groups.get(group)
+        return None if self.is_lab or group_state is None or not group_state.kind else group_state
 
-    def _known(self, path: Path) -> bool:
-        """Whether it is a member of a group whose layout is known."""
-        group = self.groups.get(self._groups.get(path, ""))
+    def _is_recognized_member(self, path: Path) -> bool:
+        """Return whether the znode is a member of a group with a recognized layout."""
+        group = self.groups.get(self._groups_by_member.get(path, ""))
         return group is not None and bool(group.kind)
 
-    # ---- the tree ----
+    # The tree
 
-    def tree(
-        self, changes: Sequence[Change], groups: Mapping[Path, Group | None], now: Ms, *, first: bool = False
+    def on_tree_changes(
+        self, changes: Sequence[Change], groups: Mapping[Path, Group | None], now: Ms, *, is_initial: bool = False
     ) -> None:
-        """Changes that the tree has taken in, and the groups that differ since, None for one that is no more.
-        ``first``: it was read for the first time, so nobody came."""
-        if first:
-            self._looked = now
-        # Where a declaration failed, it is not known who leads and who is missing: no event says that anybody went.
+        """Log the changes that were applied to the tree.
+
+        Args:
+            groups: The groups that changed as a result, with None for those that were removed.
+            is_initial: True for the first read of the tree, whose members are not reported as having joined.
+        """
+        if is_initial:
+            self._first_read_at = now
+        # If a declaration failed, the group's leader and members are unknown, so no departures are reported.
         groups = {path: group for path, group in groups.items() if group is None or not group.failed}
-        before = {path: self.groups.get(path) for path in groups}
-        self._know(groups, before)
-        if self._back is not None:
-            self._back.count += sum(change.inferred for change in changes)
-        together = Counter(change.owner for change in changes if change.kind == "deleted" and change.owner)
+        previous_groups = {path: self.groups.get(path) for path in groups}
+        self._update_groups(groups, previous_groups)
+        if self._reconnection is not None:
+            self._reconnection.count += sum(change.inferred for change in changes)
+        deletion_counts = Counter(change.owner for change in changes if change.kind == "deleted" and change.owner)
         for change in changes:
-            self._change(change, before, together)
+            self._log_change(change, previous_groups, deletion_counts)
         at = max((change.at for change in changes if not change.inferred), default=now)
-        for path, old in before.items():
+        for path, old in previous_groups.items():
             new = self.groups.get(path)
             if new is None and old is not None:
                 self._add(ev.GroupRemoved, at, group=path)
             elif new is not None:
-                self._leads(new, old, at, first)
+                self._update_leader(new, old, at, is_initial)
                 if old is not None and new.stable_names and max(len(new.members), len(old.members)) < MOST_MEMBERS:
-                    self._missing(new, _differ(new, old), at)
+                    self._log_absent_members(new, _changed_members(new, old), at)
 
-    def _know(self, groups: Mapping[Path, Group | None], before: Mapping[Path, Group | None]) -> None:
-        """Take in the groups, with their members and names."""
+    def _update_groups(self, groups: Mapping[Path, Group | None], previous_groups: Mapping[Path, Group | None]) -> None:
+        """Store the groups, and index their members and names."""
         for path, group in groups.items():
             if group is None:
                 self.groups.pop(path, None)
-                self._leading.pop(path, None)
-                self._began.pop(path, None)
+                self._group_leaders.pop(path, None)
+                self._leadership_events.pop(path, None)
                 self._vacancies.pop(path, None)
                 continue
             self.groups[path] = group
-            differ = _differ(before[path], group)
-            for member in differ:
-                self._keep(self._groups, member.path, path)
-                self._keep(self._owners, member.path, member.session)
-            self.names.read(group, differ)
+            changed_members = _changed_members(previous_groups[path], group)
+            for member in changed_members:
+                self._remember(self._groups_by_member, member.path, path)
+                self._remember(self._owners, member.path, member.session)
+            self.names.update(group, changed_members)
 
-    def _change(self, change: Change, before: Mapping[Path, Group | None], together: Counter[Hex]) -> None:
-        """``before``: how the groups were that differ. ``together``: how many znodes each session lost, until that is
-        told."""
-        path, kind = change.path, change.kind
+    def _log_change(
+        self, change: Change, previous_groups: Mapping[Path, Group | None], deletion_counts: Counter[Hex]
+    ) -> None:
+        """Log one znode change.
+
+        Args:
+            previous_groups: The previous state of the groups that changed in this batch.
+            deletion_counts: The number of deleted ephemerals per session. The session's first deletion removes its
+                entry.
+        """
+        path = change.path
+        kind = change.kind
         if change.owner and kind in ("created", "deleted"):
-            self._keep(self._owners, path, change.owner)
-        silent = self._inside(change, before)
+            self._remember(self._owners, path, change.owner)
+        is_internal = self._is_application_internal(change, previous_groups)
         if kind == "deleted" and change.owner:
-            self._went(change, together.pop(change.owner, 0), silent=silent)
-        elif silent:
-            return  # how a system goes about its work is its own matter
-        elif kind == "created" and change.owner and self._known(path):
-            cause = ("session", change.owner) if is_node(self.who(change.owner)) else None
-            self._returns(self._see(ev.MemberJoined, change, cause, ("came", path)))
-        elif change.inferred or path in before:
+            self._log_ephemeral_deletion(change, deletion_counts.pop(change.owner, 0), is_internal=is_internal)
+        elif is_internal:
+            return
+        elif kind == "created" and change.owner and self._is_recognized_member(path):
+            cause = ("session", change.owner) if is_node(self.subject_of(change.owner)) else None
+            self._detect_restart(self._log_from_change(ev.MemberJoined, change, cause, ("joined", path)))
+        elif change.inferred or path in previous_groups:
             return
         elif kind == "created":
-            self._see(ev.ZnodeCreated, change, count=change.writes, modes={_create_mode(change): change.writes})
+            self._log_from_change(
+                ev.ZnodeCreated, change, count=change.writes, modes={_create_mode(change): change.writes}
+            )
         elif kind in _ZNODE_EVENTS:
-            self._see(_ZNODE_EVENTS[kind], change, key=(kind, path) if kind == "deleted" else None, count=change.writes)
+            self._log_from_change(
+                _ZNODE_EVENTS[kind], change, key=(kind, path) if kind == "deleted" else None, count=change.writes
+            )
 
-    def _inside(self, change: Change, before: Mapping[Path, Group | None]) -> bool:
-        """Whether it is how a system goes about its work, and not that somebody comes, goes or leads."""
-        path, kind = change.path, change.kind
-        known = self.system(self._groups.get(path, ""))
-        if known is None:
-            return bool(self._around(path)) or (parent_of(path) != "/" and self.system(parent_of(path)) is not None)
+    def _is_application_internal(self, change: Change, previous_groups: Mapping[Path, Group | None]) -> bool:
+        """Return whether a change is an application's internal activity, rather than a member joining or leaving."""
+        path = change.path
+        kind = change.kind
+        group_state = self.get_application(self._groups_by_member.get(path, ""))
+        if group_state is None:
+            return bool(self._find_application(path)) or (
+                parent_of(path) != "/" and self.get_application(parent_of(path)) is not None
+            )
         if kind not in ("created", "deleted"):
             return True
-        if known.line:
+        if group_state.line:
             return False
-        # Who has another znode there stays, and who came to lead is told to lead.
-        old = before.get(known.path, known) if kind == "created" else known
-        leads = kind == "created" and (path, change.owner) == (known.leader, known.leader_session)
-        return leads or (old is not None and any(member.session == change.owner for member in old.members))
+        # A session with another znode in the group remains a member, and a new leader is reported as an election.
+        old = previous_groups.get(group_state.path, group_state) if kind == "created" else group_state
+        is_leader = kind == "created" and (path, change.owner) == (group_state.leader, group_state.leader_session)
+        return is_leader or (old is not None and any(member.session == change.owner for member in old.members))
 
-    def _went(self, change: Change, together: int, *, silent: bool) -> None:
-        """An ephemeral is gone. ``together``: with so many of its session; 0 where their end was noted already.
-        ``silent``: only their end is told."""
-        session, who, path = change.owner, self.who(change.owner), change.path
-        process = self.process(who)
-        trouble = process.trouble if process.session == session else None
-        asked = self._asked(session, change.at)
-        # One transaction that takes all that a session owned is its end. Of a single znode that is not known. Its
-        # deletions may come one by one.
-        before = [
-            one for one in self.log.shelves[0].values() if isinstance(one, ev.EphemeralDeleted) and one.who == who
+    def _log_ephemeral_deletion(self, change: Change, deletion_count: int, *, is_internal: bool) -> None:
+        """Log the deletion of an ephemeral, and the end of its session if the deletion implies that.
+
+        Args:
+            deletion_count: How many ephemerals the session lost in this batch, or 0 if they were already counted.
+            is_internal: If true, log only the end of the session.
+        """
+        session = change.owner
+        subject = self.subject_of(change.owner)
+        path = change.path
+        process = self.get_process(subject)
+        fault = process.fault if process.session == session else None
+        request = self._find_expiry_request(session, change.at)
+        # A transaction that deletes all ephemerals of a session is the end of that session, but a single deletion is
+        # ambiguous. The deletions of one transaction can arrive in separate batches.
+        earlier_deletions = [
+            event
+            for event in self.log.partitions[0].values()
+            if isinstance(event, ev.EphemeralDeleted) and event.subject == subject
         ]
-        before = [one for one in before if one.zxid == change.zxid != ""]
-        unseen = self._deleted.get(session) == change.zxid != ""
-        all_at_once = together + len(before) + unseen > 1 and not change.inferred
-        if together and not self.owned(session) and (all_at_once or trouble is not None or asked is not None):
-            end = self._see(ev.SessionEnded, change, ("end", session) if is_node(who) else None, ("ended", session))
-            if asked is not None:
-                follow(end, asked)
-            self.log.know(end, ("zombie", who))
-            for one in before:
-                follow(one, end)
-        if silent:
-            self._keep(self._deleted, session, change.zxid)
+        earlier_deletions = [event for event in earlier_deletions if event.zxid == change.zxid != ""]
+        has_unlogged_deletion = self._unlogged_deletion_zxids.get(session) == change.zxid != ""
+        is_bulk_deletion = deletion_count + len(earlier_deletions) + has_unlogged_deletion > 1 and not change.inferred
+        if (
+            deletion_count
+            and not self.get_ephemerals(session)
+            and (is_bulk_deletion or fault is not None or request is not None)
+        ):
+            session_end = self._log_from_change(
+                ev.SessionEnded,
+                change,
+                ("expiry_cause", session) if is_node(subject) else None,
+                ("session_ended", session),
+            )
+            if request is not None:
+                link_cause(session_end, request)
+            self.log.register(session_end, ("zombie", subject))
+            for event in earlier_deletions:
+                link_cause(event, session_end)
+        if is_internal:
+            self._remember(self._unlogged_deletion_zxids, session, change.zxid)
             return
-        ended = self.log.get(("ended", session)) is not None
-        cause = ("ended", session) if ended else ("left", path) if path in self._entries else None
-        went = self._see(ev.EphemeralDeleted, change, cause, ("deleted", path))
-        self.log.know(went, ("left", session))
-        self.log.know(went, self._member(went))
-        went.waits = went.waits or (went.cause is None and bool(self.owned(session)))
+        has_ended = self.log.get(("session_ended", session)) is not None
+        cause = ("session_ended", session) if has_ended else ("left", path) if path in self._registry_entries else None
+        deletion = self._log_from_change(ev.EphemeralDeleted, change, cause, ("deleted", path))
+        self.log.register(deletion, ("left", session))
+        self.log.register(deletion, self._member_key(deletion))
+        deletion.awaits_cause = deletion.awaits_cause or (deletion.cause is None and bool(self.get_ephemerals(session)))
 
-    def _member(self, event: Event) -> Key:
-        """What a member is known by, whatever its session, where it keeps its name."""
+    def _member_key(self, event: Event) -> EventKey:
+        """Return a key that identifies a member across sessions. Its value is '' unless the group has stable names."""
         group = self.groups.get(event.group)
-        named = group is not None and group.stable_names
-        return ("member", f"{event.group} {lasting(self.name(event.who))}" if named else "")
+        has_stable_names = group is not None and group.stable_names
+        return (
+            "member",
+            f"{event.group} {stable_name(self.name_of_subject(event.subject))}" if has_stable_names else "",
+        )
 
-    def _returns(self, came: ev.MemberJoined) -> None:
+    def _detect_restart(self, joined: ev.MemberJoined) -> None:
         """Treat a leave followed by a rejoin as a single restart."""
-        known = self._member(came)
-        went = self.log.get(known) if known[1] else None
-        if not isinstance(went, ev.EphemeralDeleted) or went.found or came.found or came.at - went.at > _RESTARTS:
+        key = self._member_key(joined)
+        deletion = self.log.get(key) if key[1] else None
+        if (
+            not isinstance(deletion, ev.EphemeralDeleted)
+            or deletion.is_inferred
+            or joined.is_inferred
+            or joined.at - deletion.at > _MAX_RESTART_MS
+        ):
             return
-        came.absence_ms = came.at - went.at
-        went.was_replaced = came.absence_ms < IMMEDIATE_REJOIN_MS
+        joined.absence_ms = joined.at - deletion.at
+        deletion.was_replaced = joined.absence_ms < IMMEDIATE_REJOIN_MS
 
-    def _leads(self, new: Group, old: Group | None, now: Ms, first: bool) -> None:
-        """The tree's word on who leads. Who cannot know it yet does not lead."""
-        group, path, who = new.path, new.leader, self.who(new.leader_session)
-        known = self._leading.get(group, ("", "", False))
-        if not path or ((path, who) != known[:2] and self.process(who).trouble is not None):
-            path, who = "", ""
-        leading = (path, who, bool(path) or self.led_by_one(group))
-        if leading == known:
+    def _update_leader(self, new: Group, old: Group | None, now: Ms, is_initial: bool) -> None:
+        """Derive the leader from the tree. A paused or partitioned successor does not count until it recovers."""
+        group = new.path
+        path = new.leader
+        subject = self.subject_of(new.leader_session)
+        current = self._group_leaders.get(group, ("", "", False))
+        if not path or ((path, subject) != current[:2] and self.get_process(subject).fault is not None):
+            path = ""
+            subject = ""
+        updated = (path, subject, bool(path) or self.has_single_leader(group))
+        if updated == current:
             return
-        self._leading[group] = leading
-        if who and who == known[1] and not new.line:
-            return  # its member's znode was made anew, as Patroni does; it leads by another one
-        cause: Key | None = None
+        self._group_leaders[group] = updated
+        if subject and subject == current[1] and not new.line:
+            return  # The leader recreated its member znode, as Patroni does. A different znode holds the leadership.
+        cause: EventKey | None = None
         vacancy_ms = None
-        if first:
+        if is_initial:
             pass
         elif old is not None and old.leader:
-            cause, end = ("deleted", old.leader), ("ended", old.leader_session)
-            ended = self.log.get(end) is not None
-            if self.system(group) and any(member.session == old.leader_session for member in new.members):
-                # It takes part still. If nobody leads now, its session may be seen to end in a moment.
-                cause = None if path or ended else end
-            elif self.system(group) and ended:
-                cause = end
+            cause = ("deleted", old.leader)
+            end_key = ("session_ended", old.leader_session)
+            has_ended = self.log.get(end_key) is not None
+            if self.get_application(group) and any(member.session == old.leader_session for member in new.members):
+                # The previous leader is still a member. If the group is leaderless, its session may be about to end.
+                cause = None if path or has_ended else end_key
+            elif self.get_application(group) and has_ended:
+                cause = end_key
         elif path:
-            vacant = self.log.get(("vacant", group)) if self.system(group) else None
-            if vacant is not None and vacant.who and now - vacant.at < _VACANT:
+            vacancy = self.log.get(("vacant", group)) if self.get_application(group) else None
+            if vacancy is not None and vacancy.subject and now - vacancy.at < _LONG_VACANCY_MS:
                 cause = ("vacant", group)
-            elif vacant is not None and vacant.who:
-                vacancy_ms = now - vacant.at
+            elif vacancy is not None and vacancy.subject:
+                vacancy_ms = now - vacancy.at
             elif new.line:
-                cause = ("came", path)
+                cause = ("joined", path)
         event = self.log.get(cause) if cause is not None and cause[0] != "vacant" else None
-        at = event.at if event is not None and now - event.at < _AFTER else now
-        previous = self.who(old.leader_session) if old is not None and old.leader else ""
-        if old is not None and old.leader_session and known[0] and self.gap is None:
-            if self._asked(old.leader_session, at) is not None:
+        at = event.at if event is not None and now - event.at < _REACTION_WINDOW_MS else now
+        previous = self.subject_of(old.leader_session) if old is not None and old.leader else ""
+        if old is not None and old.leader_session and current[0] and self.disconnection is None:
+            if self._find_expiry_request(old.leader_session, at) is not None:
                 self.losses.record_closure(old.leader_session, "released")
             self._vacancies[group] = self.losses.record_loss(old.leader_session, at)
         if path:
             elected = ev.LeaderElected(
-                at, who, path, group, found=first, previous_leader=previous, vacancy_ms=vacancy_ms
+                at, subject, path, group, is_inferred=is_initial, previous_leader=previous, vacancy_ms=vacancy_ms
             )
             elected.previous_loss = self._vacancies.pop(group, None)
-            self._began[group] = self.log.add(elected, cause, ("leads", path))
+            self._leadership_events[group] = self.log.add(elected, cause, ("elected", path))
         else:
-            lost = ev.LeaderLost(at, previous, group=group, found=first)
-            self._began[group] = self.log.add(lost, cause, ("vacant", group))
+            loss = ev.LeaderLost(at, previous, group=group, is_inferred=is_initial)
+            self._leadership_events[group] = self.log.add(loss, cause, ("vacant", group))
 
-    def _missing(self, group: Group, left: Sequence[Member], now: Ms) -> None:
-        """Those who ``left``, unless somebody has their names now, or they take part by another znode."""
-        here = {lasting(member.label) for member in group.members} if left else set()
-        sessions = {member.session for member in group.members if member.label} if left else set()
-        for member in left:
-            if member.label and lasting(member.label) not in here and member.session not in sessions:
-                went = self.log.get(("deleted", member.path))
-                seen = went is not None and not went.found and now - went.at < _AFTER
-                at = went.at if went is not None and seen else now
+    def _log_absent_members(self, group: Group, departed: Sequence[Member], now: Ms) -> None:
+        """Log departed members as absent, unless their name or their session is still present in the group."""
+        present_names = {stable_name(member.label) for member in group.members} if departed else set()
+        sessions = {member.session for member in group.members if member.label} if departed else set()
+        for member in departed:
+            if member.label and stable_name(member.label) not in present_names and member.session not in sessions:
+                deletion = self.log.get(("deleted", member.path))
+                was_observed = (
+                    deletion is not None and not deletion.is_inferred and now - deletion.at < _REACTION_WINDOW_MS
+                )
+                at = deletion.at if deletion is not None and was_observed else now
                 sources = Sources.of([member.path]) | self.names.sources(member.session)
                 self._add(
                     ev.MemberAbsent,
@@ -385,209 +444,242 @@ class Chronicle:
                     group=group.path,
                     name=member.label,
                     sources=sources,
-                    found=not seen,
+                    is_inferred=not was_observed,
                 )
 
-    # ---- what processes say, and what is said of them ----
+    # Process records
 
-    def record(self, record: Record) -> None:
-        """A line of the lab's records, in the order of the file."""
-        record = about_node(record)
-        who = record.who
+    def on_record(self, record: Record) -> None:
+        """Process one record of the lab's process log. Records must arrive in file order."""
+        record = normalize_link_record(record)
+        subject = record.who
         if record.kind == "asked" and record.action == "session.expire":
             self._add(
                 ev.ExpiryRequested,
                 record.at,
-                self.who(record.session),
-                key=("asked", record.session),
+                self.subject_of(record.session),
+                key=("expiry_requested", record.session),
                 **_actor(record.by),
             )
         elif record.kind in ("fault", "healed"):
-            self._link(record, self._process(who))
-        elif is_node(who):
-            self._node(record, self._process(who))
-        elif who.startswith("server-"):
-            self._server(record, self._process(who))
-        elif who == "bridge":
-            self._bridge(record)
+            self._on_link_record(record, self._ensure_process(subject))
+        elif is_node(subject):
+            self._on_node_record(record, self._ensure_process(subject))
+        elif subject.startswith("server-"):
+            self._on_server_record(record, self._ensure_process(subject))
+        elif subject == "bridge":
+            self._on_bridge_record(record)
         elif record.kind == "stored":
-            self._keep(self._stored, record.token, record.by)
+            self._remember(self._token_holders, record.token, record.by)
         elif record.kind == "refused" and self.log.get(("refused", record.path)) is None:
-            holder = self._stored.get(record.held, "")
+            holder = self._token_holders.get(record.held, "")
             tokens = {"token": record.token, "current_token": record.held, "current_holder": holder}
-            cause, key = ("zombie", record.by), ("refused", record.path)
+            cause = ("zombie", record.by)
+            key = ("refused", record.path)
             self._add(ev.WriteRefused, record.at, record.by, record.path, cause, key, **tokens)
 
-    def _process(self, who: str) -> Process:
-        return self.processes.setdefault(who, Process(who))
+    def _ensure_process(self, subject: str) -> Process:
+        return self.processes.setdefault(subject, Process(subject))
 
-    def _node(self, record: Record, process: Process) -> None:
-        who, at, path = record.who, record.at, record.path
+    def _on_node_record(self, record: Record, process: Process) -> None:
+        subject = record.who
+        at = record.at
+        path = record.path
         match record.kind:
-            # What the supervisor says of it, and people ask for.
+            # Records from the supervisor, including user requests.
             case "spawned":
-                process = self._begin(record, process)
-                mode = ev.StartMode.RESTART if process.again else ev.StartMode.FIRST
-                self._say(ev.ProcessStarted, record, key=("started", who), mode=mode)
+                process = self._record_start(record, process)
+                mode = ev.StartMode.RESTART if process.is_restart else ev.StartMode.FIRST
+                self._log_record(ev.ProcessStarted, record, key=("started", subject), mode=mode)
             case "exited" if record.pid is None or process.pid in (None, record.pid):
-                cause = ("started", who) if not process.candidate else None
-                if process.trouble is not None and not isinstance(process.trouble, ev.ClientSuspended):
-                    cause = ("trouble", who)
-                self._trouble(self._end(record, process, cause), process)
+                cause = ("started", subject) if not process.candidate else None
+                if process.fault is not None and not isinstance(process.fault, ev.ClientSuspended):
+                    cause = ("fault", subject)
+                self._set_fault(self._log_exit(record, process, cause), process)
             case "asked":
-                action = self._ask(record, process)
+                action = self._record_request(record, process)
                 if action == "pause":
-                    self._trouble(self._say(ev.ProcessPaused, record, **_actor(record.by)), process)
+                    self._set_fault(self._log_record(ev.ProcessPaused, record, **_actor(record.by)), process)
                 elif action == "resume":
-                    self._well(self._say(ev.ProcessResumed, record, ("trouble", who), **_actor(record.by)), process)
-            # What it says itself.
+                    self._clear_fault(
+                        self._log_record(ev.ProcessResumed, record, ("fault", subject), **_actor(record.by)), process
+                    )
+            # Records from the node itself.
             case "starting":
-                self._begin(record, process)
+                self._record_start(record, process)
             case "connected":
-                self._connected(record, process)
+                self._on_node_connected(record, process)
             case "suspended":
                 process.connection = "suspended"
-                event = self._say(ev.ClientSuspended, record, self._lately(record, process))
-                if process.trouble is None:
-                    self._trouble(event, process)
+                event = self._log_record(ev.ClientSuspended, record, self._find_connection_cause(record, process))
+                if process.fault is None:
+                    self._set_fault(event, process)
             case "lost":
                 process.connection = "lost"
-                self._say(ev.SessionLossNoticed, record, ("zombie", who), ("learnt", who))
+                self._log_record(ev.SessionLossNoticed, record, ("zombie", subject), ("expiry_noticed", subject))
             case "joined":
-                self._keep(self._owners, path, process.session)
-                process.candidate, process.joined, process.watching = path, at, ""
-                # Of who joins later, the tree tells. The first look at it says of nobody that he came.
-                if at < self._looked and self.log.get(("came", path)) is None:
-                    self._say(ev.JoinReported, record, found=at >= self.start)
+                self._remember(self._owners, path, process.session)
+                process.candidate = path
+                process.joined_at = at
+                process.watched_path = ""
+                # Later joins appear as tree changes, but the initial read of the tree reports none.
+                if at < self._first_read_at and self.log.get(("joined", path)) is None:
+                    self._log_record(ev.JoinReported, record, is_inferred=at >= self.started_at)
             case "watching":
-                process.watching = path
-                self._say(ev.WatchSet, record, self._recent(record, process))
+                process.watched_path = path
+                self._log_record(ev.WatchSet, record, self._find_reaction_cause(record, process))
             case "fired":
-                process.fired, process.fired_at = path, at
-                if process.watching == path:
-                    process.watching = ""
-                self._say(ev.WatchFired, record, ("deleted", path), ("fired", who))
+                process.fired_path = path
+                process.fired_at = at
+                if process.watched_path == path:
+                    process.watched_path = ""
+                self._log_record(ev.WatchFired, record, ("deleted", path), ("fired", subject))
             case "elected":
-                process.elected, process.elected_at, process.watching = path or process.candidate, at, ""
-                self._elected(record, process)
+                process.elected_path = path or process.candidate
+                process.elected_at = at
+                process.watched_path = ""
+                self._on_node_elected(record, process)
             case "acknowledged":
-                process.acknowledged = path
-                leads = self.log.get(("leads", path))
+                process.acknowledged_path = path
+                election = self.log.get(("elected", path))
                 if path != process.candidate:
-                    fresh = leads is not None and at - leads.at <= _AFTER
-                    self._say(ev.LeaderAcknowledged, record, ("leads", path) if fresh else None)
+                    is_recent = election is not None and at - election.at <= _REACTION_WINDOW_MS
+                    self._log_record(ev.LeaderAcknowledged, record, ("elected", path) if is_recent else None)
             case "registered":
-                self._keep(self._entries, path, name_of(path))
-                self._keep(self._owners, path, process.session)
+                self._remember(self._registry_entries, path, name_of(path))
+                self._remember(self._owners, path, process.session)
             case "unregistered":
-                self._say(ev.MemberUnregistered, record, ("leads", process.candidate), ("left", path))
+                self._log_record(ev.MemberUnregistered, record, ("elected", process.candidate), ("left", path))
             case "inherited" if record.count:
-                self._say(ev.TasksInherited, record, ("leads", path), task_count=record.count)
+                self._log_record(ev.TasksInherited, record, ("elected", path), task_count=record.count)
             case "reassigned" if record.count:
                 name = name_of(path)
-                entry = next((path for path in reversed(self._entries) if self._entries[path] == name), None)
+                entry = next(
+                    (path for path in reversed(self._registry_entries) if self._registry_entries[path] == name),
+                    None,
+                )
                 if entry is not None:
-                    self._say(ev.TasksReassigned, record, ("deleted", entry), count=record.count)
+                    self._log_record(ev.TasksReassigned, record, ("deleted", entry), count=record.count)
             case "stopping":
-                user = process.by if process.asked == "stop" else ""
-                self._trouble(self._say(ev.ProcessStopping, record, user=user), process)
+                user = process.requested_by if process.requested_action == "stop" else ""
+                self._set_fault(self._log_record(ev.ProcessStopping, record, user=user), process)
 
-    def _begin(self, record: Record, process: Process) -> Process:
-        """It was started. Its own first words may come before the supervisor's."""
-        if not process.runs or process.pid not in (None, record.pid):
-            process = self.processes[record.who] = Process(record.who, again=bool(process.state))
-            process.become("running", record.at)
+    def _record_start(self, record: Record, process: Process) -> Process:
+        """Record a process start. The process's own first record can arrive before the supervisor's."""
+        if not process.is_running or process.pid not in (None, record.pid):
+            process = self.processes[record.who] = Process(record.who, is_restart=bool(process.state))
+            process.set_state("running", record.at)
         process.pid = record.pid
         if record.kind == "spawned":
-            process.started, process.election = record.at, record.group
+            process.started_at = record.at
+            process.election = record.group
         return process
 
-    def _ask(self, record: Record, process: Process) -> str:
-        """A person asked for something, and it will be done. Returns what: 'stop', 'kill', 'pause' …"""
+    def _record_request(self, record: Record, process: Process) -> str:
+        """Record an accepted user request, and return its action, such as 'stop', 'kill' or 'pause'."""
         action = record.action.rpartition(".")[2]
         if action == "dismiss":
-            process.dismissed = True
+            process.is_dismissed = True
             return action
-        process.asked, process.by = action, record.by
-        if action == "pause" and process.ended is None:
-            process.become("paused", record.at)
-        elif action == "resume" and process.paused is not None:
-            process.become("running", record.at)
+        process.requested_action = action
+        process.requested_by = record.by
+        if action == "pause" and process.exited_at is None:
+            process.set_state("paused", record.at)
+        elif action == "resume" and process.paused_at is not None:
+            process.set_state("running", record.at)
         return action
 
-    def _connected(self, record: Record, process: Process) -> None:
-        who, before, lately = record.who, process.trouble, self._lately(record, process)
-        process.server, process.timeout = record.server or process.server, record.timeout or process.timeout
-        process.timeout_asked = record.asked or process.timeout_asked
-        process.connection, process.connected = "connected", record.at
+    def _on_node_connected(self, record: Record, process: Process) -> None:
+        subject = record.who
+        previous_fault = process.fault
+        cause = self._find_connection_cause(record, process)
+        process.server = record.server or process.server
+        process.timeout_ms = record.timeout or process.timeout_ms
+        process.requested_timeout_ms = record.asked or process.requested_timeout_ms
+        process.connection = "connected"
+        process.connected_at = record.at
         if not process.state:
-            process.become("running", record.at)
-        if isinstance(before, (ev.ClientSuspended, ev.LinkCut)):
-            process.trouble = None
+            process.set_state("running", record.at)
+        if isinstance(previous_fault, (ev.ClientSuspended, ev.LinkPartitioned)):
+            process.fault = None
         if record.session and record.session == process.session:
-            self._say(ev.ClientReconnected, record, lately)
+            self._log_record(ev.ClientReconnected, record, cause)
             return
         process.session = record.session
-        self._keep(self._whose, record.session, who)
-        for event in self.log.events():
-            # The tree may have told of the session before its node did.
-            event.who = who if event.who == record.session else event.who
-        self._say(ev.SessionOpened, record, ("learnt" if record.again else "started", who), ("session", record.session))
+        self._remember(self._nodes_by_session, record.session, subject)
+        for event in self.log.sorted_events():
+            # The session can appear in the tree before the node reports it.
+            event.subject = subject if event.subject == record.session else event.subject
+        self._log_record(
+            ev.SessionOpened,
+            record,
+            ("expiry_noticed" if record.again else "started", subject),
+            ("session", record.session),
+        )
 
-    def _lately(self, record: Record, process: Process) -> Key | None:
-        """What its connection suffers from, or has suffered from until just now."""
-        woke, asked = self.log.get(("zombie", record.who)), self.log.get(("asked", process.session))
-        if asked is not None and 0 <= record.at - asked.at <= _AFTER:
-            return ("asked", process.session)
-        if process.trouble is not None:
-            return ("trouble", record.who)
-        return ("zombie", record.who) if woke is not None and record.at - woke.at <= _AFTER else None
+    def _find_connection_cause(self, record: Record, process: Process) -> EventKey | None:
+        """Return the key of the current or very recent fault that explains a change of the connection state."""
+        last_fault = self.log.get(("zombie", record.who))
+        request = self.log.get(("expiry_requested", process.session))
+        if request is not None and 0 <= record.at - request.at <= _REACTION_WINDOW_MS:
+            return ("expiry_requested", process.session)
+        if process.fault is not None:
+            return ("fault", record.who)
+        return (
+            ("zombie", record.who)
+            if last_fault is not None and record.at - last_fault.at <= _REACTION_WINDOW_MS
+            else None
+        )
 
-    def _recent(self, record: Record, process: Process) -> Key | None:
-        if record.at - process.fired_at <= _AFTER:
+    def _find_reaction_cause(self, record: Record, process: Process) -> EventKey | None:
+        if record.at - process.fired_at <= _REACTION_WINDOW_MS:
             return ("fired", record.who)
-        return ("came", process.candidate) if record.at - process.joined <= _AFTER else None
+        return ("joined", process.candidate) if record.at - process.joined_at <= _REACTION_WINDOW_MS else None
 
-    def _elected(self, record: Record, process: Process) -> None:
-        """Its own word. The tree may have said so before."""
-        cause, known = self._recent(record, process), self.log.get(("leads", record.path))
-        if not isinstance(known, ev.LeaderElected) or known.who != record.who:
-            leads = self._say(ev.LeaderElected, record, cause, ("leads", record.path), is_confirmed=True)
-            self._leading[leads.group], self._began[leads.group] = (record.path, record.who, True), leads
+    def _on_node_elected(self, record: Record, process: Process) -> None:
+        """Log a node's own report of its election, or confirm the election if the tree already showed it."""
+        cause = self._find_reaction_cause(record, process)
+        election = self.log.get(("elected", record.path))
+        if not isinstance(election, ev.LeaderElected) or election.subject != record.who:
+            new_election = self._log_record(
+                ev.LeaderElected, record, cause, ("elected", record.path), is_confirmed=True
+            )
+            self._group_leaders[new_election.group] = (record.path, record.who, True)
+            self._leadership_events[new_election.group] = new_election
             return
-        known.at = record.at
-        known.is_confirmed = True
+        election.at = record.at
+        election.is_confirmed = True
         if cause is not None and (event := self.log.get(cause)) is not None:
-            follow(known, event)
+            link_cause(election, event)
 
-    def _trouble(self, event: Event, process: Process) -> None:
-        """Its session may end now, and that follows from ``event``."""
-        process.trouble = event
-        self.log.know(event, ("trouble", event.who))
-        ended = self.log.get(("ended", process.session))
-        if ended is None or ended.waits or self.owned(process.session):
-            self.log.know(event, ("end", process.session))
-        if isinstance(event, (ev.ProcessPaused, ev.LinkCut, ev.ClientSuspended)):
-            self.log.know(event, ("zombie", event.who))
+    def _set_fault(self, event: Event, process: Process) -> None:
+        """Mark the process as faulty, so that ``event`` becomes the cause if its session ends."""
+        process.fault = event
+        self.log.register(event, ("fault", event.subject))
+        session_end = self.log.get(("session_ended", process.session))
+        if session_end is None or session_end.awaits_cause or self.get_ephemerals(process.session):
+            self.log.register(event, ("expiry_cause", process.session))
+        if isinstance(event, (ev.ProcessPaused, ev.LinkPartitioned, ev.ClientSuspended)):
+            self.log.register(event, ("zombie", event.subject))
 
-    def _well(self, event: Event, process: Process) -> None:
-        process.trouble = None
-        self.log.know(event, ("zombie", event.who))
+    def _clear_fault(self, event: Event, process: Process) -> None:
+        process.fault = None
+        self.log.register(event, ("zombie", event.subject))
 
-    def _link(self, record: Record, process: Process) -> None:
-        """Log that a link was cut, slowed down or healed."""
+    def _on_link_record(self, record: Record, process: Process) -> None:
+        """Log that a link was partitioned, slowed down or healed."""
         if not record.action.startswith("link."):
             return
         key = ("link", record.fault)
         if record.kind == "healed":
-            healed = self._say(ev.LinkHealed, record, key, **_actor(record.by))
-            if isinstance(process.trouble, (ev.LinkCut, ev.ClientSuspended)):
-                self._well(healed, process)
+            healed = self._log_record(ev.LinkHealed, record, key, **_actor(record.by))
+            if isinstance(process.fault, (ev.LinkPartitioned, ev.ClientSuspended)):
+                self._clear_fault(healed, process)
             return
         one_way = ev.Direction.INBOUND if record.action.endswith("-back") else ev.Direction.OUTBOUND
         fields = {"peer": record.to, "direction": ev.Direction.BOTH if record.both else one_way, **_actor(record.by)}
         if record.action.startswith("link.slow"):
-            self._say(
+            self._log_record(
                 ev.LinkSlowed,
                 record,
                 key=key,
@@ -598,253 +690,337 @@ class Chronicle:
                 **fields,
             )
             return
-        cut = self._say(ev.LinkCut, record, key=key, **fields)
-        if process.node and process.trouble is None:
-            self._trouble(cut, process)
+        partition = self._log_record(ev.LinkPartitioned, record, key=key, **fields)
+        if process.is_node and process.fault is None:
+            self._set_fault(partition, process)
 
-    def _server(self, record: Record, process: Process) -> None:
+    def _on_server_record(self, record: Record, process: Process) -> None:
         match record.kind:
             case "asked":
-                action = self._ask(record, process)
+                action = self._record_request(record, process)
                 if action == "pause":
-                    self._say(ev.ProcessPaused, record, key=("fall", record.who), **_actor(record.by))
+                    self._log_record(ev.ProcessPaused, record, key=("server_fault", record.who), **_actor(record.by))
                 elif action == "resume":
-                    self._say(ev.ProcessResumed, record, **_actor(record.by))
+                    self._log_record(ev.ProcessResumed, record, **_actor(record.by))
             case "shaped" if record.action in ("left", "undone"):
-                process.dismissed = True
+                process.is_dismissed = True
                 if record.action == "undone":
-                    self._say(ev.ReconfigRolledBack, record)
+                    self._log_record(ev.ReconfigRolledBack, record)
             case "spawned":
-                wiped, process = process.asked == "wipe", self._begin(record, process)
-                mode = ev.StartMode.RESTART if process.again or record.who in self._servers else ev.StartMode.FIRST
-                self._say(ev.ProcessStarted, record, mode=ev.StartMode.WIPED if wiped else mode)
+                wiped = process.requested_action == "wipe"
+                process = self._record_start(record, process)
+                mode = (
+                    ev.StartMode.RESTART
+                    if process.is_restart or record.who in self._known_servers
+                    else ev.StartMode.FIRST
+                )
+                self._log_record(ev.ProcessStarted, record, mode=ev.StartMode.WIPED if wiped else mode)
             case "exited" if record.pid is None or process.pid in (None, record.pid):
-                self.log.know(self._end(record, process), ("fall", record.who))
+                self.log.register(self._log_exit(record, process), ("server_fault", record.who))
 
-    def _bridge(self, record: Record) -> None:
-        """The one before this ended, and this one was started."""
-        if record.kind == "exited" and record.at < self.start:
-            self.ended, self._again = self._end(record, Process("bridge")), False
-            self.log.know(self.ended, ("gap", ""))
-        elif record.kind == "spawned" and self.ended is not None and not self._again:
-            self._again = True
-            self._say(ev.ProcessStarted, record, ("gap", ""), mode=ev.StartMode.RESTART)
+    def _on_bridge_record(self, record: Record) -> None:
+        """Log the exit of the previous bridge process and the start of this one."""
+        if record.kind == "exited" and record.at < self.started_at:
+            self.previous_bridge_exit = self._log_exit(record, Process("bridge"))
+            self._is_restart_logged = False
+            self.log.register(self.previous_bridge_exit, ("gap", ""))
+        elif record.kind == "spawned" and self.previous_bridge_exit is not None and not self._is_restart_logged:
+            self._is_restart_logged = True
+            self._log_record(ev.ProcessStarted, record, ("gap", ""), mode=ev.StartMode.RESTART)
 
-    def _end(self, record: Record, process: Process, cause: Key | None = None) -> Event:
-        """A process ended: whose doing it was, or how it went."""
-        process.end(record)
-        asked = process.asked if process.asked in ("kill", "stop", "wipe") else ""
-        actor = _actor(process.by if asked else "")
+    def _log_exit(self, record: Record, process: Process, cause: EventKey | None = None) -> Event:
+        """Log a process exit, with the user who requested it or the reason."""
+        process.record_exit(record)
+        action = process.requested_action if process.requested_action in ("kill", "stop", "wipe") else ""
+        actor = _actor(process.requested_by if action else "")
         if process.state == "killed":
-            return self._say(ev.ProcessKilled, record, cause, is_external=not asked and record.who != "bridge", **actor)
+            return self._log_record(
+                ev.ProcessKilled, record, cause, is_external=not action and record.who != "bridge", **actor
+            )
         reason = ev.ExitReason.STOPPED if process.state == "stopped" else ev.ExitReason.CRASHED
-        if asked == "wipe":
+        if action == "wipe":
             reason = ev.ExitReason.WIPED
-        return self._say(
+        return self._log_record(
             ev.ProcessExited, record, cause, reason=reason, signal=record.signal, exit_code=record.code, **actor
         )
 
-    # ---- the ensemble ----
+    # The ensemble
 
-    def roles(
-        self, differ: Iterable[tuple[str, Role, Role]], probes: Iterable[Probe], epoch: int | None, now: Ms
+    def on_role_changes(
+        self, role_changes: Iterable[tuple[str, Role, Role]], probes: Iterable[Probe], epoch: int | None, now: Ms
     ) -> None:
-        """Roles in which servers were seen: (id, before, after). ``epoch``: of the one that leads."""
-        seen = {probe.member.id: probe for probe in probes}
-        for ident, before, after in differ:
-            who, probe = f"server-{ident}", seen.get(ident)
-            first = before == "unknown" and (after != "down" or who not in self._servers)
-            back = after in SERVING_ROLES and who in self._down
-            if after in SERVING_ROLES:
-                self._servers.add(who)
-                self._down.discard(who)
-            elif after == "down":
-                self._down.add(who)
-            changed = before != "unknown" and after != "observing"
-            if not (back or changed or after in ("leading", "looking", "down")):
+        """Log changes of server roles, given as (server ID, old role, new role). ``epoch`` is the leader's epoch."""
+        probes_by_id = {probe.member.id: probe for probe in probes}
+        for server_id, old_role, new_role in role_changes:
+            subject = f"server-{server_id}"
+            probe = probes_by_id.get(server_id)
+            is_initial = old_role == "unknown" and (new_role != "down" or subject not in self._known_servers)
+            has_recovered = new_role in SERVING_ROLES and subject in self._down_servers
+            if new_role in SERVING_ROLES:
+                self._known_servers.add(subject)
+                self._down_servers.discard(subject)
+            elif new_role == "down":
+                self._down_servers.add(subject)
+            changed = old_role != "unknown" and new_role != "observing"
+            if not (has_recovered or changed or new_role in ("leading", "looking", "down")):
                 continue
             at = probe.at if probe is not None else now
-            match after:
+            match new_role:
                 case "leading":
-                    self._add(ev.ServerLeading, at, who, found=first, epoch=epoch)
+                    self._add(ev.ServerLeading, at, subject, is_inferred=is_initial, epoch=epoch)
                 case "following":
-                    self._add(ev.ServerFollowing, at, who, found=first, was_down=back)
+                    self._add(ev.ServerFollowing, at, subject, is_inferred=is_initial, was_down=has_recovered)
                 case "observing" | "standalone":
-                    self._add(ev.ServerServing, at, who, found=first)
+                    self._add(ev.ServerServing, at, subject, is_inferred=is_initial)
                 case "looking":
-                    self._add(ev.ServerLooking, at, who, found=first)
+                    self._add(ev.ServerLooking, at, subject, is_inferred=is_initial)
                 case "down":
-                    cause = ("fall", who) if self.log.get(("fall", who)) else None
-                    self._add(ev.ServerDown, at, who, cause=cause, found=first, error=probe.reason if probe else "")
+                    cause = ("server_fault", subject) if self.log.get(("server_fault", subject)) else None
+                    self._add(
+                        ev.ServerDown,
+                        at,
+                        subject,
+                        cause=cause,
+                        is_inferred=is_initial,
+                        error=probe.reason if probe else "",
+                    )
 
-    def stands(self, quorum: Quorum, leader: str, epoch: int | None, lost: Ms | None, now: Ms) -> None:
-        """``epoch``: in which ``leader`` leads. ``lost``: since when there is no quorum, None while there is one."""
-        if leader and leader != self.led:
-            self.led, self.led_since = leader, now
-        self.quorum, self.leader = quorum, leader
+    def on_quorum(self, quorum: Quorum, leader: str, epoch: int | None, lost_at: Ms | None, now: Ms) -> None:
+        """Track the quorum and the ensemble's leader. ``lost_at`` is None while there is a quorum."""
+        if leader and leader != self.last_leader_id:
+            self.last_leader_id = leader
+            self.last_leader_since = now
+        self.quorum = quorum
+        self.leader_id = leader
         if quorum.has_quorum:
-            self._held = True
-            if self.lost is not None:
-                self._regained = self._add(ev.QuorumRestored, now, cause=("quorum", ""))
-                self.lost.duration_ms = self._regained.since
-                self.lost = None
-        elif self._held and lost is not None and quorum.size and (quorum.up < quorum.required or now - lost > _UNLED):
-            self._held = False
-            self.lost = self._add(ev.QuorumLost, lost, key=("quorum", ""))
+            self._had_quorum = True
+            if self.quorum_loss is not None:
+                self._quorum_recovery = self._add(ev.QuorumRestored, now, cause=("quorum", ""))
+                self.quorum_loss.duration_ms = self._quorum_recovery.ms_since_cause
+                self.quorum_loss = None
+        elif (
+            self._had_quorum
+            and lost_at is not None
+            and quorum.size
+            and (quorum.up < quorum.required or now - lost_at > _MAX_ELECTION_MS)
+        ):
+            self._had_quorum = False
+            self.quorum_loss = self._add(ev.QuorumLost, lost_at, key=("quorum", ""))
         if epoch is not None:
-            back, self._regained = self._regained, None
-            # A leader that loses its quorum steps down, and the next one begins an epoch. A single server has only one.
-            if back is not None and isinstance(back.cause, ev.QuorumLost) and epoch == self._epoch and quorum.size > 1:
-                back.is_unconfirmed = True
-                back.cause.is_unconfirmed = True
+            recovery = self._quorum_recovery
+            self._quorum_recovery = None
+            # A leader that loses its quorum steps down, and its successor starts a new epoch. If the epoch is unchanged,
+            # the servers may only have been unreachable. A standalone server never changes its epoch.
+            if (
+                recovery is not None
+                and isinstance(recovery.cause, ev.QuorumLost)
+                and epoch == self._epoch
+                and quorum.size > 1
+            ):
+                recovery.is_unconfirmed = True
+                recovery.cause.is_unconfirmed = True
             if self._epoch and epoch != self._epoch:
                 self.losses.record_timer_reset(now)
             self._epoch = epoch
 
-    def members(self, change: Shift, at: Ms) -> None:
+    def on_reconfiguration(self, change: Shift, at: Ms) -> None:
         """Log a reconfiguration of the ensemble."""
         self._add(ev.EnsembleReconfigured, at, change=change)
 
-    def restarted(self, server_ids: Iterable[str], user: str, at: Ms) -> None:
+    def on_rolling_restart(self, server_ids: Iterable[str], user: str, at: Ms) -> None:
         """Log the end of a rolling restart."""
         self._add(ev.RollingRestartFinished, at, server_ids=tuple(server_ids), user=user)
 
-    def parted(self, session: Hex, seen: SessionEndCause, at: Ms) -> tuple[SessionEndCause, str]:
-        """The servers list a session no more. ``seen``: why, as far as their lists tell. Returns why it ended, and the
-        person who ended it."""
-        ended, went = self.log.get(("ended", session)), self.log.get(("left", session))
-        if seen in ("closed", "expired"):
-            self.losses.record_closure(session, "expired" if seen == "expired" else "released")
-        if seen in ("closed", "expired") and not self.lab:  # a lab's nodes tell more themselves
-            if ended is None and went is not None:
-                ended = self._add(
-                    ev.SessionEnded, went.at, session, went.path, key=("ended", session), group=went.group
+    def on_session_removed(self, session: Hex, reported_cause: SessionEndCause, at: Ms) -> tuple[SessionEndCause, str]:
+        """Handle a session that the servers no longer list.
+
+        Args:
+            reported_cause: Why the session ended, according to the servers' connection lists.
+
+        Returns:
+            The cause, and the user who expired the session or ''.
+        """
+        session_end = self.log.get(("session_ended", session))
+        deletion = self.log.get(("left", session))
+        if reported_cause in ("closed", "expired"):
+            self.losses.record_closure(session, "expired" if reported_cause == "expired" else "released")
+        if reported_cause in ("closed", "expired") and not self.is_lab:  # Lab nodes report more precise causes.
+            if session_end is None and deletion is not None:
+                session_end = self._add(
+                    ev.SessionEnded,
+                    deletion.at,
+                    session,
+                    deletion.path,
+                    key=("session_ended", session),
+                    group=deletion.group,
                 )
-                follow(went, ended)
-            if isinstance(ended, ev.SessionEnded):
-                ended.reported_cause = seen
-        asked = self._asked(session, at)
-        if asked is not None:
-            return "ended", clean(asked.user, 40)
-        return (why_ended(ended) if ended is not None else "") or seen, ""
+                link_cause(deletion, session_end)
+            if isinstance(session_end, ev.SessionEnded):
+                session_end.reported_cause = reported_cause
+        request = self._find_expiry_request(session, at)
+        if request is not None:
+            return "ended", clean(request.user, 40)
+        return (session_end_cause(session_end) if session_end is not None else "") or reported_cause, ""
 
-    def ended_by(self, session: Hex) -> str:
-        """The person who asked for the end of a session; '' if nobody did."""
-        asked = self.log.get(("asked", session))
-        return asked.user if isinstance(asked, ev.ExpiryRequested) else ""
+    def expiry_requested_by(self, session: Hex) -> str:
+        """Return the user who requested the session's expiry, or ''."""
+        request = self.log.get(("expiry_requested", session))
+        return request.user if isinstance(request, ev.ExpiryRequested) else ""
 
-    def _asked(self, session: Hex, at: Ms) -> ev.ExpiryRequested | None:
-        """The request to end a session that ended at ``at``; None where nobody here ended it."""
-        asked = self.log.get(("asked", session))
-        return asked if isinstance(asked, ev.ExpiryRequested) and -_ASIDE <= at - asked.at <= _ASKED else None
+    def _find_expiry_request(self, session: Hex, at: Ms) -> ev.ExpiryRequested | None:
+        """Return the expiry request that explains why a session ended at ``at``, if there is one."""
+        request = self.log.get(("expiry_requested", session))
+        return (
+            request
+            if isinstance(request, ev.ExpiryRequested)
+            and -_CLOCK_SKEW_MS <= at - request.at <= _EXPIRY_REQUEST_WINDOW_MS
+            else None
+        )
 
-    # ---- Zooscope itself ----
+    # The bridge's own connection
 
-    def disconnected(self, at: Ms) -> None:
+    def on_disconnected(self, at: Ms) -> None:
         self._vacancies.clear()
-        if self.gap is None:
-            self.gap = self._add(ev.BridgeDisconnected, at, "zooscope", key=("gap", ""))
+        if self.disconnection is None:
+            self.disconnection = self._add(ev.BridgeDisconnected, at, "zooscope", key=("gap", ""))
 
-    def connected(self, at: Ms, standing: Collection[str], *, first: bool) -> None:
-        """The tree is as the ensemble's again. ``standing``: who has a znode in it."""
-        if first and self.ended is not None:
-            for who, process in self.processes.items():
-                if process.candidate and who not in standing and process.ended is None:
-                    self._add(ev.EphemeralDeleted, self.ended.at, who, process.candidate, found=True)
-                elif process.candidate and process.ended is not None and not self.owned(process.session):
-                    cause, ended = ("end", process.session), ("ended", process.session)
-                    self._add(ev.SessionEnded, process.ended, who, process.candidate, cause, ended, found=True)
-                    key = ("deleted", process.candidate)
-                    self._unseen[process.candidate] = self._add(
-                        ev.EphemeralDeleted, process.ended, who, process.candidate, ended, key, found=True
+    def on_connected(self, at: Ms, present_members: Collection[str], *, is_initial: bool) -> None:
+        """Log that the mirror is in sync. ``present_members`` are the subjects with a znode in the main group."""
+        if is_initial and self.previous_bridge_exit is not None:
+            for subject, process in self.processes.items():
+                if process.candidate and subject not in present_members and process.exited_at is None:
+                    self._add(
+                        ev.EphemeralDeleted, self.previous_bridge_exit.at, subject, process.candidate, is_inferred=True
                     )
-        if self.gap is not None or (first and self.ended is not None):
-            self._back = self._add(ev.BridgeReconnected, at, "zooscope", cause=("gap", ""), count=0)
-            self.gap = None
+                elif process.candidate and process.exited_at is not None and not self.get_ephemerals(process.session):
+                    cause = ("expiry_cause", process.session)
+                    end_key = ("session_ended", process.session)
+                    self._add(
+                        ev.SessionEnded, process.exited_at, subject, process.candidate, cause, end_key, is_inferred=True
+                    )
+                    key = ("deleted", process.candidate)
+                    self._undated_deletions[process.candidate] = self._add(
+                        ev.EphemeralDeleted,
+                        process.exited_at,
+                        subject,
+                        process.candidate,
+                        end_key,
+                        key,
+                        is_inferred=True,
+                    )
+        if self.disconnection is not None or (is_initial and self.previous_bridge_exit is not None):
+            self._reconnection = self._add(ev.BridgeReconnected, at, "zooscope", cause=("gap", ""), count=0)
+            self.disconnection = None
             self.losses.record_timer_reset(at)  # The ensemble may have restarted during the gap.
 
     @property
-    def unseen(self) -> Collection[Path]:
-        """Znodes of nodes that ended before this bridge began. When these went, only the history knows."""
-        return list(self._unseen)
+    def undated_deletions(self) -> Collection[Path]:
+        """The znodes of nodes that exited before this bridge started. Only the history has their deletion times."""
+        return list(self._undated_deletions)
 
-    def recalled(self, path: Path, at: Ms, zxid: Hex) -> None:
-        """The history says when one of `unseen` went."""
-        went = self._unseen.pop(path)
-        for event in (went, went.cause):
-            if event is not None and event.found and at >= event.at:
-                event.at, event.zxid, event.found = at, zxid, False
+    def date_deletion(self, path: Path, at: Ms, zxid: Hex) -> None:
+        """Set the time and zxid of one of the `undated_deletions` from the history."""
+        deletion = self._undated_deletions.pop(path)
+        for event in (deletion, deletion.cause):
+            if event is not None and event.is_inferred and at >= event.at:
+                event.at = at
+                event.zxid = zxid
+                event.is_inferred = False
 
-    def answered(self, at: Ms) -> None:
-        """Somebody answered as ZooKeeper. Only the first time counts."""
-        if self.log.get(("answered", "")) is None:
-            self._add(ev.EnsembleReached, at, key=("answered", ""), found=True)
+    def on_server_response(self, at: Ms) -> None:
+        """Log the first response from a ZooKeeper server. Later calls have no effect."""
+        if self.log.get(("reachable", "")) is None:
+            self._add(ev.EnsembleReached, at, key=("reachable", ""), is_inferred=True)
 
-    def workload(self, report: ev.WorkloadReport, leader: str, worker_count: int) -> None:
-        self._add(ev.WorkloadUpdated, report.at, report=report, leader=leader, worker_count=worker_count)
+    def on_workload(self, report: ev.WorkloadReport, leader_id: str, worker_count: int) -> None:
+        self._add(ev.WorkloadUpdated, report.at, report=report, leader=leader_id, worker_count=worker_count)
 
-    # ---- into the log ----
+    # Helpers
 
-    def _say(
-        self, event_type: type[EventT], record: Record, cause: Key | None = None, key: Key | None = None, **fields: Any
+    def _log_record(
+        self,
+        event_type: type[EventT],
+        record: Record,
+        cause: EventKey | None = None,
+        key: EventKey | None = None,
+        **fields: Any,
     ) -> EventT:
         """Log an event that a lab record reports."""
         return self._add(event_type, record.at, record.who, record.path, cause, key, **fields)
 
-    def _see(
-        self, event_type: type[EventT], change: Change, cause: Key | None = None, key: Key | None = None, **fields: Any
+    def _log_from_change(
+        self,
+        event_type: type[EventT],
+        change: Change,
+        cause: EventKey | None = None,
+        key: EventKey | None = None,
+        **fields: Any,
     ) -> EventT:
         """Log an event that a znode change shows."""
-        who = self.who(change.owner)
+        subject = self.subject_of(change.owner)
         return self._add(
-            event_type, change.at, who, change.path, cause, key, zxid=change.zxid, found=change.inferred, **fields
+            event_type,
+            change.at,
+            subject,
+            change.path,
+            cause,
+            key,
+            zxid=change.zxid,
+            is_inferred=change.inferred,
+            **fields,
         )
 
-    def _keep(self, store: dict[str, str], key: str, value: str) -> None:
+    def _remember(self, store: dict[str, str], key: str, value: str) -> None:
         if key and value:
-            keep(store, key, value, _MOST, self._lives)
+            put_bounded(store, key, value, _MAX_CACHE_ENTRIES, self._is_live)
 
-    def _lives(self, key: str) -> bool:
-        """Whether a session, or the one that holds a znode, is there."""
-        return key in self.owned(self._owners.get(key, "")) if key.startswith("/") else bool(self.owned(key))
+    def _is_live(self, key: str) -> bool:
+        """Return whether a session ID still owns ephemerals, or whether an ephemeral's path still exists."""
+        return (
+            key in self.get_ephemerals(self._owners.get(key, ""))
+            if key.startswith("/")
+            else bool(self.get_ephemerals(key))
+        )
 
     def _add(
         self,
         event_type: type[EventT],
         at: Ms,
-        who: str = "",
+        subject: str = "",
         path: Path = "",
-        cause: Key | None = None,
-        key: Key | None = None,
+        cause: EventKey | None = None,
+        key: EventKey | None = None,
         **fields: Any,
     ) -> EventT:
-        fields.setdefault("group", self._groups.get(path) or (parent_of(path) if path else ""))
-        event = event_type(at, who, path, **fields)
+        fields.setdefault("group", self._groups_by_member.get(path) or (parent_of(path) if path else ""))
+        event = event_type(at, subject, path, **fields)
         self.log.add(event, cause, key)
         return event
 
 
-def why_ended(ended: Event) -> SessionEndCause:
-    """Why a session did, by the event of its end; '' where that is not known."""
-    cause = ended.cause
+def session_end_cause(session_end: Event) -> SessionEndCause:
+    """Return why a session ended, or '' if that is unknown."""
+    cause = session_end.cause
     if cause is None:
-        return ended.reported_cause if isinstance(ended, ev.SessionEnded) else ""
+        return session_end.reported_cause if isinstance(session_end, ev.SessionEnded) else ""
     if isinstance(cause, ev.ExpiryRequested):
         return "ended"
-    at_once = ended.since < AT_ONCE and any(isinstance(one, ev.ProcessStopping) for one in causes(cause))
-    return "closed" if isinstance(cause, ev.ProcessStopping) or at_once else "expired"
+    is_clean_stop = session_end.ms_since_cause < CLEAN_CLOSE_WINDOW_MS and any(
+        isinstance(event, ev.ProcessStopping) for event in iter_causes(cause)
+    )
+    return "closed" if isinstance(cause, ev.ProcessStopping) or is_clean_stop else "expired"
 
 
-def _differ(before: Group | None, after: Group) -> list[Member]:
-    """Members of ``after`` that were not in ``before`` just so."""
-    if before is None or (before.kind, before.stable_names) != (after.kind, after.stable_names):
-        return after.members
-    known = {member.path: member for member in before.members}
-    return [member for member in after.members if known.get(member.path) != member]
+def _changed_members(old: Group | None, new: Group) -> list[Member]:
+    """Return the members of ``new`` that are absent from ``old`` or differ there."""
+    if old is None or (old.kind, old.stable_names) != (new.kind, new.stable_names):
+        return new.members
+    old_members = {member.path: member for member in old.members}
+    return [member for member in new.members if old_members.get(member.path) != member]
 
 
-def lasting(name: str) -> str:
-    """What stays of a member's name: 'broker 1 (10.0.0.7)' may come back on another host."""
+def stable_name(name: str) -> str:
+    """Strip the host from a member name such as 'broker 1 (10.0.0.7)', because it can change on restart."""
     return name.partition(" (")[0]
 
 

@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple
 
 from zkbridge.events import types as ev
-from zkbridge.events.correlator import IMMEDIATE_REJOIN_MS, Chronicle, why_ended
-from zkbridge.events.sentence import Sentence, plain
+from zkbridge.events.correlator import IMMEDIATE_REJOIN_MS, EventCorrelator, session_end_cause
+from zkbridge.events.sentence import Sentence, format_plain
 from zkbridge.events.types import Event
 from zkbridge.model.dynamic_config import told as format_quorum_change
 from zkbridge.model.members import Shift
@@ -20,95 +20,108 @@ from zkbridge.protocol.events import Part, TimelineEventKind
 from zkbridge.protocol.groups import FailoverTiming, Group
 
 
-class Phrase(NamedTuple):
-    """``told``: of one event; ``many``: of several at once. ``silent``: it is drawn, and not told."""
+class EventTemplate(NamedTuple):
+    """The wording for one type of event.
 
-    moment: TimelineEventKind
-    told: str
-    many: str = ""
-    silent: bool = False
+    Attributes:
+        kind: The marker that the timeline draws.
+        singular: The template for one event.
+        plural: The template for several events that share a clause.
+        is_implied: True if the summary omits the event. The timeline still draws it.
+    """
+
+    kind: TimelineEventKind
+    singular: str
+    plural: str = ""
+    is_implied: bool = False
 
 
-PHRASES: dict[type[Event], Phrase] = {
-    ev.ProcessStarted: Phrase("started", "{who} was started{detail}{later}", "{who} were started{detail}{later}"),
-    ev.ProcessStopping: Phrase("stopped", "{who} was stopped{by}"),
-    ev.ProcessKilled: Phrase("killed", "{who} was killed{by}{detail}{later}", "{who} were killed{by}{detail}{later}"),
-    ev.ProcessPaused: Phrase("paused", "{who} was paused{by}", "{who} were paused{by}"),
-    ev.ProcessResumed: Phrase("resumed", "{who} was resumed{by}{later}", "{who} were resumed{by}{later}"),
-    ev.LinkCut: Phrase("cut", "{who} was partitioned from {peer}{by}{detail}"),
-    ev.LinkSlowed: Phrase("cut", "{whose} link to {peer} was slowed down{by}{detail}"),
-    ev.LinkHealed: Phrase("healed", "{whose} link was healed{by}{later}"),
-    ev.SessionOpened: Phrase("session", "{who} opened a session", silent=True),
-    ev.ClientSuspended: Phrase("suspended", "{who} lost its connection", "{who} lost their connections"),
-    ev.ClientReconnected: Phrase(
+TEMPLATES: dict[type[Event], EventTemplate] = {
+    ev.ProcessStarted: EventTemplate(
+        "started", "{who} was started{detail}{later}", "{who} were started{detail}{later}"
+    ),
+    ev.ProcessStopping: EventTemplate("stopped", "{who} was stopped{by}"),
+    ev.ProcessKilled: EventTemplate(
+        "killed", "{who} was killed{by}{detail}{later}", "{who} were killed{by}{detail}{later}"
+    ),
+    ev.ProcessPaused: EventTemplate("paused", "{who} was paused{by}", "{who} were paused{by}"),
+    ev.ProcessResumed: EventTemplate("resumed", "{who} was resumed{by}{later}", "{who} were resumed{by}{later}"),
+    ev.LinkPartitioned: EventTemplate("cut", "{who} was partitioned from {peer}{by}{detail}"),
+    ev.LinkSlowed: EventTemplate("cut", "{whose} link to {peer} was slowed down{by}{detail}"),
+    ev.LinkHealed: EventTemplate("healed", "{whose} link was healed{by}{later}"),
+    ev.SessionOpened: EventTemplate("session", "{who} opened a session", is_implied=True),
+    ev.ClientSuspended: EventTemplate("suspended", "{who} lost its connection", "{who} lost their connections"),
+    ev.ClientReconnected: EventTemplate(
         "reconnected", "{who} reconnected with the same session", "{who} reconnected with the same sessions"
     ),
-    ev.ExpiryRequested: Phrase("other", "expiry of {whose} session was requested{by}", silent=True),
-    ev.SessionEnded: Phrase("expired", "{whose} session ended"),
-    ev.SessionLossNoticed: Phrase("other", "{who} learned that its session had expired{later}"),
-    ev.WatchSet: Phrase("other", "{who} now watches {whom}", "{who} now watch {whom}"),
-    ev.WatchFired: Phrase("watch", "{whose} watch fired", "the watches of {who} fired"),
-    ev.LeaderAcknowledged: Phrase("acknowledged", "{who} acknowledges {whom}", silent=True),
-    ev.WriteRefused: Phrase("other", "the storage rejected {whose} write: {detail}"),
-    ev.TasksInherited: Phrase("other", "{who} took over {detail}"),
-    ev.TasksReassigned: Phrase("other", "{n} unfinished tasks were reassigned"),
-    ev.MemberJoined: Phrase("created", "{who} joined {group} as {znode}", "{n} members joined {group}"),
-    ev.MemberUnregistered: Phrase("other", "{who} left {group}", silent=True),
-    ev.JoinReported: Phrase("other", "{who} joined as {znode}"),
-    ev.EphemeralDeleted: Phrase("deleted", "{znode} of {who} was deleted", "{n} members left {group}"),
-    ev.LeaderElected: Phrase("leads", "{who} leads {group}", "{group} changed leaders {n} times"),
-    ev.LeaderLost: Phrase("other", "{group} has no leader"),
-    ev.MemberAbsent: Phrase("other", "{detail} is missing", silent=True),
-    ev.GroupRemoved: Phrase("other", "{group} was removed", silent=True),
-    ev.ZnodeCreated: Phrase("created", "{path} was created{detail}", "{n} znodes were created {scope} {path}{detail}"),
-    ev.ZnodeChanged: Phrase("data", "{path} was changed", "{n} writes were made at {path}"),
-    ev.ZnodeDeleted: Phrase("deleted", "{path} was deleted", "{n} znodes were deleted {scope} {path}"),
-    ev.AclChanged: Phrase("other", "the ACL of {path} was changed", "{n} ACLs were changed {scope} {path}"),
-    ev.ServerDown: Phrase("down", "{who} stopped responding{detail}", "servers stopped responding {n} times"),
-    ev.ServerLooking: Phrase("looking", "{who} is looking for a leader", silent=True),
-    ev.ServerLeading: Phrase(
+    ev.ExpiryRequested: EventTemplate("other", "expiry of {whose} session was requested{by}", is_implied=True),
+    ev.SessionEnded: EventTemplate("expired", "{whose} session ended"),
+    ev.SessionLossNoticed: EventTemplate("other", "{who} learned that its session had expired{later}"),
+    ev.WatchSet: EventTemplate("other", "{who} now watches {whom}", "{who} now watch {whom}"),
+    ev.WatchFired: EventTemplate("watch", "{whose} watch fired", "the watches of {who} fired"),
+    ev.LeaderAcknowledged: EventTemplate("acknowledged", "{who} acknowledges {whom}", is_implied=True),
+    ev.WriteRefused: EventTemplate("other", "the storage rejected {whose} write: {detail}"),
+    ev.TasksInherited: EventTemplate("other", "{who} took over {detail}"),
+    ev.TasksReassigned: EventTemplate("other", "{n} unfinished tasks were reassigned"),
+    ev.MemberJoined: EventTemplate("created", "{who} joined {group} as {znode}", "{n} members joined {group}"),
+    ev.MemberUnregistered: EventTemplate("other", "{who} left {group}", is_implied=True),
+    ev.JoinReported: EventTemplate("other", "{who} joined as {znode}"),
+    ev.EphemeralDeleted: EventTemplate("deleted", "{znode} of {who} was deleted", "{n} members left {group}"),
+    ev.LeaderElected: EventTemplate("leads", "{who} leads {group}", "{group} changed leaders {n} times"),
+    ev.LeaderLost: EventTemplate("other", "{group} has no leader"),
+    ev.MemberAbsent: EventTemplate("other", "{detail} is missing", is_implied=True),
+    ev.GroupRemoved: EventTemplate("other", "{group} was removed", is_implied=True),
+    ev.ZnodeCreated: EventTemplate(
+        "created", "{path} was created{detail}", "{n} znodes were created {scope} {path}{detail}"
+    ),
+    ev.ZnodeChanged: EventTemplate("data", "{path} was changed", "{n} writes were made at {path}"),
+    ev.ZnodeDeleted: EventTemplate("deleted", "{path} was deleted", "{n} znodes were deleted {scope} {path}"),
+    ev.AclChanged: EventTemplate("other", "the ACL of {path} was changed", "{n} ACLs were changed {scope} {path}"),
+    ev.ServerDown: EventTemplate("down", "{who} stopped responding{detail}", "servers stopped responding {n} times"),
+    ev.ServerLooking: EventTemplate("looking", "{who} is looking for a leader", is_implied=True),
+    ev.ServerLeading: EventTemplate(
         "leading", "{who} was seen leading the ensemble{later}{detail}", "the ensemble elected a leader {n} times"
     ),
-    ev.ServerFollowing: Phrase("following", "{who} was seen following{later}", "followers rejoined {n} times"),
-    ev.ServerServing: Phrase("following", "{who} resumed serving{later}", "it resumed serving {n} times"),
-    ev.EnsembleReconfigured: Phrase("other", "{detail}"),
-    ev.ReconfigRolledBack: Phrase("other", "{who} failed to join the ensemble, so the change was rolled back"),
-    ev.RollingRestartFinished: Phrase("other", "{detail}{by}"),
-    ev.QuorumLost: Phrase("other", "the ensemble lost its quorum"),
-    ev.QuorumRestored: Phrase("other", "the quorum was restored after {since}"),
-    ev.EnsembleReached: Phrase("other", "the ensemble is reachable", silent=True),
-    ev.BridgeDisconnected: Phrase("gap", "{who} lost its connection", "{who} lost its connection {n} times"),
-    ev.BridgeReconnected: Phrase("reconnected", "{who} reconnected{later}"),
-    ev.WorkloadUpdated: Phrase("other", "{detail}"),
+    ev.ServerFollowing: EventTemplate("following", "{who} was seen following{later}", "followers rejoined {n} times"),
+    ev.ServerServing: EventTemplate("following", "{who} resumed serving{later}", "it resumed serving {n} times"),
+    ev.EnsembleReconfigured: EventTemplate("other", "{detail}"),
+    ev.ReconfigRolledBack: EventTemplate("other", "{who} failed to join the ensemble, so the change was rolled back"),
+    ev.RollingRestartFinished: EventTemplate("other", "{detail}{by}"),
+    ev.QuorumLost: EventTemplate("other", "the ensemble lost its quorum"),
+    ev.QuorumRestored: EventTemplate("other", "the quorum was restored after {since}"),
+    ev.EnsembleReached: EventTemplate("other", "the ensemble is reachable", is_implied=True),
+    ev.BridgeDisconnected: EventTemplate("gap", "{who} lost its connection", "{who} lost its connection {n} times"),
+    ev.BridgeReconnected: EventTemplate("reconnected", "{who} reconnected{later}"),
+    ev.WorkloadUpdated: EventTemplate("other", "{detail}"),
 }
 
-SYSTEMS: dict[type[Event], Phrase] = {
-    ev.MemberJoined: Phrase("created", "{who} joined {group}{detail}", "{n} members joined {group}"),
-    ev.EphemeralDeleted: Phrase("deleted", "{who} left {group}", "{n} members left {group}"),
-    ev.LeaderElected: Phrase(
+# Overrides for recognized applications, which have their own terms.
+APPLICATION_TEMPLATES: dict[type[Event], EventTemplate] = {
+    ev.MemberJoined: EventTemplate("created", "{who} joined {group}{detail}", "{n} members joined {group}"),
+    ev.EphemeralDeleted: EventTemplate("deleted", "{who} left {group}", "{n} members left {group}"),
+    ev.LeaderElected: EventTemplate(
         "leads", "{who} {became} {group}{detail}{after}{later}", "{group} changed {leaders} {n} times"
     ),
-    ev.LeaderLost: Phrase("other", "{who} {lost} {group}", "{group} lost its leader {n} times"),
+    ev.LeaderLost: EventTemplate("other", "{who} {lost} {group}", "{group} lost its leader {n} times"),
 }
-"""The same of what is known by its declaration, in its own words."""
 
-_DELETION_DISCOVERED = Phrase("deleted", "Zooscope found {znode} of {who} deleted")
-_DEPARTURE_DISCOVERED = Phrase(
+_DELETION_DISCOVERED = EventTemplate("deleted", "Zooscope found {znode} of {who} deleted")
+_DEPARTURE_DISCOVERED = EventTemplate(
     "deleted",
     "{who} left {group} while Zooscope was disconnected",
     "{n} members left {group} while Zooscope was disconnected",
 )
-_DELETED_WITH_SESSION = Phrase("deleted", "ZooKeeper deleted {znode}", "{n} members left {group}")
-_LOCK_ACQUIRED = Phrase("leads", "{who} holds {group}", "{group} changed holders {n} times")
-_QUORUM_UNREACHABLE = Phrase("other", "no quorum was seen")
-_QUORUM_REACHABLE = Phrase("other", "the same leader was seen again after {since}")
+_DELETED_WITH_SESSION = EventTemplate("deleted", "ZooKeeper deleted {znode}", "{n} members left {group}")
+_LOCK_ACQUIRED = EventTemplate("leads", "{who} holds {group}", "{group} changed holders {n} times")
+_QUORUM_UNREACHABLE = EventTemplate("other", "no quorum was seen")
+_QUORUM_REACHABLE = EventTemplate("other", "the same leader was seen again after {since}")
 
-_EXITS = {
-    ev.ExitReason.STOPPED: Phrase("exited", "{who} was stopped{by}"),
-    ev.ExitReason.WIPED: Phrase("exited", "{who} was stopped and wiped{by}"),
-    ev.ExitReason.CRASHED: Phrase("exited", "{who} exited unexpectedly with {detail}{by}"),
+_EXIT_TEMPLATES = {
+    ev.ExitReason.STOPPED: EventTemplate("exited", "{who} was stopped{by}"),
+    ev.ExitReason.WIPED: EventTemplate("exited", "{who} was stopped and wiped{by}"),
+    ev.ExitReason.CRASHED: EventTemplate("exited", "{who} exited unexpectedly with {detail}{by}"),
 }
-_SIGNALED = Phrase("exited", "{who} was terminated by {detail}{by}")
+_SIGNALED = EventTemplate("exited", "{who} was terminated by {detail}{by}")
 
 _START_MODES = {ev.StartMode.FIRST: "", ev.StartMode.RESTART: " again", ev.StartMode.WIPED: ", without data"}
 
@@ -124,41 +137,43 @@ _CREATE_MODES = {
     ev.CreateMode.EPHEMERAL_SEQUENTIAL: " as ephemeral and sequential",
 }
 
-ENDINGS = {
-    "": PHRASES[ev.SessionEnded],
-    "expired": Phrase("expired", "{whose} session expired{later}"),
-    "closed": Phrase("expired", "{who} closed its session"),
-    "ended": Phrase("expired", "{whose} session was expired{by}"),
-    "unseen": Phrase("expired", "{whose} session ended while Zooscope was disconnected"),
+SESSION_END_TEMPLATES = {
+    "": TEMPLATES[ev.SessionEnded],
+    "expired": EventTemplate("expired", "{whose} session expired{later}"),
+    "closed": EventTemplate("expired", "{who} closed its session"),
+    "ended": EventTemplate("expired", "{whose} session was expired{by}"),
+    "unseen": EventTemplate("expired", "{whose} session ended while Zooscope was disconnected"),
 }
-"""The end of a session, by its cause."""
 
-_OURS = {"bridge": "the bridge", "zooscope": "Zooscope"}
+_OWN_PROCESS_NAMES = {"bridge": "the bridge", "zooscope": "Zooscope"}
 
-_BEGAN: dict[type[Event], str] = {ev.ProcessPaused: "paused", ev.LinkCut: "partitioned", ev.LinkSlowed: "slowed down"}
+_FAULT_VERBS: dict[type[Event], str] = {
+    ev.ProcessPaused: "paused",
+    ev.LinkPartitioned: "partitioned",
+    ev.LinkSlowed: "slowed down",
+}
 
-_NAMED = 4
-"""So many clients are named, at the most."""
+_MAX_LISTED_NAMES = 4
 
 
-def phrase(event: Event, chronicle: Chronicle) -> Phrase:
+def get_template(event: Event, correlator: EventCorrelator) -> EventTemplate:
     """Return the template for an event. A recognized application has its own terms."""
-    is_application = chronicle.system(event.group) is not None
-    group = chronicle.groups.get(event.group)
+    is_application = correlator.get_application(event.group) is not None
+    group = correlator.groups.get(event.group)
     match event:
         case ev.SessionEnded():
-            return ENDINGS["unseen" if event.found else why_ended(event)]
+            return SESSION_END_TEMPLATES["unseen" if event.is_inferred else session_end_cause(event)]
         case ev.ProcessExited(reason=ev.ExitReason.CRASHED, signal=int()):
             return _SIGNALED
         case ev.ProcessExited():
-            return _EXITS[event.reason]
-        case ev.EphemeralDeleted(found=True) if is_application:
+            return _EXIT_TEMPLATES[event.reason]
+        case ev.EphemeralDeleted(is_inferred=True) if is_application:
             return _DEPARTURE_DISCOVERED
-        case _ if is_application and type(event) in SYSTEMS:
-            return SYSTEMS[type(event)]
+        case _ if is_application and type(event) in APPLICATION_TEMPLATES:
+            return APPLICATION_TEMPLATES[type(event)]
         case ev.EphemeralDeleted(cause=Event()):
             return _DELETED_WITH_SESSION
-        case ev.EphemeralDeleted(found=True):
+        case ev.EphemeralDeleted(is_inferred=True):
             return _DELETION_DISCOVERED
         case ev.LeaderElected() if group is not None and group.kind == "lock":
             return _LOCK_ACQUIRED
@@ -166,19 +181,26 @@ def phrase(event: Event, chronicle: Chronicle) -> Phrase:
             return _QUORUM_UNREACHABLE
         case ev.QuorumRestored(is_unconfirmed=True):
             return _QUORUM_REACHABLE
-    return PHRASES[type(event)]
+    return TEMPLATES[type(event)]
 
 
-def silent(event: Event, chronicle: Chronicle) -> bool:
+def is_implied(event: Event, correlator: EventCorrelator) -> bool:
     """Return whether the summary omits an event because it is implied. The timeline still draws it."""
     cause = event.cause
     match event:
         case ev.EphemeralDeleted():
             # Outside the lab, the summary reports the end of the session and its effects, not each deletion.
-            is_implied = isinstance(cause, ev.MemberUnregistered) or (cause is not None and not chronicle.lab)
-            return event.was_replaced or is_implied
+            has_reported_cause = isinstance(cause, ev.MemberUnregistered) or (
+                cause is not None and not correlator.is_lab
+            )
+            return event.was_replaced or has_reported_cause
         case ev.LeaderLost():
-            return chronicle.system(event.group) is None or cause is not None or event.found or not event.who
+            return (
+                correlator.get_application(event.group) is None
+                or cause is not None
+                or event.is_inferred
+                or not event.subject
+            )
         case ev.ServerFollowing():
             return not event.was_down and cause is None
         case ev.WatchSet():
@@ -187,48 +209,48 @@ def silent(event: Event, chronicle: Chronicle) -> bool:
             return cause is not None
         case ev.LeaderElected():
             # Until a lab node confirms its election, the tree only shows that it is first in line.
-            return is_node(event.who) and not event.is_confirmed
+            return is_node(event.subject) and not event.is_confirmed
         case ev.ProcessExited():
             return isinstance(cause, ev.ProcessStopping)
-    return PHRASES[type(event)].silent
+    return TEMPLATES[type(event)].is_implied
 
 
-def label(event: Event, chronicle: Chronicle) -> str:
+def format_label(event: Event, correlator: EventCorrelator) -> str:
     """Return the timeline label. A lab node has its own lane, so its label omits the subject."""
-    template = phrase(event, chronicle).told.replace("{later}", "")
-    if is_node(event.who):
+    template = get_template(event, correlator).singular.replace("{later}", "")
+    if is_node(event.subject):
         template = re.sub(r"^\{(who|whose)\} (was )?", "", template)
-    return clean(plain(_render(template, event, chronicle)), 200)
+    return clean(format_plain(_render(template, event, correlator)), 200)
 
 
-def short_label(event: Event) -> str:
-    """Return a label without the user for narrow lanes, or '' if `label` cannot be shortened."""
-    return "killed" if isinstance(event, ev.ProcessKilled) and event.user and is_node(event.who) else ""
+def format_short_label(event: Event) -> str:
+    """Return a label without the user for narrow lanes, or '' if `format_label` cannot be shortened."""
+    return "killed" if isinstance(event, ev.ProcessKilled) and event.user and is_node(event.subject) else ""
 
 
-def _render(template: str, event: Event, chronicle: Chronicle) -> list[Part]:
-    fragment = Sentence(whole=False)
-    Teller(fragment, chronicle).say(template, [event])
+def _render(template: str, event: Event, correlator: EventCorrelator) -> list[Part]:
+    fragment = Sentence(starts_sentence=False)
+    ClauseWriter(fragment, correlator).write(template, [event])
     return fragment.parts
 
 
-def event_sources(event: Event, chronicle: Chronicle) -> Sources:
+def event_sources(event: Event, correlator: EventCorrelator) -> Sources:
     """Return the znodes that an event and its label are derived from."""
-    parts = _render(phrase(event, chronicle).told, event, chronicle)
-    return Sources.of([event.path, event.group]) | part_sources(parts, chronicle)
+    parts = _render(get_template(event, correlator).singular, event, correlator)
+    return Sources.of([event.path, event.group]) | part_sources(parts, correlator)
 
 
-def part_sources(parts: Iterable[Part], chronicle: Chronicle) -> Sources:
+def part_sources(parts: Iterable[Part], correlator: EventCorrelator) -> Sources:
     """Return the znodes that rendered spans refer to, or take names from."""
     sources = Sources()
     for part in parts:
         if part.kind == "znode":
             sources |= Sources([part.ref])
         elif part.kind == "node":
-            sources |= chronicle.names.sources(part.ref)
+            sources |= correlator.names.sources(part.ref)
         elif part.kind == "system":
             sources |= Sources([part.ref])
-            group = chronicle.groups.get(part.ref)
+            group = correlator.groups.get(part.ref)
             if group is not None and group.sources and group.name not in (group.layout, *group.path.split("/")):
                 sources |= group.sources  # The name is not part of the path, so it comes from data.
     return sources
@@ -243,7 +265,7 @@ def format_detail(event: Event) -> str:
             return " from outside Zooscope"
         case ev.ProcessExited():
             return f"exit code {event.exit_code}" if event.signal is None else f"signal {event.signal}"
-        case ev.LinkCut():
+        case ev.LinkPartitioned():
             return _DIRECTIONS[event.direction]
         case ev.LinkSlowed():
             slowdown = format_slowdown(event.latency_ms, event.jitter_ms, event.rate_kb_per_second, event.loss_percent)
@@ -326,16 +348,14 @@ def _format_workload(event: ev.WorkloadUpdated) -> str:
         assignment = f"{event.leader} leads, but has no workers"
     else:
         assignment = "there is no leader to assign them"
-    cost = f" of {report.task_duration_ms:,} ms each" if report.task_duration_ms else ""
+    task_duration = f" of {report.task_duration_ms:,} ms each" if report.task_duration_ms else ""
     rate = f", {report.tasks_per_second:,} per second," if report.tasks_per_second else ""
-    subject = f"A workload of {count(report.requested_tasks, 'task')}{cost}{rate}"
+    subject = f"A workload of {count(report.requested_tasks, 'task')}{task_duration}{rate}"
     match report.phase:
         case "ordered":
             return f"{subject} was requested: {assignment}"
         case "found":
-            progress = (
-                f"{created} {_was(report.created_tasks)} created so far, and {report.completed_tasks:,} of them done"
-            )
+            progress = f"{created} {_was_or_were(report.created_tasks)} created so far, and {report.completed_tasks:,} of them done"
             return f"{subject} is running: {progress}; {assignment}"
         case "stopped":
             backlog = f"the {report.created_tasks:,} of {report.requested_tasks:,} tasks that exist will still be done"
@@ -349,207 +369,209 @@ def _format_workload(event: ev.WorkloadUpdated) -> str:
     if report.created_tasks < report.requested_tasks:
         text += f"; it was stopped before all {report.requested_tasks:,} were created"
     if reassigned := report.reassigned_tasks:
-        text += f"; {reassigned:,} {_was(reassigned)} reassigned after a worker failed"
+        text += f"; {reassigned:,} {_was_or_were(reassigned)} reassigned after a worker failed"
     if report.violations:
-        text += f"; {count(report.violations, 'task')} {_was(report.violations)} lost, duplicated or run twice"
+        text += f"; {count(report.violations, 'task')} {_was_or_were(report.violations)} lost, duplicated or run twice"
     elif report.verified_tasks >= report.created_tasks:
         text += "; each has one result"
     return text
 
 
-def _was(number: int) -> str:
+def _was_or_were(number: int) -> str:
     return "was" if number == 1 else "were"
 
 
-def sentence(event: Event, chronicle: Chronicle) -> str:
-    """An event by itself, in one line."""
-    told = Sentence()
-    Teller(told, chronicle).say(phrase(event, chronicle).told, [event])
-    return clean(plain(told.parts), 200)
+def format_sentence(event: Event, correlator: EventCorrelator) -> str:
+    """Describe a single event in one line."""
+    sentence = Sentence()
+    ClauseWriter(sentence, correlator).write(get_template(event, correlator).singular, [event])
+    return clean(format_plain(sentence.parts), 200)
 
 
 def has_role(group: Group) -> bool:
-    """Whether its system has a word for who leads."""
+    """Return whether the application has its own term for the leader."""
     return group.kind == "election" and bool(group.role)
 
 
-def leads(group: Group | None, how: str = "") -> str:
-    """What its leader does. ``how``: 'still', 'now'."""
+def format_leading_verb(group: Group | None, adverb: str = "") -> str:
+    """Return the verb phrase for leading a group, with an optional adverb such as 'still' or 'now'."""
     if group is not None and has_role(group):
-        return f"is {how} the {group.role} of".replace("  ", " ")
-    return f"{how} {'holds' if group is not None and group.kind == 'lock' else 'leads'}".strip()
+        return f"is {adverb} the {group.role} of".replace("  ", " ")
+    return f"{adverb} {'holds' if group is not None and group.kind == 'lock' else 'leads'}".strip()
 
 
-class Teller:
-    """Puts events into a sentence, and remembers of whom the last clause was."""
+class ClauseWriter:
+    """Append event clauses to a sentence, replacing a repeated subject with a pronoun or omitting it."""
 
-    def __init__(self, told: Sentence, chronicle: Chronicle) -> None:
-        self.told, self.chronicle = told, chronicle
-        self._subject, self._named = "", False
-        """Of whom the last clause was, and whether it began with their name."""
-        self._first = True
-        """Whether a clause begins."""
-        self._at: Ms | None = None
+    def __init__(self, sentence: Sentence, correlator: EventCorrelator) -> None:
+        self.sentence = sentence
+        self.correlator = correlator
+        # The subject of the previous clause, and whether it appeared in the nominative (`{who}`, not `{whose}`).
+        self._subject = ""
+        self._subject_was_named = False
+        self._is_clause_start = True
+        self._previous_at: Ms | None = None
 
-    def begin(self) -> None:
-        """A new sentence: whom it is of is named again."""
+    def start_sentence(self) -> None:
+        """Start a new sentence, in which the subject is named again."""
         self._subject = ""
 
-    def say(self, template: str, events: Sequence[Event]) -> None:
-        """``events``: one, or several that are told as one. `_FILL` has the words in braces."""
-        who = " ".join(sorted({event.who for event in events}))
-        elided = bool(who) and who == self._subject and self._named and template.startswith("{who} ")
-        if elided:
+    def write(self, template: str, events: Sequence[Event]) -> None:
+        """Append one clause that describes all ``events``. `_PLACEHOLDERS` defines the template's fields."""
+        subject = " ".join(sorted({event.subject for event in events}))
+        omits_subject = (
+            bool(subject) and subject == self._subject and self._subject_was_named and template.startswith("{who} ")
+        )
+        if omits_subject:
             template = template.removeprefix("{who} ")
         for index, piece in enumerate(re.split(r"\{(\w+)\}", template)):
-            self._first = index == 1 and template.startswith("{who")
+            self._is_clause_start = index == 1 and template.startswith("{who")
             if index % 2:
-                _FILL[piece](self, events)
+                _PLACEHOLDERS[piece](self, events)
             else:
-                self.told.text(piece)
-        self._subject, self._named = (
-            who if elided or template.startswith("{who") else "",
-            not template.startswith("{whose}"),
-        )
-        self._at = events[0].at
+                self.sentence.text(piece)
+        self._subject = subject if omits_subject or template.startswith("{who") else ""
+        self._subject_was_named = not template.startswith("{whose}")
+        self._previous_at = events[0].at
 
-    def name(self, who: str) -> None:
-        """A node, a server, or a client by what its data say."""
-        if who.startswith("server-"):
-            self.told.server(who.removeprefix("server-"))
-        elif is_node(who):
-            self.told.node(who, who)
-        elif who in _OURS:
-            self.told.text(_OURS[who])
+    def write_name(self, subject: str) -> None:
+        """Append the display name of a node, a server or a client."""
+        if subject.startswith("server-"):
+            self.sentence.server(subject.removeprefix("server-"))
+        elif is_node(subject):
+            self.sentence.node(subject, subject)
+        elif subject in _OWN_PROCESS_NAMES:
+            self.sentence.text(_OWN_PROCESS_NAMES[subject])
         else:
-            self.told.node(who, self.chronicle.called(who))
+            self.sentence.node(subject, self.correlator.display_name(subject))
 
-    def names(self, whose: Sequence[str]) -> None:
-        if len(whose) > _NAMED:
-            self.told.text(f"{len(whose)} nodes")
+    def write_names(self, subjects: Sequence[str]) -> None:
+        if len(subjects) > _MAX_LISTED_NAMES:
+            self.sentence.text(f"{len(subjects)} nodes")
             return
-        for index, who in enumerate(whose):
-            self.told.text("" if not index else " and " if index == len(whose) - 1 else ", ")
-            self.name(who)
+        for index, subject in enumerate(subjects):
+            self.sentence.text("" if not index else " and " if index == len(subjects) - 1 else ", ")
+            self.write_name(subject)
 
     def _who(self, events: Sequence[Event]) -> None:
-        whose = list(dict.fromkeys(event.who for event in events))
-        if whose == [self._subject] and self._first:
-            self.told.text("it")
+        subjects = list(dict.fromkeys(event.subject for event in events))
+        if subjects == [self._subject] and self._is_clause_start:
+            self.sentence.text("it")
         else:
-            self.names(whose)
+            self.write_names(subjects)
 
     def _whose(self, events: Sequence[Event]) -> None:
-        if events[0].who == self._subject:
-            self.told.text("its")
+        if events[0].subject == self._subject:
+            self.sentence.text("its")
         else:
-            self.name(events[0].who)
-            self.told.text("'s")
+            self.write_name(events[0].subject)
+            self.sentence.text("'s")
 
     def _whom(self, events: Sequence[Event]) -> None:
-        owner = self.chronicle.owner(events[0].path)
+        owner = self.correlator.owner_of(events[0].path)
         if owner:
-            self.name(owner)
+            self.write_name(owner)
         else:
-            self.told.znode(events[0].path)
+            self.sentence.znode(events[0].path)
 
     def _znode(self, events: Sequence[Event]) -> None:
-        self.told.znode(events[0].path)
+        self.sentence.znode(events[0].path)
         if len(events) == 2:
-            self.told.text(" and ").znode(events[1].path)
+            self.sentence.text(" and ").znode(events[1].path)
         elif len(events) > 2:
-            self.told.text(f" and {count(len(events) - 1, 'more znode')}")
+            self.sentence.text(f" and {count(len(events) - 1, 'more znode')}")
 
     def _path(self, events: Sequence[Event]) -> None:
-        self.told.znode(events[0].path, whole=True)
+        self.sentence.znode(events[0].path, full_path=True)
 
     def _group(self, events: Sequence[Event]) -> None:
-        self.group(events[0].group)
+        self.write_group(events[0].group)
 
-    def group(self, path: Path) -> None:
-        """A system by its name, and what has none by its path."""
-        system = self.chronicle.system(path)
-        if system is not None and has_role(system):
-            self.told.system(path, system.name)
+    def write_group(self, path: Path) -> None:
+        """Append the application's name, or the group's path if it has no name."""
+        application = self.correlator.get_application(path)
+        if application is not None and has_role(application):
+            self.sentence.system(path, application.name)
         else:
-            self.told.znode(path, whole=True)
+            self.sentence.znode(path, full_path=True)
 
     def _became(self, events: Sequence[Event]) -> None:
-        group = self.chronicle.groups.get(events[0].group)
-        self.told.text(f"became the {group.role} of" if group is not None and has_role(group) else leads(group))
+        group = self.correlator.groups.get(events[0].group)
+        self.sentence.text(
+            f"became the {group.role} of" if group is not None and has_role(group) else format_leading_verb(group)
+        )
 
     def _leaders(self, events: Sequence[Event]) -> None:
-        group = self.chronicle.groups.get(events[0].group)
-        self.told.text("holders" if group is not None and group.kind == "lock" else "leaders")
+        group = self.correlator.groups.get(events[0].group)
+        self.sentence.text("holders" if group is not None and group.kind == "lock" else "leaders")
 
     def _after(self, events: Sequence[Event]) -> None:
-        """Whom it replaced, where nothing else was told of that."""
+        """Name the previous leader, unless another clause already explains its departure."""
         event = events[0]
         if isinstance(event, ev.LeaderElected) and event.cause is None and event.previous_leader:
-            self.told.text(" after ")
-            self.name(event.previous_leader)
+            self.sentence.text(" after ")
+            self.write_name(event.previous_leader)
 
     def _lost(self, events: Sequence[Event]) -> None:
-        group = self.chronicle.groups.get(events[0].group)
-        self.told.text(leads(group, "no longer"))
+        group = self.correlator.groups.get(events[0].group)
+        self.sentence.text(format_leading_verb(group, "no longer"))
 
     def _peer(self, events: Sequence[Event]) -> None:
         event = events[0]
         assert isinstance(event, ev.LinkFault)
         if event.peer == ENSEMBLE:
-            self.told.text("the ensemble" if is_node(event.who) else "the other servers")
+            self.sentence.text("the ensemble" if is_node(event.subject) else "the other servers")
         else:
-            self.told.text(event.peer.replace("server-", "server "))
+            self.sentence.text(event.peer.replace("server-", "server "))
 
     def _scope(self, events: Sequence[Event]) -> None:
         event = events[0]
         assert isinstance(event, ev.ZnodeEvent)
-        self.told.text("at and under" if event.includes_path else "under")
+        self.sentence.text("at and under" if event.includes_path else "under")
 
     def _detail(self, events: Sequence[Event]) -> None:
-        self.told.text(format_detail(events[0]))
+        self.sentence.text(format_detail(events[0]))
 
     def _n(self, events: Sequence[Event]) -> None:
-        self.told.text(f"{sum(event.count for event in events):,}")
+        self.sentence.text(f"{sum(event.count for event in events):,}")
 
     def _by(self, events: Sequence[Event]) -> None:
         action = events[0].cause if isinstance(events[0], ev.SessionEnded) else events[0]
         if isinstance(action, ev.Action) and action.is_automatic:
-            self.told.text(" automatically")
+            self.sentence.text(" automatically")
         elif isinstance(action, ev.Action) and action.user:
-            self.told.text(f" by {clean(action.user.partition(',')[0], 40)}")
+            self.sentence.text(f" by {clean(action.user.partition(',')[0], 40)}")
 
     def _since(self, events: Sequence[Event]) -> None:
-        self.told.text(duration(events[0].since))
+        self.sentence.text(duration(events[0].ms_since_cause))
 
     def _later(self, events: Sequence[Event]) -> None:
-        """Later than what the clause before tells."""
+        """Append the time since the previous clause, or since the fault that this event ends."""
         event = events[0]
-        if event.found:
+        if event.is_inferred:
             return
-        if self._at is not None and event.at - self._at >= 1:
-            self.told.text(f" {duration(event.at - self._at)} later")
-        elif self._at is None and event.cause is not None and type(event.cause) in _BEGAN:
-            self.told.text(f" {duration(event.since)} after it was {_BEGAN[type(event.cause)]}")
+        if self._previous_at is not None and event.at - self._previous_at >= 1:
+            self.sentence.text(f" {duration(event.at - self._previous_at)} later")
+        elif self._previous_at is None and event.cause is not None and type(event.cause) in _FAULT_VERBS:
+            self.sentence.text(f" {duration(event.ms_since_cause)} after it was {_FAULT_VERBS[type(event.cause)]}")
 
 
-_FILL: dict[str, Callable[[Teller, Sequence[Event]], None]] = {
-    "who": Teller._who,
-    "whose": Teller._whose,
-    "whom": Teller._whom,
-    "znode": Teller._znode,
-    "path": Teller._path,
-    "group": Teller._group,
-    "became": Teller._became,
-    "leaders": Teller._leaders,
-    "after": Teller._after,
-    "lost": Teller._lost,
-    "peer": Teller._peer,
-    "scope": Teller._scope,
-    "detail": Teller._detail,
-    "n": Teller._n,
-    "by": Teller._by,
-    "since": Teller._since,
-    "later": Teller._later,
+_PLACEHOLDERS: dict[str, Callable[[ClauseWriter, Sequence[Event]], None]] = {
+    "who": ClauseWriter._who,
+    "whose": ClauseWriter._whose,
+    "whom": ClauseWriter._whom,
+    "znode": ClauseWriter._znode,
+    "path": ClauseWriter._path,
+    "group": ClauseWriter._group,
+    "became": ClauseWriter._became,
+    "leaders": ClauseWriter._leaders,
+    "after": ClauseWriter._after,
+    "lost": ClauseWriter._lost,
+    "peer": ClauseWriter._peer,
+    "scope": ClauseWriter._scope,
+    "detail": ClauseWriter._detail,
+    "n": ClauseWriter._n,
+    "by": ClauseWriter._by,
+    "since": ClauseWriter._since,
+    "later": ClauseWriter._later,
 }
-"""What each word in braces of a phrase stands for."""

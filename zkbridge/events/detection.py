@@ -30,8 +30,8 @@ class LeadershipLoss:
 
     session: Hex
     at: Ms
+    # None if it is unknown, or if it does not bound the detection time.
     session_timeout_ms: int | None
-    """None if it is unknown, or if it does not bound the detection time."""
     reason: LossReason = "unknown"
 
 

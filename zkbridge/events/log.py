@@ -1,4 +1,4 @@
-"""The log of events: each with its moment, whom and what it concerns, and the event that caused it. Pure, bounded."""
+"""A bounded, in-memory log of events and their causes."""
 
 from __future__ import annotations
 
@@ -8,109 +8,115 @@ from collections.abc import Callable, Iterator
 from zkbridge.events.types import BULK_EVENTS, Event
 from zkbridge.protocol.base import Ms, Path
 
-MOST = 300
-"""Events in each of the two lists."""
+# The capacity of each of the log's two partitions.
+MAX_EVENTS = 300
 
-_KEYS = 2_000
+_MAX_KEYS = 2_000
 
-_LATE = 1_000
-"""ms by which a cause may seem to be later than its effect. What comes later still is no cause of that."""
+# A cause can be observed this much later than its effect. An event that is even later is unrelated.
+_MAX_CAUSE_DELAY_MS = 1_000
 
-Key = tuple[str, str]
-"""What an event is known by to those that follow from it: ('deleted', '/election/c_1')."""
+# Identifies an event to its effects, for example ('deleted', '/election/c_1').
+EventKey = tuple[str, str]
 
 
-class Log:
-    """Events as they become known. A cause and its effect may come in either order.
+class EventLog:
+    """Store events and link them to their causes, which can arrive before or after their effects.
 
-    ``aside``: a group with a page of its own, '' for none. Its events push out no others, and the story leaves them
-    out."""
+    Args:
+        excluded_group: A group that has its own page, or ''. The summary omits its events.
+    """
 
-    def __init__(self, aside: Path = "") -> None:
-        self._aside = aside
-        self.shelves: tuple[OrderedDict[int, Event], OrderedDict[int, Event]] = OrderedDict(), OrderedDict()
-        self.new: list[Event] = []
-        """Events that the story has not placed yet."""
-        self.dropped: Callable[[Event], None] = lambda event: None
-        """Is told of each event that makes room."""
-        self.readers: list[Callable[[Event], None]] = []
-        """Are told of each event as it comes."""
-        self._known: OrderedDict[Key, Event] = OrderedDict()
-        self._waiting: OrderedDict[Key, list[Event]] = OrderedDict()
-        self._count = 0
+    def __init__(self, excluded_group: Path = "") -> None:
+        self._excluded_group = excluded_group
+        # The second partition holds bulk events and those of the excluded group, so that they evict no others.
+        self.partitions: tuple[OrderedDict[int, Event], OrderedDict[int, Event]] = OrderedDict(), OrderedDict()
+        # Events that the summary has not processed yet.
+        self.unsummarized: list[Event] = []
+        self.on_evicted: Callable[[Event], None] = lambda event: None
+        self.listeners: list[Callable[[Event], None]] = []
+        self._events_by_key: OrderedDict[EventKey, Event] = OrderedDict()
+        self._waiting_effects: OrderedDict[EventKey, list[Event]] = OrderedDict()
+        self._last_id = 0
 
-    def add(self, event: Event, cause: Key | None = None, key: Key | None = None) -> Event:
-        """``cause``: the key of the event that this one follows from; ``key``: its own."""
-        self._count += 1
-        event.id = self._count
-        shelf = self.shelves[isinstance(event, BULK_EVENTS) or self.is_aside(event)]
-        shelf[event.id] = event
-        if len(shelf) > MOST:
-            self.dropped(shelf.popitem(last=False)[1])
-        self.new.append(event)
+    def add(self, event: Event, cause: EventKey | None = None, key: EventKey | None = None) -> Event:
+        """Add an event under ``key``, and link it to the event registered under ``cause`` once that exists."""
+        self._last_id += 1
+        event.id = self._last_id
+        partition = self.partitions[isinstance(event, BULK_EVENTS) or self.is_excluded(event)]
+        partition[event.id] = event
+        if len(partition) > MAX_EVENTS:
+            self.on_evicted(partition.popitem(last=False)[1])
+        self.unsummarized.append(event)
         if key is not None:
-            self.know(event, key)
-        if cause is not None and cause in self._known:
-            follow(event, self._known[cause])
+            self.register(event, key)
+        if cause is not None and cause in self._events_by_key:
+            link_cause(event, self._events_by_key[cause])
         elif cause is not None:
-            event.waits = True
-            self._waiting.setdefault(cause, []).append(event)
-        for reader in self.readers:
-            reader(event)
-        for store in (self._known, self._waiting):
-            while len(store) > _KEYS:
-                store.popitem(last=False)
+            event.awaits_cause = True
+            self._waiting_effects.setdefault(cause, []).append(event)
+        for listener in self.listeners:
+            listener(event)
+        for index in (self._events_by_key, self._waiting_effects):
+            while len(index) > _MAX_KEYS:
+                index.popitem(last=False)
         return event
 
-    def is_aside(self, event: Event) -> bool:
-        """Whether it is about the group that has a page of its own."""
-        return bool(self._aside) and (event.group == self._aside or f"{event.path}/".startswith(f"{self._aside}/"))
+    def is_excluded(self, event: Event) -> bool:
+        return bool(self._excluded_group) and (
+            event.group == self._excluded_group or f"{event.path}/".startswith(f"{self._excluded_group}/")
+        )
 
-    def know(self, event: Event, key: Key) -> None:
-        """Those that wait for ``key``, and those that come, follow from ``event``."""
-        self._known[key] = event
-        self._known.move_to_end(key)
-        for effect in self._waiting.pop(key, ()):
-            if event.at - effect.at < _LATE:
-                follow(effect, event)
+    def register(self, event: Event, key: EventKey) -> None:
+        """Make ``event`` the cause of the pending and future events that name ``key`` as their cause."""
+        self._events_by_key[key] = event
+        self._events_by_key.move_to_end(key)
+        for effect in self._waiting_effects.pop(key, ()):
+            if event.at - effect.at < _MAX_CAUSE_DELAY_MS:
+                link_cause(effect, event)
 
     def retain(self, is_visible: Callable[[Event], bool]) -> None:
         """Forget the events that may no longer be shown, also as causes of others."""
-        for shelf in self.shelves:
-            for event in list(shelf.values()):
+        for partition in self.partitions:
+            for event in list(partition.values()):
                 if not is_visible(event):
-                    del shelf[event.id]
-                elif not all(map(is_visible, causes(event))):
+                    del partition[event.id]
+                elif not all(map(is_visible, iter_causes(event))):
                     event.cause = None
-        self.new = list(filter(is_visible, self.new))
-        self._known = OrderedDict((key, event) for key, event in self._known.items() if is_visible(event))
+        self.unsummarized = list(filter(is_visible, self.unsummarized))
+        self._events_by_key = OrderedDict(
+            (key, event) for key, event in self._events_by_key.items() if is_visible(event)
+        )
 
-    def get(self, key: Key) -> Event | None:
-        return self._known.get(key)
+    def get(self, key: EventKey) -> Event | None:
+        return self._events_by_key.get(key)
 
-    def events(self) -> list[Event]:
-        """In the order of time, a cause before its effects."""
-        return sorted((event for shelf in self.shelves for event in shelf.values()), key=when)
-
-
-def when(event: Event) -> tuple[Ms, int, int]:
-    """To sort by: the moment, and a cause before its effects."""
-    return event.at, sum(one.at == event.at for one in causes(event)), event.id
+    def sorted_events(self) -> list[Event]:
+        """Return all events in chronological order, with causes before their effects."""
+        return sorted((event for partition in self.partitions for event in partition.values()), key=chronological_key)
 
 
-def causes(event: Event) -> Iterator[Event]:
-    """What led to it, the last first."""
+def chronological_key(event: Event) -> tuple[Ms, int, int]:
+    """Return a sort key that orders events by time, with causes before their effects."""
+    return event.at, sum(ancestor.at == event.at for ancestor in iter_causes(event)), event.id
+
+
+def iter_causes(event: Event) -> Iterator[Event]:
+    """Yield the chain of causes, starting with the direct cause."""
     cause = event.cause
     while cause is not None:
         yield cause
         cause = cause.cause
 
 
-def follow(effect: Event, cause: Event) -> None:
-    """A cause is never later than its effect: what the bridge heard of after a client had acted on it is moved back,
-    and what caused that too."""
-    if cause is effect or effect in causes(cause):
+def link_cause(effect: Event, cause: Event) -> None:
+    """Link an effect to its cause, unless that would create a cycle.
+
+    The bridge can observe a cause after a client has already reacted to it, so all causes are backdated to the effect.
+    """
+    if cause is effect or effect in iter_causes(cause):
         return
-    effect.cause, effect.waits = cause, False
-    for one in causes(effect):
-        one.at = min(one.at, effect.at)
+    effect.cause = cause
+    effect.awaits_cause = False
+    for ancestor in iter_causes(effect):
+        ancestor.at = min(ancestor.at, effect.at)

@@ -1,4 +1,4 @@
-"""The fixed places of a group's nodes on the stage. Pure."""
+"""Stable positions for the members of a group in the diagram."""
 
 from __future__ import annotations
 
@@ -7,57 +7,59 @@ from collections.abc import Sequence
 import msgspec
 
 from zkbridge.events import types as ev
-from zkbridge.events.correlator import Chronicle
-from zkbridge.events.log import causes
+from zkbridge.events.correlator import EventCorrelator
+from zkbridge.events.log import iter_causes
 from zkbridge.events.types import Event
 from zkbridge.model.process_log import is_node
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.groups import Group, Member
 from zkbridge.protocol.znodes import get_sequence_number
 
-MOST_TOMBSTONES = 24
-"""Tombstones of sessions outside the lab. If there are more, the oldest are dropped. Nodes of a lab stay until a person
-dismisses them."""
+# The limit on departed external clients in the diagram. Lab nodes remain until a user dismisses them.
+MAX_TOMBSTONES = 24
 
 
 class Slot(msgspec.Struct):
-    """The place of one node."""
+    """The position of one current or former member."""
 
     number: int
+    # The current or last membership, or None for a node that has not joined yet.
     member: Member | None = None
-    """What it is in the group, or was last; None for a node that has not joined yet."""
-    went: Event | None = None
-    """The event by which that ended; None while it lasts."""
+    # The event that ended the membership, or None while it lasts.
+    departure: Event | None = None
 
     @property
-    def here(self) -> bool:
-        return self.member is not None and self.went is None
+    def is_present(self) -> bool:
+        return self.member is not None and self.departure is None
 
     @property
-    def unheld(self) -> bool:
-        """Whether it is the place of a persistent znode, which no session holds."""
-        return self.here and self.member is not None and not self.member.session
+    def is_persistent(self) -> bool:
+        """Whether the member is a persistent znode, which no session owns."""
+        return self.is_present and self.member is not None and not self.member.session
 
     @property
-    def left(self) -> bool:
-        """Whether its node deleted the znode itself: it lives, and is no member any more."""
-        return self.went is not None and any(isinstance(event, ev.MemberUnregistered) for event in causes(self.went))
+    def has_unregistered(self) -> bool:
+        """Whether the node deleted its own znode, so that it is still running but no longer a member."""
+        return self.departure is not None and any(
+            isinstance(event, ev.MemberUnregistered) for event in iter_causes(self.departure)
+        )
 
     @property
     def path(self) -> Path:
-        """Of its znode in the group."""
+        """The path of the member's znode."""
         return self.member.path if self.member is not None else ""
 
     @property
-    def gone(self) -> Ms | None:
-        """When its znode went; None while it is there."""
-        return self.went.at if self.went is not None else None
+    def departed_at(self) -> Ms | None:
+        return self.departure.at if self.departure is not None else None
 
 
 class GroupSlots:
-    """The places of one group, by the ids of the nodes. A node gets its place when it joins, and keeps it: nodes stand
-    in the order in which they joined, and those that have not joined yet stand behind them. The place of a dismissed
-    node can be given to another one."""
+    """The slots of one group, by member ID.
+
+    Members are ordered by when they joined and keep their slot afterwards. Nodes that have not joined yet come last.
+    The slot of a dismissed member can be reused.
+    """
 
     def __init__(self, path: Path) -> None:
         self.path = path
@@ -67,58 +69,71 @@ class GroupSlots:
     def width(self) -> int:
         return max((slot.number for slot in self.slots.values()), default=-1) + 1
 
-    def slot(self, ident: str) -> Slot:
-        """The place of ``ident``. If it has none, it gets the lowest free one."""
-        if ident not in self.slots:
-            taken = {slot.number for slot in self.slots.values()}
-            self.slots[ident] = Slot(next(number for number in range(len(taken) + 1) if number not in taken))
-        return self.slots[ident]
+    def get_or_create(self, member_id: str) -> Slot:
+        """Return the member's slot, assigning the lowest free one if necessary."""
+        if member_id not in self.slots:
+            used_numbers = {slot.number for slot in self.slots.values()}
+            self.slots[member_id] = Slot(
+                next(number for number in range(len(used_numbers) + 1) if number not in used_numbers)
+            )
+        return self.slots[member_id]
 
-    def dismiss(self, ident: str) -> None:
-        self.slots.pop(ident, None)
+    def dismiss(self, member_id: str) -> None:
+        self.slots.pop(member_id, None)
 
     def rename(self, old: str, new: str) -> None:
-        """A session belongs to a known node. The node takes over its place, unless it has joined before."""
-        slot, known = self.slots.pop(old, None), self.slots.get(new)
+        """Transfer a session's slot to the node that owns it. A node that has joined before keeps its position."""
+        slot = self.slots.pop(old, None)
+        existing = self.slots.get(new)
         if slot is not None:
-            slot.number = known.number if known is not None and known.member else slot.number
+            slot.number = existing.number if existing is not None and existing.member else slot.number
             self.slots[new] = slot
 
-    def update(self, group: Group | None, chronicle: Chronicle, now: Ms) -> None:
-        """Give the group's members their places. Those that are gone keep theirs."""
-        here: dict[str, Member] = {}
+    def update(self, group: Group | None, correlator: EventCorrelator, now: Ms) -> None:
+        """Assign slots to the group's members. Departed members keep theirs."""
+        present: dict[str, Member] = {}
         for member in group.members if group is not None else ():
             if member.session:
-                here.setdefault(chronicle.who(member.session), member)
-            elif group is not None and group.line:  # elsewhere, a persistent one holds up nobody
-                here[member.path] = member
-        for ident, member in here.items():
-            slot = self.slot(ident)
+                present.setdefault(correlator.subject_of(member.session), member)
+            elif group is not None and group.line:  # A persistent znode matters only in a queue, which it blocks.
+                present[member.path] = member
+        for member_id, member in present.items():
+            slot = self.get_or_create(member_id)
             if slot.member is None:
-                first = min((one for one in self.slots.values() if one.member is None), key=lambda one: one.number)
+                first = min(
+                    (candidate for candidate in self.slots.values() if candidate.member is None),
+                    key=lambda candidate: candidate.number,
+                )
                 first.number, slot.number = slot.number, first.number
-            slot.member, slot.went = member, None
-        for ident, slot in list(self.slots.items()):
-            if slot.unheld and ident not in here:
-                self.dismiss(ident)
-            elif slot.here and ident not in here:
-                # Until the log tells more, which it does not of what it did not see.
-                slot.went = ev.EphemeralDeleted(now, ident, slot.path, found=True)
-        stones = [(slot.gone, ident) for ident, slot in self.slots.items() if slot.gone and not is_node(ident)]
-        for _, ident in sorted(stones)[:-MOST_TOMBSTONES]:
-            self.dismiss(ident)
+            slot.member = member
+            slot.departure = None
+        for member_id, slot in list(self.slots.items()):
+            if slot.is_persistent and member_id not in present:
+                self.dismiss(member_id)
+            elif slot.is_present and member_id not in present:
+                # This placeholder is replaced if the deletion was observed and reaches `on_event`.
+                slot.departure = ev.EphemeralDeleted(now, member_id, slot.path, is_inferred=True)
+        tombstones = [
+            (slot.departed_at, member_id)
+            for member_id, slot in self.slots.items()
+            if slot.departed_at and not is_node(member_id)
+        ]
+        for _, member_id in sorted(tombstones)[:-MAX_TOMBSTONES]:
+            self.dismiss(member_id)
 
-    def take(self, event: Event) -> None:
-        """An event of the log."""
-        slot = self.slots.get(event.who) if isinstance(event, ev.EphemeralDeleted) else None
+    def on_event(self, event: Event) -> None:
+        slot = self.slots.get(event.subject) if isinstance(event, ev.EphemeralDeleted) else None
         if slot is not None and slot.member is None and event.group == self.path:
-            # It went before anybody looked.
-            slot.member, slot.went = Member(event.path, number=get_sequence_number(event.path)), event
-        elif slot is not None and slot.went is not None and slot.path == event.path:
-            slot.went = event
+            # The member left before the group was first read.
+            slot.member = Member(event.path, number=get_sequence_number(event.path))
+            slot.departure = event
+        elif slot is not None and slot.departure is not None and slot.path == event.path:
+            slot.departure = event
 
 
-def ranked(line: Sequence[Member], leader: str) -> bool:
-    """Whether the order of the members says who is next. It does not if several can hold a lock, or if somebody else
-    leads."""
-    return not any(member.shares for member in line) and leader in ("", line[0].path if line else "")
+def is_succession_order(members: Sequence[Member], leader: str) -> bool:
+    """Return whether the order of the members determines the successor.
+
+    It does not if the lock is shared, or if the leader is not the first member.
+    """
+    return not any(member.shares for member in members) and leader in ("", members[0].path if members else "")

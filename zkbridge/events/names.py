@@ -1,4 +1,4 @@
-"""What clients are called, everywhere: by the systems that they take part in. Pure."""
+"""Display names for clients, derived from the applications that they are members of."""
 
 from __future__ import annotations
 
@@ -10,51 +10,56 @@ from zkbridge.model.text import clean
 from zkbridge.protocol.base import Hex, Path, Sources
 from zkbridge.protocol.groups import Group, GroupKind, Member
 
-MOST = 20_000
-"""Names that are remembered beside those of sessions that live."""
+# The names of live sessions are retained even beyond this limit.
+MAX_NAMES = 20_000
 
-_KINDS: tuple[GroupKind, ...] = ("election", "membership", "registry", "lock", "")
-assert set(_KINDS) == set(get_args(GroupKind))
+_KIND_PRECEDENCE: tuple[GroupKind, ...] = ("election", "membership", "registry", "lock", "")
+assert set(_KIND_PRECEDENCE) == set(get_args(GroupKind))
 
 
 Value = TypeVar("Value")
 
 
-def keep(
-    store: dict[str, Value], key: str, value: Value, most: int, lives: Callable[[str], object] = lambda key: None
+def put_bounded(
+    store: dict[str, Value], key: str, value: Value, max_size: int, is_live: Callable[[str], object] = lambda key: None
 ) -> None:
-    """Remember it. Beyond ``most`` the oldest make room, but none that ``lives``."""
+    """Store a value. If the store exceeds ``max_size``, evict the oldest entries that are not live."""
     store.pop(key, None)
     store[key] = value
-    for oldest in list(islice(store, 3 if len(store) > most else 0)):
-        before = store.pop(oldest)
-        if lives(oldest):
-            store[oldest] = before
+    for oldest in list(islice(store, 3 if len(store) > max_size else 0)):
+        old_value = store.pop(oldest)
+        if is_live(oldest):
+            store[oldest] = old_value
 
 
 class _Name(NamedTuple):
+    # The lowest rank wins.
     rank: tuple[bool, int, Path]
-    """The lowest rank wins."""
     text: str
     member_path: Path
     own_data: tuple[Path, ...]
     group_data: tuple[Path, ...]
 
 
-class Names:
-    """Where several systems name a session, one whose names last decides, then elections, memberships, and so on. So it
-    has the same name whatever came first, and keeps it after its end."""
+class ClientNames:
+    """Map sessions to display names, which remain available after the session ends.
 
-    def __init__(self, owned: Callable[[Hex], Collection[Path]]) -> None:
-        """``owned``: the ephemerals of a session as of now."""
-        self._owned = owned
+    If several applications name a session, stable names take precedence, and then the kind of the group decides. The
+    result therefore does not depend on the order of updates.
+
+    Args:
+        get_ephemerals: Returns the ephemerals that a session owns now.
+    """
+
+    def __init__(self, get_ephemerals: Callable[[Hex], Collection[Path]]) -> None:
+        self._get_ephemerals = get_ephemerals
         self._names: dict[Hex, _Name] = {}
-        self.changes = 0
-        """How often a client got another name, or lost it, for the data that it came from may not be read any more."""
+        # Incremented when a client is renamed, or loses its name because the source data is no longer readable.
+        self.version = 0
 
-    def read(self, group: Group, members: Iterable[Member]) -> None:
+    def update(self, group: Group, members: Iterable[Member]) -> None:
         """Update the names of these members."""
-        rank = (not group.stable_names, _KINDS.index(group.kind), group.path)
+        rank = (not group.stable_names, _KIND_PRECEDENCE.index(group.kind), group.path)
         data_sources = set(group.sources.data if group.sources else ())
         # A name can come from the member's own znode or from a shared one, but not from another member's.
         group_data = tuple(data_sources.difference(member.path for member in group.members))
@@ -65,20 +70,20 @@ class Names:
             if member.session and member.label:
                 own_data = (member.path,) if member.path in data_sources else ()
                 name = _Name(rank, clean(member.label), member.path, own_data, group_data)
-                self.changes += current is not None and current.text != name.text
-                keep(self._names, member.session, name, MOST, self._owned)
+                self.version += current is not None and current.text != name.text
+                put_bounded(self._names, member.session, name, MAX_NAMES, self._get_ephemerals)
             elif current is not None and current.rank == rank:
                 del self._names[member.session]
-                self.changes += 1
+                self.version += 1
 
     def retain(self, is_allowed: Callable[[Sources], bool]) -> None:
         """Forget the names whose sources may no longer be shown."""
         for session in [session for session in self._names if not is_allowed(self.sources(session))]:
             del self._names[session]
-            self.changes += 1
+            self.version += 1
 
-    def of(self, session: Hex) -> str:
-        """'' where nothing names it."""
+    def get(self, session: Hex) -> str:
+        """Return the session's name, or '' if it has none."""
         name = self._names.get(session)
         return name.text if name is not None else ""
 

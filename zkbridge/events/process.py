@@ -1,4 +1,4 @@
-"""What is known of one process: of a node, of a server, or of a client of which there is only a session. Pure."""
+"""The known state of a lab node, a server, or an external client."""
 
 from __future__ import annotations
 
@@ -15,91 +15,92 @@ from zkbridge.protocol.ensemble import ProcessState
 
 
 class Process(msgspec.Struct):
-    """As the lab's records tell since it was started; `zkbridge.events.correlator.Chronicle` reads them. A moment or
-    path that is not known is 0 or ''."""
+    """The state of a process since it last started, as the event correlator derives it from the lab's records.
 
+    Unknown timestamps are 0 and unknown paths are ''. For an external client, only the session is known.
+    """
+
+    # 'node-2', 'server-1' or 'bridge', or the hexadecimal session ID of an external client.
     id: str
-    """'node-2', 'server-1', 'bridge'; of a client that is no node of a lab, its session in hex."""
-    again: bool = False
-    """Whether there was another process with its id before."""
+    is_restart: bool = False
     pid: int | None = None
     state: ProcessState | Literal[""] = ""
-    since: Ms = 0
-    """When ``state`` began."""
-    started: Ms = 0
-    how: str = ""
-    """How it ended: 'kill -9', 'stopped', 'signal 11', 'exit code 1'."""
-    asked: str = ""
-    """The last action that a person asked for: 'kill', 'stop', 'pause' …"""
-    by: str = ""
-    """Who did."""
-    dismissed: bool = False
-    """A person dismissed the node after its end, or the server is no member of the ensemble."""
-    trouble: Event | None = None
-    """Since when ZooKeeper cannot hear from it; None while all is well."""
+    state_since: Ms = 0
+    started_at: Ms = 0
+    # 'kill -9', 'stopped', 'signal 11' or 'exit code 1'.
+    exit_description: str = ""
+    # The last action that a user requested, such as 'kill', 'stop' or 'pause'.
+    requested_action: str = ""
+    requested_by: str = ""
+    # True if a user dismissed the node after it exited, or if the server has left the ensemble.
+    is_dismissed: bool = False
+    # The event that keeps the process from reaching ZooKeeper, or None if it is healthy.
+    fault: Event | None = None
     session: Hex = ""
+    # host:port of the server that it is connected to.
     server: str = ""
-    """host:port of the server that it is connected to."""
-    timeout: int = 0
-    """Of its session in ms, as negotiated."""
-    timeout_asked: int = 0
+    # The negotiated session timeout.
+    timeout_ms: int = 0
+    requested_timeout_ms: int = 0
+    # The connection state that the process itself reports.
     connection: Literal["", "connected", "suspended", "lost"] = ""
-    """As it says itself."""
-    connected: Ms = 0
+    connected_at: Ms = 0
+    # The znode that represents the process in its election.
     candidate: Path = ""
-    """Its znode in its election."""
-    joined: Ms = 0
+    joined_at: Ms = 0
+    # Set only if the process takes part in an election other than the lab's default one.
     election: Path = ""
-    """Where that is not the lab's usual one."""
-    elected: Path = ""
-    """Its candidate, once it says that it leads."""
+    # Its own candidate, once the process reports that it is the leader.
+    elected_path: Path = ""
     elected_at: Ms = 0
-    acknowledged: Path = ""
-    """The candidate that it says leads."""
-    watching: Path = ""
-    """The znode that it says it watches, until that watch fires."""
-    fired: Path = ""
-    """The znode whose watch fired last."""
+    # The candidate that the process considers the leader.
+    acknowledged_path: Path = ""
+    # The znode that the process reports watching. Cleared when the watch fires.
+    watched_path: Path = ""
+    # The znode whose watch fired last.
+    fired_path: Path = ""
     fired_at: Ms = 0
 
     @property
-    def node(self) -> bool:
-        """Whether it is a node of a lab."""
+    def is_node(self) -> bool:
         return is_node(self.id)
 
     @property
     def numeral(self) -> str:
         """The number at the end of a node's id."""
-        found = re.search(r"\d{1,3}$", self.id) if self.node else None
-        return found.group() if found else ""
+        match = re.search(r"\d{1,3}$", self.id) if self.is_node else None
+        return match.group() if match else ""
 
     @property
-    def runs(self) -> bool:
-        """Also while it is paused."""
+    def is_running(self) -> bool:
+        """Whether the process exists. A paused process counts as running."""
         return self.state in ("running", "paused")
 
     @property
-    def paused(self) -> Ms | None:
-        """Since when it is; None while it is not."""
-        return self.since if self.state == "paused" else None
+    def paused_at(self) -> Ms | None:
+        return self.state_since if self.state == "paused" else None
 
     @property
-    def ended(self) -> Ms | None:
-        """When it did; None where it did not, or nobody said."""
-        return self.since if self.state and not self.runs else None
+    def exited_at(self) -> Ms | None:
+        """The time of the exit, or None if no exit was reported."""
+        return self.state_since if self.state and not self.is_running else None
 
-    def become(self, state: ProcessState, at: Ms) -> None:
+    def set_state(self, state: ProcessState, at: Ms) -> None:
         if state != self.state:
-            self.state, self.since = state, at
+            self.state = state
+            self.state_since = at
 
-    def end(self, record: Record) -> None:
-        """Whose doing it was follows from what was asked for before, and from how it ended."""
-        stopping = self.asked in ("stop", "wipe") or (isinstance(self.trouble, ev.ProcessStopping))
-        if self.asked == "kill" or record.signal == 9:
-            self.state, self.how = "killed", "kill -9"
-        elif stopping or record.signal == 15 or record.code in (0, 143):
-            self.state, self.how = "stopped", "stopped"
+    def record_exit(self, record: Record) -> None:
+        """Classify an exit by the last requested action, and by the signal or exit code."""
+        is_stopping = self.requested_action in ("stop", "wipe") or (isinstance(self.fault, ev.ProcessStopping))
+        if self.requested_action == "kill" or record.signal == 9:
+            self.state = "killed"
+            self.exit_description = "kill -9"
+        elif is_stopping or record.signal == 15 or record.code in (0, 143):
+            self.state = "stopped"
+            self.exit_description = "stopped"
         else:
             self.state = "exited"
-            self.how = f"exit code {record.code}" if record.signal is None else f"signal {record.signal}"
-        self.since, self.connection = record.at, ""
+            self.exit_description = f"exit code {record.code}" if record.signal is None else f"signal {record.signal}"
+        self.state_since = record.at
+        self.connection = ""

@@ -1,7 +1,6 @@
-"""Joins words, names and numerals to the text of a chapter, and counts the numerals. Pure.
+"""A builder for summary text, which consists of plain spans, references and numbered marks.
 
-What a chapter says is decided in `zkbridge.overview.summary`, and the phrase for each event in
-`zkbridge.events.descriptions`.
+`zkbridge.overview.summary` decides the content, and `zkbridge.events.descriptions` has the template for each event.
 """
 
 from __future__ import annotations
@@ -16,56 +15,63 @@ from zkbridge.protocol.events import Mark, MarkerTarget, Part
 
 
 class Sentence:
-    """Append runs in reading order; `mark` sets the next numeral where the happening just told took place. A sentence
-    begins with a capital letter, except where it begins with a name of one word. ``whole``: the first run begins one.
+    """Build text from spans that are appended in reading order. All builder methods return ``self``.
+
+    The first letter of each sentence is capitalized, unless the sentence starts with a single-word name.
+
+    Args:
+        starts_sentence: False for a fragment, whose first span is not capitalized.
     """
 
-    def __init__(self, *, whole: bool = True) -> None:
+    def __init__(self, *, starts_sentence: bool = True) -> None:
         self.marks: list[Mark] = []
+        # The znodes that the text is derived from, in addition to those that its spans refer to.
         self.sources = Sources()
-        """The znodes that the text is derived from, in addition to those that its spans refer to."""
-        self._whole = whole
+        self._starts_sentence = starts_sentence
         self._parts: list[tuple[str, str, str]] = []
 
     @property
     def parts(self) -> list[Part]:
         return [Part(text, kind, ref) for text, kind, ref in self._parts]  # type: ignore[arg-type]
 
-    def text(self, words: str) -> Sentence:
-        if self._begins():
-            words = words[:1].upper() + words[1:]
-        if words and self._parts and self._parts[-1][1] == "text":
-            self._parts[-1] = (self._parts[-1][0] + words, "text", "")
-        elif words:
-            self._parts.append((words, "text", ""))
+    def text(self, content: str) -> Sentence:
+        if self._is_at_sentence_start():
+            content = content[:1].upper() + content[1:]
+        if content and self._parts and self._parts[-1][1] == "text":
+            self._parts[-1] = (self._parts[-1][0] + content, "text", "")
+        elif content:
+            self._parts.append((content, "text", ""))
         return self
 
-    def _begins(self) -> bool:
+    def _is_at_sentence_start(self) -> bool:
         if not self._parts:
-            return self._whole
-        words, kind, _ = self._parts[-1]
-        return kind == "text" and (words.endswith(". ") or (len(self._parts) == 1 and not words.strip()))
+            return self._starts_sentence
+        content, kind, _ = self._parts[-1]
+        return kind == "text" and (content.endswith(". ") or (len(self._parts) == 1 and not content.strip()))
 
-    def go_on(self) -> Sentence:
-        """A blank before the next sentence, if there was one before it."""
+    def separate(self) -> Sentence:
+        """Append a space, unless the text is empty."""
         return self.text(" ") if self._parts else self
 
-    def node(self, ident: str, name: str) -> Sentence:
-        return self._called(name, "node", ident)
+    def node(self, process_id: str, name: str) -> Sentence:
+        return self._add_process_name(name, "node", process_id)
 
-    def server(self, ident: str) -> Sentence:
-        return self._called(f"server {ident}", "server", ident)
+    def server(self, process_id: str) -> Sentence:
+        return self._add_process_name(f"server {process_id}", "server", process_id)
 
-    def znode(self, path: str, *, whole: bool = False) -> Sentence:
-        return self._named(clean(path) if whole else short_name(name_of(path) or path), "znode", path)
+    def znode(self, path: str, *, full_path: bool = False) -> Sentence:
+        return self._add_reference(clean(path) if full_path else short_name(name_of(path) or path), "znode", path)
 
     def system(self, path: str, name: str) -> Sentence:
-        return self._named(clean(name), "system", path)
+        return self._add_reference(clean(name), "system", path)
 
-    def also(self, other: Sentence) -> Sentence:
-        """What ``other`` says, which has no marks."""
-        for words, kind, ref in other._parts:
-            self.text(words) if kind == "text" else self._parts.append((words, kind, ref))
+    def extend(self, other: Sentence) -> Sentence:
+        """Append the spans of ``other``, which must not have marks."""
+        for content, kind, ref in other._parts:
+            if kind == "text":
+                self.text(content)
+            else:
+                self._parts.append((content, kind, ref))
         return self
 
     def mark(
@@ -73,23 +79,26 @@ class Sentence:
         on: MarkerTarget,
         ref: str,
         at: Ms,
-        moment: str = "",
+        event_id: str = "",
         path: str = "",
         label: str = "",
-        also: Sequence[str] = (),
+        other_refs: Sequence[str] = (),
     ) -> Sentence:
+        """Append the next number, which links the preceding clause to an element of the diagram."""
         number = len(self.marks) + 1
-        self.marks.append(Mark(number, at, on, ref, moment, path, clean(label), list(also)))
-        return self.text(" ")._named(str(number), "numeral", "")
+        self.marks.append(Mark(number, at, on, ref, event_id, path, clean(label), list(other_refs)))
+        return self.text(" ")._add_reference(str(number), "numeral", "")
 
-    def _called(self, name: str, kind: Literal["node", "server"], ident: str) -> Sentence:
-        return self._named(clean(begins(name) if self._begins() else name), kind, ident)
+    def _add_process_name(self, name: str, kind: Literal["node", "server"], process_id: str) -> Sentence:
+        return self._add_reference(clean(begins(name) if self._is_at_sentence_start() else name), kind, process_id)
 
-    def _named(self, text: str, kind: Literal["node", "server", "system", "znode", "numeral"], ref: str) -> Sentence:
+    def _add_reference(
+        self, text: str, kind: Literal["node", "server", "system", "znode", "numeral"], ref: str
+    ) -> Sentence:
         self._parts.append((text, kind, ref))
         return self
 
 
-def plain(parts: Iterable[Part]) -> str:
-    """The sentence as one line, numerals in parentheses: for logs, tests and screen readers."""
+def format_plain(parts: Iterable[Part]) -> str:
+    """Return the spans as one line of plain text, with the numbers of marks in parentheses."""
     return "".join(f"({part.text})" if part.kind == "numeral" else part.text for part in parts)

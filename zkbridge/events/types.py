@@ -27,18 +27,18 @@ class Event(msgspec.Struct, eq=False, tag=_tag):
     """
 
     at: Ms
-    who: str = ""
-    """The process ID ('node-1', 'server-2', 'bridge'), or the session ID of a client outside the lab."""
+    # The process ID ('node-1', 'server-2', 'bridge'), or the session ID of a client outside the lab.
+    subject: str = ""
     path: Path = ""
     group: Path = ""
     zxid: Hex = ""
+    # The number of writes or occurrences that this event represents.
     count: int = 1
-    """The number of writes or occurrences that this event represents."""
-    found: bool = False
-    """True if the event was discovered at ``at``, and happened at an unknown earlier time."""
+    # True if the event was discovered at `at`, and happened at an unknown earlier time.
+    is_inferred: bool = False
     cause: Event | None = None
-    waits: bool = False
-    """True while the cause is expected but has not been observed."""
+    # True while the cause is expected but has not been observed.
+    awaits_cause: bool = False
     id: int = 0
 
     @property
@@ -46,7 +46,7 @@ class Event(msgspec.Struct, eq=False, tag=_tag):
         return str(self.__struct_config__.tag)
 
     @property
-    def since(self) -> Ms:
+    def ms_since_cause(self) -> Ms:
         """The milliseconds since the cause, or 0 if no cause is known."""
         return self.at - self.cause.at if self.cause is not None else 0.0
 
@@ -55,8 +55,8 @@ class Action(Event, kw_only=True):
     """An event that a user can request."""
 
     user: str = ""
+    # True if a lab fault was reverted because its time limit passed.
     is_automatic: bool = False
-    """True if a lab fault was reverted because its time limit passed."""
 
 
 # Processes: nodes, servers and the bridge
@@ -83,8 +83,8 @@ class ProcessStopping(Action):
 
 
 class ProcessKilled(Action, kw_only=True):
+    # True if the signal was not sent by Zooscope.
     is_external: bool = False
-    """True if the signal was not sent by Zooscope."""
 
 
 class ProcessExited(Action, kw_only=True):
@@ -113,12 +113,12 @@ class Direction(Enum):
 
 
 class LinkFault(Action, kw_only=True):
+    # A process ID, or 'ensemble' for all servers.
     peer: str
-    """A process ID, or 'ensemble' for all servers."""
     direction: Direction = Direction.BOTH
 
 
-class LinkCut(LinkFault):
+class LinkPartitioned(LinkFault):
     pass
 
 
@@ -153,8 +153,8 @@ class ExpiryRequested(Action):
 
 
 class SessionEnded(Event, kw_only=True):
+    # What the servers' session lists show. It is used only if no `cause` is known.
     reported_cause: Literal["", "closed", "expired"] = ""
-    """What the servers' session lists show. It is used only if no ``cause`` is known."""
 
 
 class SessionLossNoticed(Event):
@@ -193,13 +193,13 @@ class TasksReassigned(Event):
 
 
 class MemberJoined(Event, kw_only=True):
+    # Set if a member with the same name left shortly before, which is treated as a restart.
     absence_ms: float | None = None
-    """Set if a member with the same name left shortly before, which is treated as a restart."""
 
 
 class EphemeralDeleted(Event, kw_only=True):
+    # True if a member with the same name joined immediately afterwards.
     was_replaced: bool = False
-    """True if a member with the same name joined immediately afterwards."""
 
 
 class MemberUnregistered(Event):
@@ -212,12 +212,12 @@ class JoinReported(Event):
 
 class LeaderElected(Event, kw_only=True):
     previous_leader: str = ""
+    # None if the end of the previous term was not observed.
     previous_loss: LeadershipLoss | None = None
-    """None if the end of the previous term was not observed."""
+    # Set if the group was leaderless for so long that this election is reported separately.
     vacancy_ms: float | None = None
-    """Set if the group was leaderless for so long that this election is reported separately."""
+    # True if the leader itself reported its election. Otherwise only the tree shows it.
     is_confirmed: bool = False
-    """True if the leader itself reported its election. Otherwise only the tree shows it."""
 
 
 class LeaderLost(Event):
@@ -248,13 +248,13 @@ class CreateMode(Enum):
 class ZnodeEvent(Event, kw_only=True):
     """One change, or an aggregate of ``count`` changes whose deepest common ancestor is ``path``."""
 
+    # False if an aggregate covers only descendants of `path`.
     includes_path: bool = True
-    """False if an aggregate covers only descendants of ``path``."""
 
 
 class ZnodeCreated(ZnodeEvent, kw_only=True):
+    # The number of znodes created in each mode.
     modes: dict[CreateMode, int] = {}
-    """The number of znodes created in each mode."""
 
 
 class ZnodeChanged(ZnodeEvent):
@@ -273,8 +273,8 @@ class AclChanged(ZnodeEvent):
 
 
 class ServerDown(Event, kw_only=True):
+    # The error that the probe returned.
     error: str = ""
-    """The error that the probe returned."""
 
 
 class ServerLooking(Event):
@@ -306,13 +306,13 @@ class RollingRestartFinished(Action, kw_only=True):
 
 
 class QuorumEvent(Event, kw_only=True):
+    # True if the epoch was the same afterwards, so the quorum may only have been unreachable.
     is_unconfirmed: bool = False
-    """True if the epoch was the same afterwards, so the quorum may only have been unreachable."""
 
 
 class QuorumLost(QuorumEvent, kw_only=True):
+    # None until the quorum is restored.
     duration_ms: float | None = None
-    """None until the quorum is restored."""
 
 
 class QuorumRestored(QuorumEvent):
@@ -359,5 +359,5 @@ class WorkloadUpdated(Event, kw_only=True):
     worker_count: int = 0
 
 
+# Events that any client can cause in any number. The log stores them separately, so that they evict no others.
 BULK_EVENTS = (ZnodeEvent, WorkloadUpdated)
-"""Events that any client can cause in any number. The log stores them separately, so that they evict no others."""

@@ -7,8 +7,8 @@ from collections.abc import Callable
 
 from zkbridge.alerts.topic import AlertEvent, Alerts
 from zkbridge.events import types as ev
-from zkbridge.events.correlator import Chronicle, why_ended
-from zkbridge.events.descriptions import event_sources, sentence, silent
+from zkbridge.events.correlator import EventCorrelator, session_end_cause
+from zkbridge.events.descriptions import event_sources, format_sentence, is_implied
 from zkbridge.events.types import Event
 from zkbridge.protocol.base import Ms, Sources
 from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom
@@ -34,7 +34,7 @@ KINDS: dict[type[Event], MarkerKind] = {
     ev.ProcessStarted: "fault",
     ev.ProcessPaused: "fault",
     ev.ProcessResumed: "fault",
-    ev.LinkCut: "fault",
+    ev.LinkPartitioned: "fault",
     ev.LinkSlowed: "fault",
     ev.LinkHealed: "fault",
     ev.SessionEnded: "session",
@@ -46,18 +46,18 @@ KINDS: dict[type[Event], MarkerKind] = {
 class Marks:
     """Call `take` now and then."""
 
-    def __init__(self, chronicle: Chronicle, alerts: Alerts) -> None:
+    def __init__(self, chronicle: EventCorrelator, alerts: Alerts) -> None:
         self._chronicle = chronicle
         self._events = deque[Event](maxlen=MOST)
         self._alerts = deque[AlertEvent](maxlen=MOST)
         self._leaders = deque[RecordedMark](maxlen=MOST)
         self._leader = ""
         """Of the class."""
-        chronicle.log.readers.append(self._hear)
+        chronicle.log.listeners.append(self._hear)
         alerts.readers.append(self._alerts.append)
 
     def _hear(self, event: Event) -> None:
-        if type(event) in KINDS and event.at >= self._chronicle.start and not event.found:
+        if type(event) in KINDS and event.at >= self._chronicle.started_at and not event.is_inferred:
             self._events.append(event)
 
     def retain(self, is_visible: Callable[[Event], bool], is_allowed: Callable[[Sources], bool]) -> None:
@@ -72,7 +72,7 @@ class Marks:
         phone = value.phones.get(value.leader)
         if phone is not None and value.leader != self._leader:
             at = phone.since if phone.fired_at is None else phone.fired_at
-            if at >= self._chronicle.start:
+            if at >= self._chronicle.started_at:
                 self._leaders.append(
                     RecordedMark(
                         at,
@@ -96,17 +96,17 @@ class Marks:
         waiting = [event for event in self._events if 0 <= now - event.at < SETTLED]
         for event in self._events:
             if event not in waiting and self._matters(event):
-                text = sentence(event, self._chronicle)
+                text = format_sentence(event, self._chronicle)
                 sources = event_sources(event, self._chronicle)
                 marks.append(RecordedMark(event.at, KINDS[type(event)], text, event.group, sources))
         self._events = deque(waiting, MOST)
         return marks
 
     def _matters(self, event: Event) -> bool:
-        if isinstance(event, ev.SessionEnded) and why_ended(event) not in ("expired", "ended"):
+        if isinstance(event, ev.SessionEnded) and session_end_cause(event) not in ("expired", "ended"):
             return False  # clients close their sessions all the time
         if isinstance(event, ev.ProcessStarted) and event.mode is ev.StartMode.FIRST:
             return False
         if isinstance(event, ev.ServerDown) and event.cause is not None:
             return False  # The cause has a mark of its own.
-        return not silent(event, self._chronicle)
+        return not is_implied(event, self._chronicle)

@@ -111,18 +111,18 @@ class LabTopicState:
     def value(self, now: Ms) -> Lab:
         usage = self._usage
         links = self.links()
-        nodes = [lab_process for lab_process in self._processes.values() if lab_process.node]
+        nodes = [lab_process for lab_process in self._processes.values() if lab_process.is_node]
         ended = {
-            lab_process.id: EndedNode(lab_process.ended, lab_process.how)
+            lab_process.id: EndedNode(lab_process.exited_at, lab_process.exit_description)
             for lab_process in nodes
-            if lab_process.ended is not None and not lab_process.dismissed
+            if lab_process.exited_at is not None and not lab_process.is_dismissed
         }
         newest = sorted(ended, key=lambda name: ended[name].at)[-MAX_EXITED_NODES:]
         return Lab(
             {fault.id: fault for fault in self._iter_faults()},
             {f"{link.origin}>{link.to}": link for link in links.values()},
             {name: Process(memory, round(cpu, 3)) for name, (memory, cpu) in usage.processes.items()} if usage else {},
-            nodes=sum(lab_process.runs for lab_process in nodes),
+            nodes=sum(lab_process.is_running for lab_process in nodes),
             max_nodes=self._lab.most if self._lab else 0,
             network=self._lab.network if self._lab else False,
             machine=Machine(usage.total, usage.free, usage.cores) if usage else None,
@@ -178,8 +178,8 @@ class LabTopicState:
         for name, lab_process in self._processes.items():
             if (
                 server_of(name)
-                and lab_process.ended is not None
-                and not lab_process.dismissed
+                and lab_process.exited_at is not None
+                and not lab_process.is_dismissed
                 and name not in reported_servers
             ):
-                yield Fault(f"{name}-down", "server.exit", name, lab_process.ended, "server.start")
+                yield Fault(f"{name}-down", "server.exit", name, lab_process.exited_at, "server.start")

@@ -1,4 +1,4 @@
-"""Topic ``diagram``: the nodes of a group, with what the tree shows and what each node reports. Pure."""
+"""The ``diagram`` topic: the members of a group, combining the tree with what each node reports."""
 
 from __future__ import annotations
 
@@ -9,16 +9,16 @@ import msgspec
 
 from zkbridge.applications.detector import Finder
 from zkbridge.events import types as ev
-from zkbridge.events.correlator import Chronicle, why_ended
-from zkbridge.events.log import causes
-from zkbridge.events.member_slots import GroupSlots, Slot, ranked
+from zkbridge.events.correlator import EventCorrelator, session_end_cause
+from zkbridge.events.log import iter_causes
+from zkbridge.events.member_slots import GroupSlots, Slot, is_succession_order
 from zkbridge.events.process import Process
 from zkbridge.events.types import Event
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.observations import LabFacts, ListedWatches, hexadecimal, signed
 from zkbridge.model.process_log import Record, is_node
 from zkbridge.model.znode import name_of, parent_of
-from zkbridge.overview.failover import failover
+from zkbridge.overview.failover import last_failover
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
 from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom, Phone
 from zkbridge.protocol.events import Lane
@@ -26,223 +26,250 @@ from zkbridge.protocol.groups import Diagram, Failover, Fired, Group, Node, Node
 from zkbridge.sessions.registry import FRESH, Known, SessionRegistry
 from zkbridge.tracing.topic import LensView
 
-FADE = 10_000
-"""ms for which a fired watch stays on the stage."""
+FIRED_WATCH_VISIBLE_MS = 10_000
 
-LISTED = 60_000
-"""ms for which the servers' lists of watches are shown. Clients may set other watches, and nobody reports this."""
+# The servers' watch lists become stale, because nothing reports when clients set new watches.
+WATCH_LIST_TTL_MS = 60_000
 
-_MOST_WATCHED = 8
-"""Nodes that one is shown to watch."""
+_MAX_WATCHES_PER_NODE = 8
 
 
-class StageView:
-    """Combines the places of `GroupSlots` with what is known of the processes, the tree and the servers' answers."""
+class DiagramRenderer:
+    """Render a group's slots using the process states, the tree and the servers' responses."""
 
     def __init__(
         self,
         tree: TreeReader,
-        chronicle: Chronicle,
-        finder: Finder,
+        correlator: EventCorrelator,
+        detector: Finder,
         sessions: SessionRegistry,
-        link_of: Callable[[str], str],
-        lens: LensView,
+        describe_link: Callable[[str], str],
+        tracing: LensView,
     ) -> None:
-        self._tree, self._chronicle, self._finder = tree, chronicle, finder
-        self._sessions, self._link_of, self.lens = sessions, link_of, lens
-        self.lists = ListedWatches()
-        self.phones: dict[Path, Phone] = {}
-        """The phones of a class, by their znodes. Only the process with their sessions knows who is silent."""
+        self._tree = tree
+        self._correlator = correlator
+        self._detector = detector
+        self._sessions = sessions
+        self._describe_link = describe_link
+        self.tracing = tracing
+        self.listed_watches = ListedWatches()
+        # Classroom participants by znode path. Only the process that holds their sessions knows which are unresponsive.
+        self.participants: dict[Path, Phone] = {}
 
-    def value(self, places: GroupSlots, failover: Failover | None, now: Ms) -> Diagram:
-        group = self._finder.get(places.path)
-        watches = self._watches(places, now)
-        ranks = group is not None and group.line and ranked(group.members, group.leader)
-        line = [member.path for member in group.members] if group is not None and ranks else []
-        leader = self.leader(places.path)
+    def value(self, group_slots: GroupSlots, failover: Failover | None, now: Ms) -> Diagram:
+        group = self._detector.get(group_slots.path)
+        watches = self._watch_targets(group_slots, now)
+        is_ordered = group is not None and group.line and is_succession_order(group.members, group.leader)
+        queue = [member.path for member in group.members] if group is not None and is_ordered else []
+        leader = self.leader(group_slots.path)
         nodes = {
-            ident: self.node(ident, slot, places.path, line, ident == leader, watches.get(ident, []), now)
-            for ident, slot in sorted(places.slots.items(), key=lambda item: item[1].number)
-            if not slot.left
+            member_id: self._render_node(
+                member_id, slot, group_slots.path, queue, member_id == leader, watches.get(member_id, []), now
+            )
+            for member_id, slot in sorted(group_slots.slots.items(), key=lambda item: item[1].number)
+            if not slot.has_unregistered
         }
-        timeout = max((node.timeout for node in nodes.values() if node.state != "dead"), default=0)
-        after = group.next if group else ""
-        follower = next((ident for ident, slot in places.slots.items() if after and slot.path == after), "")
-        unheld = bool(line) and group is not None and not (group.members[0].session or group.leader)
-        listed = any(node.watches and not node.lab and not node.traced for node in nodes.values())
+        timeout_ms = max((node.timeout for node in nodes.values() if node.state != "dead"), default=0)
+        successor_path = group.next if group else ""
+        successor = next(
+            (
+                member_id
+                for member_id, slot in group_slots.slots.items()
+                if successor_path and slot.path == successor_path
+            ),
+            "",
+        )
+        is_blocked = bool(queue) and group is not None and not (group.members[0].session or group.leader)
+        uses_listed_watches = any(node.watches and not node.lab and not node.traced for node in nodes.values())
         return Diagram(
             nodes,
-            group=places.path,
+            group=group_slots.path,
             layout=group.layout if group else "",
             leader=leader if leader in nodes else "",
             role=group.role if group else "",
-            next=follower,
-            slots=places.width,
+            next=successor,
+            slots=group_slots.width,
             failover=failover,
-            expiry_low=round(timeout * 2 / 3),
-            expiry_high=round(timeout + 1.5 * self._sessions.tick) if timeout else 0,
-            blocked_by=line[0] if unheld else "",
-            watches_listed_at=self.lists.at if listed and now - self.lists.at > FRESH else None,
+            expiry_low=round(timeout_ms * 2 / 3),
+            expiry_high=round(timeout_ms + 1.5 * self._sessions.tick) if timeout_ms else 0,
+            blocked_by=queue[0] if is_blocked else "",
+            watches_listed_at=self.listed_watches.at
+            if uses_listed_watches and now - self.listed_watches.at > FRESH
+            else None,
             leaderless=not self._sessions.held,
         )
 
     def leader(self, path: Path) -> str:
-        """Who leads a group; '' for nobody."""
-        group = self._finder.get(path)
-        return self._chronicle.who(group.leader_session) if group is not None else ""
+        """Return the subject that leads a group, or '' if there is none."""
+        group = self._detector.get(path)
+        return self._correlator.subject_of(group.leader_session) if group is not None else ""
 
-    def called(self, ident: str, slot: Slot) -> str:
-        """Its name, else that of its znode: who wrote a client knows this, and not its session."""
-        return "no session" if slot.unheld else self._chronicle.name(ident) or name_of(slot.path)
+    def display_name(self, member_id: str, slot: Slot) -> str:
+        """Return the member's name, falling back to the znode name, which developers know better than the session ID."""
+        return "no session" if slot.is_persistent else self._correlator.name_of_subject(member_id) or name_of(slot.path)
 
-    def sources(self, ident: str, slot: Slot) -> Sources:
+    def sources(self, member_id: str, slot: Slot) -> Sources:
         """Return the znodes that a node's name and membership are derived from."""
-        return Sources.of([slot.path]) | self._chronicle.names.sources(ident)
+        return Sources.of([slot.path]) | self._correlator.names.sources(member_id)
 
-    def node(
-        self, ident: str, slot: Slot, group: Path, line: list[Path], leads: bool, watches: list[str], now: Ms
+    def _render_node(
+        self, member_id: str, slot: Slot, group: Path, queue: list[Path], is_leader: bool, watches: list[str], now: Ms
     ) -> Node:
-        """``line``: the members' znodes, where their order says who is next."""
-        process = self._chronicle.process(ident)
+        """Render one member. ``queue`` lists the members' znodes if their order determines the successor."""
+        process = self._correlator.get_process(member_id)
         session = signed(process.session)
-        owned = sorted(self._tree.owners.get(session, ())) if session else []
-        known = self._sessions.sessions.get(session) or Known(session)
-        timeout = process.timeout or known.timeout
-        joined = self._joined(slot)
-        state, since = self._state(process, slot, joined, bool(owned), known, timeout, now)
-        expires, sure = self._sessions.expiry(known) if state in ("silent", "paused") else (None, False)
+        ephemerals = sorted(self._tree.owners.get(session, ())) if session else []
+        session_info = self._sessions.sessions.get(session) or Known(session)
+        timeout_ms = process.timeout_ms or session_info.timeout
+        joined_at = self._joined_at(slot)
+        state, since = self._node_state(process, slot, joined_at, bool(ephemerals), session_info, timeout_ms, now)
+        expires_at, is_exact = self._sessions.expiry(session_info) if state in ("silent", "paused") else (None, False)
         return Node(
-            id=ident,
-            name=self.called(ident, slot),
+            id=member_id,
+            name=self.display_name(member_id, slot),
             slot=slot.number,
             numeral=process.numeral,
             state=state,
             since=since,
-            joined_at=joined,
+            joined_at=joined_at,
             session=process.session,
-            timeout=timeout,
-            requested_timeout=process.timeout_asked,
+            timeout=timeout_ms,
+            requested_timeout=process.requested_timeout_ms,
             server=""
             if state == "dead"
-            else (known.server if known.connected else "") or self._sessions.addresses.get(process.server, ""),
-            last_seen_at=known.heard if state != "dead" else None,
+            else (session_info.server if session_info.connected else "")
+            or self._sessions.addresses.get(process.server, ""),
+            last_seen_at=session_info.heard if state != "dead" else None,
             group=group,
             znode=slot.path,
             number=slot.member.number if slot.member is not None else None,
-            place=line.index(slot.path) + 1 if slot.here and slot.path in line else None,
-            leads=leads,
-            leads_since=self._chronicle.leads_since(group) if leads else None,
+            place=queue.index(slot.path) + 1 if slot.is_present and slot.path in queue else None,
+            leads=is_leader,
+            leads_since=self._correlator.leader_since(group) if is_leader else None,
             watches=watches,
-            traced=self.lens.watched(session, ()) is not None,
-            problem=self.lens.wrong(session, group) if slot.here else "",
-            elected_at=process.elected_at if process.elected and process.elected == slot.path else None,
-            acknowledges=self._chronicle.owner(process.acknowledged),
+            traced=self.tracing.watched(session, ()) is not None,
+            problem=self.tracing.wrong(session, group) if slot.is_present else "",
+            elected_at=process.elected_at if process.elected_path and process.elected_path == slot.path else None,
+            acknowledges=self._correlator.owner_of(process.acknowledged_path),
             connection=process.connection,
-            owns=list(owned),
-            expires_at=expires,
-            expiry="" if expires is None else "server" if sure else "estimated",
-            cause=_cause(process, slot, state, self._link_of(ident), self.phones.get(slot.path)),
-            ended_at=process.ended,
-            detection_ms=_detected(process, slot),
-            fired=self._fired(process, group, now),
-            link=self._link_of(ident) if process.runs else "",
-            pid=process.pid if process.runs else None,
-            lab=process.node,
-            actions=_actions(process, state),
-            sources=self.sources(ident, slot),
+            owns=list(ephemerals),
+            expires_at=expires_at,
+            expiry="" if expires_at is None else "server" if is_exact else "estimated",
+            cause=_format_cause(process, slot, state, self._describe_link(member_id), self.participants.get(slot.path)),
+            ended_at=process.exited_at,
+            detection_ms=_detection_ms(process, slot),
+            fired=self._recently_fired_watch(process, group, now),
+            link=self._describe_link(member_id) if process.is_running else "",
+            pid=process.pid if process.is_running else None,
+            lab=process.is_node,
+            actions=_available_actions(process, state),
+            sources=self.sources(member_id, slot),
         )
 
-    def _joined(self, slot: Slot) -> Ms | None:
-        """When its znode was created. Where nobody saw that, it is on the ensemble's clock."""
-        came, znode = self._chronicle.log.get(("came", slot.path)), self._tree.get(slot.path) if slot.here else None
-        if came is not None and not came.found:
-            return came.at
+    def _joined_at(self, slot: Slot) -> Ms | None:
+        """Return when the member's znode was created. If that was not observed, use its ctime (the ensemble's clock)."""
+        join_event = self._correlator.log.get(("joined", slot.path))
+        znode = self._tree.get(slot.path) if slot.is_present else None
+        if join_event is not None and not join_event.is_inferred:
+            return join_event.at
         return float(znode.ctime) if znode is not None and znode.ctime else None
 
-    def _state(
+    def _node_state(
         self,
         process: Process,
         slot: Slot,
-        joined: Ms | None,
-        owns: bool,
-        known: Known,
-        timeout: int,
+        joined_at: Ms | None,
+        owns_ephemerals: bool,
+        session_info: Known,
+        timeout_ms: int,
         now: Ms,
     ) -> tuple[NodeState, Ms]:
-        began = joined or process.joined or process.connected or process.started
-        if slot.unheld:
-            return "unheld", began
-        died = dead_since(process, slot, owns=slot.here or (owns and process.node))
-        if died is not None:
-            return "dead", died
-        if process.ended is not None:
-            return "silent", process.ended
-        if process.paused is not None:
-            return "paused", process.paused
-        if slot.here:
-            phone = self.phones.get(slot.path)
-            if phone is not None:
-                return ("silent", phone.since) if phone.state == "silent" else ("alive", began)
-            if self._sessions.held and known.heard is not None and timeout and known.silence > timeout * 2 / 3:
-                return "silent", known.heard
-            return "alive", began
-        if slot.gone is None or _began_again(process, slot):
-            return "starting", process.started or began
-        return "alive", began
+        started_at = joined_at or process.joined_at or process.connected_at or process.started_at
+        if slot.is_persistent:
+            return "unheld", started_at
+        died_at = dead_since(process, slot, owns_ephemerals=slot.is_present or (owns_ephemerals and process.is_node))
+        if died_at is not None:
+            return "dead", died_at
+        if process.exited_at is not None:
+            return "silent", process.exited_at
+        if process.paused_at is not None:
+            return "paused", process.paused_at
+        if slot.is_present:
+            participant = self.participants.get(slot.path)
+            if participant is not None:
+                return ("silent", participant.since) if participant.state == "silent" else ("alive", started_at)
+            if (
+                self._sessions.held
+                and session_info.heard is not None
+                and timeout_ms
+                and session_info.silence > timeout_ms * 2 / 3
+            ):
+                return "silent", session_info.heard
+            return "alive", started_at
+        if slot.departed_at is None or _has_restarted(process, slot):
+            return "starting", process.started_at or started_at
+        return "alive", started_at
 
-    def _watches(self, places: GroupSlots, now: Ms) -> dict[str, list[str]]:
-        """Whom each node of the group watches there: as its requests show where they are read; else the lab's say so
-        themselves, and of others, servers listed it."""
-        standing = {slot.path: ident for ident, slot in places.slots.items() if slot.here}
-        listed = self._listed(standing) if now - self.lists.at < LISTED else {}
-        found = {}
-        for ident in standing.values():
-            process = self._chronicle.process(ident)
-            seen = self.lens.watched(signed(process.session), standing)
-            if seen is not None:
-                watched = [standing[path] for path in seen]
+    def _watch_targets(self, group_slots: GroupSlots, now: Ms) -> dict[str, list[str]]:
+        """Return the members that each member watches.
+
+        Traced requests take precedence. Otherwise, lab nodes report their own watches, and the servers list those of
+        external clients.
+        """
+        members_by_path = {slot.path: member_id for member_id, slot in group_slots.slots.items() if slot.is_present}
+        listed = self._listed_watch_targets(members_by_path) if now - self.listed_watches.at < WATCH_LIST_TTL_MS else {}
+        targets = {}
+        for member_id in members_by_path.values():
+            process = self._correlator.get_process(member_id)
+            traced_paths = self.tracing.watched(signed(process.session), members_by_path)
+            if traced_paths is not None:
+                watched = [members_by_path[path] for path in traced_paths]
             else:
-                watched = [standing.get(process.watching, "")] if process.node else listed.get(process.session, [])
-            found[ident] = [other for other in watched if other not in ("", ident)][:_MOST_WATCHED]
-        return found
+                watched = (
+                    [members_by_path.get(process.watched_path, "")]
+                    if process.is_node
+                    else listed.get(process.session, [])
+                )
+            targets[member_id] = [other for other in watched if other not in ("", member_id)][:_MAX_WATCHES_PER_NODE]
+        return targets
 
-    def _listed(self, standing: dict[Path, str]) -> dict[Hex, list[str]]:
-        """Session to the nodes whose znodes it watches."""
-        found: dict[Hex, list[str]] = {}
-        for path, ident in standing.items():
+    def _listed_watch_targets(self, members_by_path: dict[Path, str]) -> dict[Hex, list[str]]:
+        """Map each session to the members whose znodes it watches, according to the servers' lists."""
+        targets: dict[Hex, list[str]] = {}
+        for path, member_id in members_by_path.items():
             znode = self._tree.get(path)
-            if znode is not None and znode.mzxid <= self.lists.zxid:
-                for session in self.lists.watchers(path):
-                    found.setdefault(hexadecimal(session), []).append(ident)
-        return found
+            if znode is not None and znode.mzxid <= self.listed_watches.zxid:
+                for session in self.listed_watches.watchers(path):
+                    targets.setdefault(hexadecimal(session), []).append(member_id)
+        return targets
 
-    def _fired(self, process: Process, group: Path, now: Ms) -> Fired | None:
-        if now - process.fired_at > FADE or parent_of(process.fired) != group:
+    def _recently_fired_watch(self, process: Process, group: Path, now: Ms) -> Fired | None:
+        if now - process.fired_at > FIRED_WATCH_VISIBLE_MS or parent_of(process.fired_path) != group:
             return None
-        on = self._chronicle.owner(process.fired)
-        return Fired(on, process.fired, process.fired_at) if on else None
+        owner = self._correlator.owner_of(process.fired_path)
+        return Fired(owner, process.fired_path, process.fired_at) if owner else None
 
 
-def dead_since(process: Process, slot: Slot, *, owns: bool) -> Ms | None:
-    """Since when a node is dead, or None if it is not. Only this function decides it.
+def dead_since(process: Process, slot: Slot, *, owns_ephemerals: bool) -> Ms | None:
+    """Return when a member died, or None if it is not dead.
 
-    A node of the lab is dead if its znodes are gone and its process has not started again. For other clients, only the
-    znodes count.
+    A lab node is dead if its znodes are deleted and its process has not restarted. For other clients, only the znodes
+    count.
     """
-    if owns:
+    if owns_ephemerals:
         return None
-    if process.ended is not None:
-        return max(process.ended, slot.gone or 0.0)
-    if process.paused is not None:
-        return slot.gone or process.paused
-    return None if _began_again(process, slot) else slot.gone
+    if process.exited_at is not None:
+        return max(process.exited_at, slot.departed_at or 0.0)
+    if process.paused_at is not None:
+        return slot.departed_at or process.paused_at
+    return None if _has_restarted(process, slot) else slot.departed_at
 
 
-def _began_again(process: Process, slot: Slot) -> bool:
-    return process.runs and slot.gone is not None and process.started > slot.gone
+def _has_restarted(process: Process, slot: Slot) -> bool:
+    return process.is_running and slot.departed_at is not None and process.started_at > slot.departed_at
 
 
-_ENDED = {
+_SESSION_END_LABELS = {
     "": "session ended",
     "expired": "session expired",
     "closed": "session closed",
@@ -250,224 +277,250 @@ _ENDED = {
 }
 
 
-def _cause(process: Process, slot: Slot, state: NodeState, link: str, phone: Phone | None) -> str:
+def _format_cause(process: Process, slot: Slot, state: NodeState, link: str, participant: Phone | None) -> str:
     if state not in ("dead", "silent"):
         return ""
-    if process.ended is not None:
-        return process.how
+    if process.exited_at is not None:
+        return process.exit_description
     if state == "silent":
-        if phone is not None:
-            return phone.reason
+        if participant is not None:
+            return participant.reason
         return link if link.endswith(("off", "way")) else "unresponsive"
-    ended = (
-        next((one for one in causes(slot.went) if isinstance(one, ev.SessionEnded)), None)
-        if slot.went is not None
+    session_end = (
+        next((event for event in iter_causes(slot.departure) if isinstance(event, ev.SessionEnded)), None)
+        if slot.departure is not None
         else None
     )
-    if ended is None:
+    if session_end is None:
         return "znode deleted"
-    if isinstance(ended.cause, (ev.ProcessPaused, ev.LinkCut)):
-        return "paused too long" if isinstance(ended.cause, ev.ProcessPaused) else "cut off too long"
-    return _ENDED[why_ended(ended)]
+    if isinstance(session_end.cause, (ev.ProcessPaused, ev.LinkPartitioned)):
+        return "paused too long" if isinstance(session_end.cause, ev.ProcessPaused) else "cut off too long"
+    return _SESSION_END_LABELS[session_end_cause(session_end)]
 
 
-def _detected(process: Process, slot: Slot) -> float | None:
-    if process.ended is None or slot.went is None or slot.went.found or slot.gone is None or slot.gone < process.ended:
+def _detection_ms(process: Process, slot: Slot) -> float | None:
+    if (
+        process.exited_at is None
+        or slot.departure is None
+        or slot.departure.is_inferred
+        or slot.departed_at is None
+        or slot.departed_at < process.exited_at
+    ):
         return None
-    return round(slot.gone - process.ended, 1)
+    return round(slot.departed_at - process.exited_at, 1)
 
 
-def _actions(process: Process, state: NodeState) -> list[str]:
-    if not process.node:
+def _available_actions(process: Process, state: NodeState) -> list[str]:
+    if not process.is_node:
         return ["dismiss"] if state == "dead" else []
-    if process.ended is not None:
+    if process.exited_at is not None:
         return ["start", "dismiss"] if state == "dead" else []
-    if process.paused is not None:
+    if process.paused_at is not None:
         return ["kill", "resume"]
     return ["stop", "kill"] if state == "starting" else ["stop", "kill", "pause"]
 
 
-def _silent(phones: dict[Path, Phone]) -> set[Path]:
-    return {path for path, phone in phones.items() if phone.state == "silent"}
+def _unresponsive_paths(participants: dict[Path, Phone]) -> set[Path]:
+    return {path for path, participant in participants.items() if participant.state == "silent"}
 
 
-_MOST = 16
-"""Groups beside the main one whose places are remembered."""
+_MAX_OTHER_GROUPS = 16
 
 
-class Stages:
-    """The places of the main group are always kept. Other groups have places only while somebody looks at them."""
+class DiagramTopic:
+    """Maintain the slots of the main group, and those of the most recently viewed other groups.
+
+    Args:
+        describe_link: Returns the state of a process's network links.
+    """
 
     def __init__(
         self,
         tree: TreeReader,
-        chronicle: Chronicle,
-        finder: Finder,
+        correlator: EventCorrelator,
+        detector: Finder,
         lab: LabFacts | None,
         sessions: SessionRegistry,
-        link_of: Callable[[str], str],
-        lens: LensView,
+        describe_link: Callable[[str], str],
+        tracing: LensView,
     ) -> None:
-        """``link_of``: how the links of a process are."""
-        self._tree, self._chronicle, self._finder, self._lab = tree, chronicle, finder, lab
-        self._view = StageView(tree, chronicle, finder, sessions, link_of, lens)
+        self._tree = tree
+        self._correlator = correlator
+        self._detector = detector
+        self._lab = lab
+        self._renderer = DiagramRenderer(tree, correlator, detector, sessions, describe_link, tracing)
         self._main = GroupSlots(lab.election if lab else "")
         self._others: OrderedDict[str, GroupSlots] = OrderedDict()
-        self._played: Path = ""
-        """The group that the current scenario is about, if it is not the main one."""
-        self._began: Ms = 0
-        """When the latest scenario began. Earlier failovers are not its own."""
-        chronicle.log.readers.append(self._take)
+        # The group that the current scenario acts on, unless that is the main group.
+        self._scenario_group: Path = ""
+        # Earlier failovers are hidden, because they do not belong to the latest scenario.
+        self._scenario_started_at: Ms = 0
+        correlator.log.listeners.append(self._on_event)
 
-    def _take(self, event: Event) -> None:
-        for places in self._places():
-            places.take(event)
+    def _on_event(self, event: Event) -> None:
+        for group_slots in self._all_group_slots():
+            group_slots.on_event(event)
 
-    def record(self, record: Record) -> None:
-        """A node's record, which the log has."""
-        process = self._chronicle.process(record.who)
-        for places in self._places():
-            if record.session:  # it may have been seen in the tree before its node said that it is its own
-                places.rename(record.session, record.who)
-            if process.dismissed:
-                places.dismiss(record.who)
-        if self._lab is not None and not process.dismissed and process.election in ("", self._main.path):
-            self._main.slot(record.who)
+    def on_record(self, record: Record) -> None:
+        """Update the slots after the correlator has processed a node's record."""
+        process = self._correlator.get_process(record.who)
+        for group_slots in self._all_group_slots():
+            if record.session:  # The session can appear in the tree before the node reports it.
+                group_slots.rename(record.session, record.who)
+            if process.is_dismissed:
+                group_slots.dismiss(record.who)
+        if self._lab is not None and not process.is_dismissed and process.election in ("", self._main.path):
+            self._main.get_or_create(record.who)
 
-    def _places(self) -> tuple[GroupSlots, ...]:
+    def _all_group_slots(self) -> tuple[GroupSlots, ...]:
         return (self._main, *self._others.values())
 
     def refresh(self, now: Ms) -> dict[Path, Group | None]:
-        """Read groups that have changed, and give new members a place. Returns the groups that differ, with None for
-        one that is gone."""
-        differ = {path: after for path, (_, after) in self._finder.refresh(now).items()}
-        chosen = self._choose()
-        if chosen != self._main.path:
-            self._others.pop(chosen, None)
-            self._main = GroupSlots(chosen)
-            differ.setdefault(chosen, self._finder.get(chosen))
-        for places in self._places():
-            if places.path in differ:
-                places.update(self._finder.get(places.path), self._chronicle, now)
-        return differ
+        """Reread the changed groups and assign slots to new members.
+
+        Returns:
+            The changed groups, with None for those that were removed.
+        """
+        changed_groups = {path: group for path, (_, group) in self._detector.refresh(now).items()}
+        main_path = self._choose_main_group()
+        if main_path != self._main.path:
+            self._others.pop(main_path, None)
+            self._main = GroupSlots(main_path)
+            changed_groups.setdefault(main_path, self._detector.get(main_path))
+        for group_slots in self._all_group_slots():
+            if group_slots.path in changed_groups:
+                group_slots.update(self._detector.get(group_slots.path), self._correlator, now)
+        return changed_groups
 
     def rescan(self, now: Ms) -> dict[Path, Group | None]:
-        """The whole tree was read again."""
-        self._finder.rescan()
+        """Detect all groups again after the whole tree was reread."""
+        self._detector.rescan()
         return self.refresh(now)
 
     def retain(self, is_allowed: Callable[[Sources], bool]) -> None:
         """Remove the members whose znodes may no longer be named."""
-        for places in self._places():
-            for ident, slot in list(places.slots.items()):
+        for group_slots in self._all_group_slots():
+            for member_id, slot in list(group_slots.slots.items()):
                 if not is_allowed(Sources.of([slot.path])):
-                    places.dismiss(ident)
+                    group_slots.dismiss(member_id)
 
-    def play(self, group: Path, began: Ms) -> None:
-        """A scenario is about ``group``; '' for the main one. It ``began`` then."""
-        self._played, self._began = group, began
+    def on_scenario(self, group: Path, started_at: Ms) -> None:
+        """Record the start of a scenario that acts on ``group``, which is '' for the main group."""
+        self._scenario_group = group
+        self._scenario_started_at = started_at
 
     @property
-    def main(self) -> Path:
+    def main_group(self) -> Path:
         return self._main.path
 
     @property
-    def followed(self) -> Path:
-        """The group that the stage shows by default: the main one, or that of the current scenario once it exists."""
-        return self._played if self._finder.get(self._played) is not None else self._main.path
+    def followed_group(self) -> Path:
+        """The group that is shown by default: that of the current scenario once it exists, otherwise the main group."""
+        return self._scenario_group if self._detector.get(self._scenario_group) is not None else self._main.path
 
     def lanes(self, group: Path, now: Ms) -> tuple[list[Lane], Path]:
-        """The lanes of the nodes of ``group``, or of the followed group if it is '', in the order of their places; and
-        that group."""
-        group = group or self.followed
-        slots = sorted(self._slots(group, now).slots.items(), key=lambda item: item[1].number)
+        """Return a group's timeline lanes in slot order, and its path. '' selects the followed group."""
+        group = group or self.followed_group
+        slots = sorted(self._get_group_slots(group, now).slots.items(), key=lambda item: item[1].number)
         return [
-            Lane(ident, self._view.called(ident, slot), self._view.sources(ident, slot))
-            for ident, slot in slots
-            if not slot.unheld
+            Lane(member_id, self._renderer.display_name(member_id, slot), self._renderer.sources(member_id, slot))
+            for member_id, slot in slots
+            if not slot.is_persistent
         ], group
 
-    def standing(self) -> set[str]:
-        """Who stands in the main group."""
-        return {ident for ident, slot in self._main.slots.items() if slot.here and not slot.unheld}
+    def present_members(self) -> set[str]:
+        """Return the IDs of the main group's current members."""
+        return {member_id for member_id, slot in self._main.slots.items() if slot.is_present and not slot.is_persistent}
 
     @property
     def leader(self) -> str:
         """The name of the main group's leader; '' if there is none."""
-        leader = self._view.leader(self._main.path)
-        return self._chronicle.called(leader) if leader else ""
+        leader = self._renderer.leader(self._main.path)
+        return self._correlator.display_name(leader) if leader else ""
 
-    def dismiss(self, ident: str) -> bool:
-        known = any(ident in places.slots for places in self._places())
-        for places in self._places():
-            places.dismiss(ident)
-        self._chronicle.process(ident).dismissed = True
-        return known
+    def dismiss(self, member_id: str) -> bool:
+        was_present = any(member_id in group_slots.slots for group_slots in self._all_group_slots())
+        for group_slots in self._all_group_slots():
+            group_slots.dismiss(member_id)
+        self._correlator.get_process(member_id).is_dismissed = True
+        return was_present
 
     def value(self, group: str, now: Ms) -> Diagram:
-        """The stage for ``group``, or for the followed group if it is ''."""
-        places, last = self._slots(group or self.followed, now), None
-        if places is self._main:
-            last = failover(self._chronicle, places.path)
-        value = self._view.value(places, last if last is not None and last.at >= self._began else None, now)
-        leader = self._view.leader(self.followed)
+        """Return the diagram of a group. '' selects the followed group."""
+        group_slots = self._get_group_slots(group or self.followed_group, now)
+        latest_failover = None
+        if group_slots is self._main:
+            latest_failover = last_failover(self._correlator, group_slots.path)
+        value = self._renderer.value(
+            group_slots,
+            latest_failover
+            if latest_failover is not None and latest_failover.at >= self._scenario_started_at
+            else None,
+            now,
+        )
+        leader = self._renderer.leader(self.followed_group)
         return msgspec.structs.replace(
-            value, followed=self.followed, followed_leader=self._chronicle.called(leader) if leader else ""
+            value, followed=self.followed_group, followed_leader=self._correlator.display_name(leader) if leader else ""
         )
 
-    def _slots(self, group: Path, now: Ms) -> GroupSlots:
+    def _get_group_slots(self, group: Path, now: Ms) -> GroupSlots:
         if group == self._main.path:
             return self._main
-        places = self._others.get(group)
-        if places is None:
-            self._others[group] = places = GroupSlots(group)
-            places.update(self._finder.get(group), self._chronicle, now)
-            while len(self._others) > _MOST:
+        group_slots = self._others.get(group)
+        if group_slots is None:
+            self._others[group] = group_slots = GroupSlots(group)
+            group_slots.update(self._detector.get(group), self._correlator, now)
+            while len(self._others) > _MAX_OTHER_GROUPS:
                 self._others.popitem(last=False)
         self._others.move_to_end(group)
-        return places
+        return group_slots
 
-    def on_class(self, value: Classroom) -> bool:
-        """Returns whether other phones are silent than before, or some are gone for good."""
-        before, phones = (
-            self._view.phones,
-            {f"{CLASSROOM_PATH}/c_{one.number:010d}": one for one in value.phones.values()},
-        )
-        self._view.phones = {path: one for path, one in phones.items() if one.state != "gone"}
-        over = [
-            (places, ident)
-            for places in self._places()
-            for ident, slot in places.slots.items()
-            if places.path == CLASSROOM_PATH and slot.went is not None and slot.path not in phones
+    def on_classroom(self, value: Classroom) -> bool:
+        """Update the participants. Return whether any were removed, or the set of unresponsive ones changed."""
+        previous = self._renderer.participants
+        participants = {
+            f"{CLASSROOM_PATH}/c_{participant.number:010d}": participant for participant in value.phones.values()
+        }
+        self._renderer.participants = {
+            path: participant for path, participant in participants.items() if participant.state != "gone"
+        }
+        removed = [
+            (group_slots, member_id)
+            for group_slots in self._all_group_slots()
+            for member_id, slot in group_slots.slots.items()
+            if group_slots.path == CLASSROOM_PATH and slot.departure is not None and slot.path not in participants
         ]
-        for places, ident in over:
-            places.dismiss(ident)
-        return bool(over) or _silent(before) != _silent(phones)
+        for group_slots, member_id in removed:
+            group_slots.dismiss(member_id)
+        return bool(removed) or _unresponsive_paths(previous) != _unresponsive_paths(participants)
 
-    def watches(self, lists: ListedWatches) -> None:
-        """Servers listed who watches what."""
-        self._view.lists = lists
+    def on_listed_watches(self, listed_watches: ListedWatches) -> None:
+        self._renderer.listed_watches = listed_watches
 
     @property
-    def strangers(self) -> bool:
-        """Whether the stage shows somebody who does not report its own watches."""
+    def needs_watch_lists(self) -> bool:
+        """Whether any member's watches can only be obtained from the servers."""
 
-        def silent(ident: str, slot: Slot) -> bool:
-            if not slot.here or slot.unheld or is_node(ident):
+        def has_unknown_watches(member_id: str, slot: Slot) -> bool:
+            if not slot.is_present or slot.is_persistent or is_node(member_id):
                 return False
-            return self._view.lens.watched(signed(self._chronicle.process(ident).session), ()) is None
+            return self._renderer.tracing.watched(signed(self._correlator.get_process(member_id).session), ()) is None
 
-        return any(silent(ident, slot) for places in self._places() for ident, slot in places.slots.items())
-
-    def restless(self, now: Ms) -> bool:
-        """Whether something on the stage changes with time alone."""
-        return now - self._view.lists.at < LISTED + 1_000 or any(
-            now - process.fired_at < FADE + 1_000 for process in self._chronicle.processes.values()
+        return any(
+            has_unknown_watches(member_id, slot)
+            for group_slots in self._all_group_slots()
+            for member_id, slot in group_slots.slots.items()
         )
 
-    def _choose(self) -> str:
+    def is_time_dependent(self, now: Ms) -> bool:
+        """Return whether the diagram can change without any new event."""
+        return now - self._renderer.listed_watches.at < WATCH_LIST_TTL_MS + 1_000 or any(
+            now - process.fired_at < FIRED_WATCH_VISIBLE_MS + 1_000 for process in self._correlator.processes.values()
+        )
+
+    def _choose_main_group(self) -> str:
         if self._lab is not None:
             return self._lab.election
-        if self._main.path and self._finder.get(self._main.path) is not None:
+        if self._main.path and self._detector.get(self._main.path) is not None:
             return self._main.path
-        return self._finder.main()
+        return self._detector.main()

@@ -3,26 +3,26 @@
 from __future__ import annotations
 
 from zkbridge.events import types as ev
-from zkbridge.events.correlator import AT_ONCE, Chronicle
-from zkbridge.events.log import causes
+from zkbridge.events.correlator import CLEAN_CLOSE_WINDOW_MS, EventCorrelator
+from zkbridge.events.log import iter_causes
 from zkbridge.events.types import Event
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.groups import Failover, FailoverTiming, FailureCause
 
-_WAYS: dict[type[Event], FailureCause] = {
+_FAILOVER_CAUSES: dict[type[Event], FailureCause] = {
     ev.ProcessKilled: "killed",
     ev.ProcessExited: "killed",
     ev.ProcessStopping: "stopped",
     ev.ProcessPaused: "paused",
-    ev.LinkCut: "cut off",
+    ev.LinkPartitioned: "cut off",
     ev.ExpiryRequested: "ended",
 }
 
 
-def failover(chronicle: Chronicle, group: Path) -> Failover | None:
+def last_failover(correlator: EventCorrelator, group: Path) -> Failover | None:
     """Return the last change of a group's leader, or None if none was observed."""
-    current = chronicle.groups.get(group)
-    election = chronicle.log.get(("leads", current.leader)) if current is not None else None
+    current = correlator.groups.get(group)
+    election = correlator.log.get(("elected", current.leader)) if current is not None else None
     return _trace_failover(election) if isinstance(election, ev.LeaderElected) else None
 
 
@@ -43,14 +43,18 @@ def measure_failover(election: ev.LeaderElected) -> FailoverTiming | None:
 
 def _trace_failover(election: ev.LeaderElected) -> Failover | None:
     """Follow the causes of an election back to the fault that started it. Only the lab records faults."""
-    deletion = next((event for event in causes(election) if isinstance(event, ev.EphemeralDeleted)), None)
+    deletion = next((event for event in iter_causes(election) if isinstance(event, ev.EphemeralDeleted)), None)
     if deletion is None:
         return None
-    elect_ms = round(election.at - deletion.at, 1) if election.is_confirmed else None
-    faults = [event for event in causes(deletion) if type(event) in _WAYS]
-    if not faults or deletion.found:
-        return Failover(deletion.at, deletion.who, election.who, election_ms=elect_ms)
+    election_ms = round(election.at - deletion.at, 1) if election.is_confirmed else None
+    faults = [event for event in iter_causes(deletion) if type(event) in _FAILOVER_CAUSES]
+    if not faults or deletion.is_inferred:
+        return Failover(deletion.at, deletion.subject, election.subject, election_ms=election_ms)
     fault = faults[-1]
     is_clean_exit = isinstance(fault, ev.ProcessExited) and fault.reason is ev.ExitReason.STOPPED
-    way: FailureCause = "stopped" if is_clean_exit and deletion.at - fault.at < AT_ONCE else _WAYS[type(fault)]
-    return Failover(deletion.at, deletion.who, election.who, round(deletion.at - fault.at, 1), elect_ms, way)
+    cause: FailureCause = (
+        "stopped" if is_clean_exit and deletion.at - fault.at < CLEAN_CLOSE_WINDOW_MS else _FAILOVER_CAUSES[type(fault)]
+    )
+    return Failover(
+        deletion.at, deletion.subject, election.subject, round(deletion.at - fault.at, 1), election_ms, cause
+    )

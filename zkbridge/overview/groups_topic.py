@@ -1,4 +1,4 @@
-"""Keeps topic ``groups`` short enough to be sent, however many groups there are. Pure."""
+"""Limits the size of the ``groups`` topic."""
 
 from __future__ import annotations
 
@@ -10,29 +10,29 @@ import msgspec
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.groups import Group, GroupHealth, Groups, Leadership
 
-MOST_BYTES = 8_000_000
-"""Of the groups that are sent. A page reads this in about a second."""
+# A browser parses this much in about a second.
+MAX_TOPIC_BYTES = 8_000_000
 
-_MOST = 10_000
-"""Groups that are sent, at the most."""
+_MAX_GROUPS = 10_000
 
-_ORDER: tuple[GroupHealth, ...] = ("broken", "attention", "unknown", "ok")
+_STATE_PRIORITY: tuple[GroupHealth, ...] = ("broken", "attention", "unknown", "ok")
 
 
-def fit(groups: Mapping[Path, Group], led: Mapping[Path, list[Leadership]]) -> Groups:
-    """Those that need attention come first, and those that no declaration knows last. What has no room is counted."""
+def truncate_groups(groups: Mapping[Path, Group], leader_history: Mapping[Path, list[Leadership]]) -> Groups:
+    """Return as many groups as fit, and the number omitted. Recognized and unhealthy groups take priority."""
 
     def rank(group: Group) -> tuple[bool, int, Path]:
-        return not group.kind, _ORDER.index(group.state), group.path
+        return not group.kind, _STATE_PRIORITY.index(group.state), group.path
 
-    kept, left = set[Path](), MOST_BYTES
-    for group in islice(sorted(groups.values(), key=rank), _MOST):
-        size = len(msgspec.json.encode((group, led.get(group.path))))
-        if size <= left:
-            left -= size
-            kept.add(group.path)
+    included = set[Path]()
+    remaining_bytes = MAX_TOPIC_BYTES
+    for group in islice(sorted(groups.values(), key=rank), _MAX_GROUPS):
+        size = len(msgspec.json.encode((group, leader_history.get(group.path))))
+        if size <= remaining_bytes:
+            remaining_bytes -= size
+            included.add(group.path)
     return Groups(
-        {path: group for path, group in groups.items() if path in kept},
-        {path: known for path, known in led.items() if path in kept},
-        len(groups) - len(kept),
+        {path: group for path, group in groups.items() if path in included},
+        {path: terms for path, terms in leader_history.items() if path in included},
+        len(groups) - len(included),
     )

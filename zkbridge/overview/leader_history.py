@@ -1,6 +1,6 @@
-"""Who led each group in the last 24 hours, and which members went away, read off the log. Pure.
+"""Tracks the leader terms and the missing members of each group for 24 hours.
 
-Both have a memory of their own, for the log has room for few events.
+Both are derived from events but stored separately, because the event log retains only a few hundred events.
 """
 
 from __future__ import annotations
@@ -12,172 +12,177 @@ import msgspec
 
 from zkbridge.applications.detector import MOST_MEMBERS
 from zkbridge.events import types as ev
-from zkbridge.events.correlator import Chronicle, lasting
+from zkbridge.events.correlator import EventCorrelator, stable_name
 from zkbridge.events.types import Event
 from zkbridge.model.text import begins, count, listing
 from zkbridge.overview.failover import measure_failover
 from zkbridge.protocol.base import Ms, Path, Sources
 from zkbridge.protocol.groups import Group, Leadership, MissingMember
 
-REACH = 24 * 3_600_000
-"""How many ms of the past are shown: a day."""
+RETENTION_MS = 24 * 3_600_000
 
-MOST = 50
-"""Leaderships of one group that are kept. Older ones are forgotten."""
+MAX_TERMS_PER_GROUP = 50
 
 
-_NAMED = 4
-"""If at least this many members are away, the text has their number instead of their names."""
+_MAX_LISTED_NAMES = 3
 
 
-class Leaderships:
-    """A fold over events. While Zooscope sees nothing, nobody is said to lead, and nobody is said not to.
+class LeaderHistory:
+    """Record the leader terms and vacancies of each group.
 
-    The history of a group ends with it: what is made at its path later is another group."""
+    Nothing is recorded for the time in which the bridge is disconnected. A group's history is deleted with the group,
+    because a later group at the same path is unrelated.
+    """
 
-    def __init__(self, chronicle: Chronicle) -> None:
-        self._chronicle = chronicle
-        self._of: dict[Path, deque[Leadership]] = {}
+    def __init__(self, correlator: EventCorrelator) -> None:
+        self._correlator = correlator
+        self._terms: dict[Path, deque[Leadership]] = {}
+        # By the start of the term. Evidence about a failover can arrive after its election.
         self._elections: dict[Path, dict[Ms, ev.LeaderElected]] = {}
-        """By the start of the term. Evidence about a failover can arrive after its election."""
-        self._unseen: dict[Path, tuple[Leadership, Ms | None]] = {}
-        """How it was when Zooscope lost its connection, of groups of which nothing was heard since; and since when, as
-        the leader's znode told."""
-        chronicle.log.readers.append(self.take)
+        # The terms that were open when the bridge disconnected, each with the start time from the leader's znode. An
+        # entry is removed when an event about its group arrives.
+        self._interrupted_terms: dict[Path, tuple[Leadership, Ms | None]] = {}
+        correlator.log.listeners.append(self.on_event)
 
-    def take(self, event: Event) -> None:
+    def on_event(self, event: Event) -> None:
         if isinstance(event, ev.BridgeDisconnected):
-            lasts = {path: known[-1] for path, known in self._of.items() if known and known[-1].until is None}
-            self._unseen = {path: (last, self._told(path)) for path, last in lasts.items()}
-            for path in self._unseen:
-                self._end(path, event.at)
+            open_terms = {path: terms[-1] for path, terms in self._terms.items() if terms and terms[-1].until is None}
+            self._interrupted_terms = {
+                path: (last_term, self._reported_term_start(path)) for path, last_term in open_terms.items()
+            }
+            for path in self._interrupted_terms:
+                self._end_term(path, event.at)
         elif isinstance(event, ev.BridgeReconnected):
-            for path, (last, told) in self._unseen.items():
-                if told is not None and told == self._told(path):
-                    self._of[path][-1] = last  # by the same znode, so it led all the time
+            for path, (last_term, reported_since) in self._interrupted_terms.items():
+                if reported_since is not None and reported_since == self._reported_term_start(path):
+                    self._terms[path][-1] = last_term  # The znode is the same, so the term was uninterrupted.
                 else:
-                    self._find(path, last, event.at)
-            self._unseen = {}
+                    self._begin_inferred_term(path, last_term, event.at)
+            self._interrupted_terms = {}
         elif isinstance(event, ev.GroupRemoved):
-            self._of.pop(event.group, None)
+            self._terms.pop(event.group, None)
             self._elections.pop(event.group, None)
-            self._unseen.pop(event.group, None)
+            self._interrupted_terms.pop(event.group, None)
         elif isinstance(event, (ev.LeaderElected, ev.LeaderLost)):
-            self._end(event.group, event.at)
-            self._unseen.pop(event.group, None)
-            one = Leadership("", event.at)
+            self._end_term(event.group, event.at)
+            self._interrupted_terms.pop(event.group, None)
+            term = Leadership("", event.at)
             if isinstance(event, ev.LeaderElected):
-                session = self._chronicle.process(event.who).session
-                one = Leadership(self._chronicle.called(event.who), event.at, session=session)
-            elif not self._chronicle.led_by_one(event.group):
+                session = self._correlator.get_process(event.subject).session
+                term = Leadership(self._correlator.display_name(event.subject), event.at, session=session)
+            elif not self._correlator.has_single_leader(event.group):
                 return
-            if event.found or self._chronicle.gap is not None:
-                self._find(event.group, one, event.at)
+            if event.is_inferred or self._correlator.disconnection is not None:
+                self._begin_inferred_term(event.group, term, event.at)
             else:
-                self._begin(event.group, one)
+                self._begin_term(event.group, term)
                 if isinstance(event, ev.LeaderElected):
                     elections = self._elections.setdefault(event.group, {})
                     elections[event.at] = event
-                    if len(elections) > MOST:
+                    if len(elections) > MAX_TERMS_PER_GROUP:
                         del elections[next(iter(elections))]
 
     def value(self, now: Ms) -> dict[Path, list[Leadership]]:
-        """By path, of groups that are there; the first first."""
-        for path in list(self._of):
-            fresh = [one for one in self._of[path] if one.until is None or one.until > now - REACH]
-            if fresh:
-                self._of[path] = deque(map(self._named, fresh), MOST)
+        """Return the terms of each existing group, oldest first."""
+        for path in list(self._terms):
+            recent_terms = [term for term in self._terms[path] if term.until is None or term.until > now - RETENTION_MS]
+            if recent_terms:
+                self._terms[path] = deque(map(self._with_current_name, recent_terms), MAX_TERMS_PER_GROUP)
             else:
-                del self._of[path]
-        return {path: [self._add_timing(path, term) for term in terms] for path, terms in sorted(self._of.items())}
+                del self._terms[path]
+        return {path: [self._add_timing(path, term) for term in terms] for path, terms in sorted(self._terms.items())}
 
     def _add_timing(self, group: Path, term: Leadership) -> Leadership:
         election = self._elections.get(group, {}).get(term.since) if term.leader else None
         return msgspec.structs.replace(term, failover=measure_failover(election)) if election is not None else term
 
-    def _named(self, one: Leadership) -> Leadership:
-        """By the name that its leader has now, or had last."""
-        who = self._chronicle.who(one.session)
-        name = self._chronicle.called(who) if one.session else ""
-        if name == one.leader and one.sources is not None:
-            return one
-        return msgspec.structs.replace(one, leader=name, sources=self._chronicle.names.sources(who))
+    def _with_current_name(self, term: Leadership) -> Leadership:
+        """Return the term with its leader's current or last known name."""
+        subject = self._correlator.subject_of(term.session)
+        name = self._correlator.display_name(subject) if term.session else ""
+        if name == term.leader and term.sources is not None:
+            return term
+        return msgspec.structs.replace(term, leader=name, sources=self._correlator.names.sources(subject))
 
-    def _told(self, group: Path) -> Ms | None:
-        """Since when its leader leads, as a znode tells."""
-        known = self._chronicle.groups.get(group)
-        return known.since if known is not None else None
+    def _reported_term_start(self, group: Path) -> Ms | None:
+        """Return the start of the current term according to the leader's znode."""
+        group_state = self._correlator.groups.get(group)
+        return group_state.since if group_state is not None else None
 
-    def _find(self, group: Path, one: Leadership, at: Ms) -> None:
-        """It is so at ``at``, and nobody saw it begin."""
-        told = self._told(group) if one.leader else None
-        since = at if told is None else min(told, at)
-        self._begin(group, msgspec.structs.replace(one, since=since, since_or_earlier=told is None))
+    def _begin_inferred_term(self, group: Path, term: Leadership, at: Ms) -> None:
+        """Record a term that was in progress at ``at``, and whose start was not observed."""
+        reported_since = self._reported_term_start(group) if term.leader else None
+        since = at if reported_since is None else min(reported_since, at)
+        self._begin_term(group, msgspec.structs.replace(term, since=since, since_or_earlier=reported_since is None))
 
-    def _begin(self, group: Path, leadership: Leadership) -> None:
-        self._of.setdefault(group, deque(maxlen=MOST)).append(leadership)
+    def _begin_term(self, group: Path, leadership: Leadership) -> None:
+        self._terms.setdefault(group, deque(maxlen=MAX_TERMS_PER_GROUP)).append(leadership)
 
-    def _end(self, group: Path, at: Ms) -> None:
-        known = self._of.get(group)
-        if known and known[-1].until is None:
-            last = known.pop()
-            if last.leader or at > last.since:
-                known.append(msgspec.structs.replace(last, until=max(at, last.since)))
+    def _end_term(self, group: Path, at: Ms) -> None:
+        terms = self._terms.get(group)
+        if terms and terms[-1].until is None:
+            last_term = terms.pop()
+            if last_term.leader or at > last_term.since:
+                terms.append(msgspec.structs.replace(last_term, until=max(at, last_term.since)))
 
 
-class Absences:
-    """Members that went away and did not come back. Who comes back has the name that it had, and another session."""
+class AbsenceTracker:
+    """Track members that left and have not returned. A returning member has the same name but a new session."""
 
-    def __init__(self, chronicle: Chronicle) -> None:
-        self._chronicle = chronicle
-        self._of: dict[Path, dict[str, tuple[Ms, MissingMember, Sources]]] = {}
-        """By what lasts of their names, with when that was seen."""
-        chronicle.log.readers.append(self.take)
+    def __init__(self, correlator: EventCorrelator) -> None:
+        self._correlator = correlator
+        # By group and stable name: when the absence was noticed, the member, and its sources.
+        self._absences: dict[Path, dict[str, tuple[Ms, MissingMember, Sources]]] = {}
+        correlator.log.listeners.append(self.on_event)
 
-    def take(self, event: Event) -> None:
+    def on_event(self, event: Event) -> None:
         if isinstance(event, ev.MemberAbsent):
-            missing = self._of.setdefault(event.group, {})
-            missing[lasting(event.name)] = (
+            missing = self._absences.setdefault(event.group, {})
+            missing[stable_name(event.name)] = (
                 event.at,
-                MissingMember(event.name, None if event.found else event.at),
+                MissingMember(event.name, None if event.is_inferred else event.at),
                 event.sources,
             )
             if len(missing) > MOST_MEMBERS:
                 del missing[next(iter(missing))]
         elif isinstance(event, ev.GroupRemoved):
-            self._of.pop(event.group, None)
+            self._absences.pop(event.group, None)
 
     def retain(self, is_unaffected: Callable[[Path], bool]) -> None:
         """Forget the absent members of the other groups."""
-        self._of = {group: missing for group, missing in self._of.items() if is_unaffected(group)}
+        self._absences = {group: missing for group, missing in self._absences.items() if is_unaffected(group)}
 
-    def told(self, group: Group, now: Ms) -> Group:
-        """The group, with its members that are away: those that went, and those that its znodes name."""
-        missing = self._of.get(group.path, {})
+    def annotate(self, group: Group, now: Ms) -> Group:
+        """Return the group with its missing members: those that left, and those that its own znodes list as missing."""
+        missing = self._absences.get(group.path, {})
         if group.failed or not (missing or group.missing):
             return group
-        here = {lasting(member.label) for member in group.members}
-        gone = {name: one for name, (at, one, _) in missing.items() if at > now - REACH and name not in here}
-        away = list(({lasting(one.name): one for one in group.missing} | gone).values())
-        if not away:
+        present_names = {stable_name(member.label) for member in group.members}
+        departed = {
+            name: member
+            for name, (at, member, _) in missing.items()
+            if at > now - RETENTION_MS and name not in present_names
+        }
+        absent_members = list(({stable_name(member.name): member for member in group.missing} | departed).values())
+        if not absent_members:
             return group
         names = (
-            listing([begins(away[0].name), *(one.name for one in away[1:])])
-            if len(away) < _NAMED
-            else count(len(away), "member")
+            listing([begins(absent_members[0].name), *(member.name for member in absent_members[1:])])
+            if len(absent_members) <= _MAX_LISTED_NAMES
+            else count(len(absent_members), "member")
         )
-        absent = [missing[name][2] for name in gone]
+        absent_sources = [missing[name][2] for name in departed]
         sources = (group.sources or Sources()) | Sources.of(
-            (path for entry in absent for path in entry.paths),
-            (path for entry in absent for path in entry.data),
-            (session for entry in absent for session in entry.sessions),
+            (path for entry in absent_sources for path in entry.paths),
+            (path for entry in absent_sources for path in entry.data),
+            (session for entry in absent_sources for session in entry.sessions),
         )
-        words = f"{names} {'is' if len(away) == 1 else 'are'} missing."
+        message = f"{names} {'is' if len(absent_members) == 1 else 'are'} missing."
         return msgspec.structs.replace(
             group,
-            missing=away,
+            missing=absent_members,
             sources=sources,
             state="attention" if group.state in ("ok", "unknown") else group.state,
-            message=f"{group.message} {words}".strip(),
-            problems=[*group.problems, words],
+            message=f"{group.message} {message}".strip(),
+            problems=[*group.problems, message],
         )

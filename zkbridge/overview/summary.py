@@ -1,7 +1,7 @@
-"""The story, read off the log: a chapter is a chain of events that caused each other. Pure.
+"""The ``summary`` topic, in which each entry describes one chain of causally related events.
 
-What happened is told in the order of time, and after it how things stand since: who leads, and what is still to come.
-A chapter that is over keeps what it said.
+An entry lists its events in chronological order, followed by the resulting state: the current leader, and what is
+expected next. Once a chain is final, its text no longer changes.
 """
 
 from __future__ import annotations
@@ -13,20 +13,20 @@ import msgspec
 
 from zkbridge.applications.zooscope import ZOOSCOPE
 from zkbridge.events import types as ev
-from zkbridge.events.correlator import AT_ONCE, Chronicle
+from zkbridge.events.correlator import CLEAN_CLOSE_WINDOW_MS, EventCorrelator
 from zkbridge.events.descriptions import (
-    Teller,
+    ClauseWriter,
     event_sources,
     format_detail,
     format_failover,
+    format_label,
+    format_leading_verb,
+    get_template,
     has_role,
-    label,
-    leads,
+    is_implied,
     part_sources,
-    phrase,
-    silent,
 )
-from zkbridge.events.log import causes, when
+from zkbridge.events.log import chronological_key, iter_causes
 from zkbridge.events.sentence import Sentence
 from zkbridge.events.types import Event
 from zkbridge.model.process_log import is_node
@@ -39,50 +39,48 @@ from zkbridge.protocol.events import MarkerTarget, Part, Summary, SummaryEntry
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.scenarios import ResultSpan, ScenarioRun, Step
 
-MOST = 50
-"""Chapters."""
+MAX_ENTRIES = 50
 
-TOLD = 4
-"""Events of one chapter that are told, each with its numeral; further ones are counted."""
+# The number of events that an entry describes. Further events are only counted.
+MAX_CLAUSES = 4
 
-_GROUPS = 3
-"""Groups that one chapter tells the state of."""
+_MAX_DESCRIBED_GROUPS = 3
 
-_ONE_BY_ONE = 3
-"""Changes of znodes, and of those who join a system, that are told one by one, at the most."""
+# Above this number, znode changes, joins and repeated events are reported as a count.
+_AGGREGATION_THRESHOLD = 3
 
-KEPT = 100
-"""Events that a chapter keeps: of a burst of writes only numbers are told."""
+MAX_EVENTS_PER_CHAIN = 100
 
-SETTLE = 3_000
-"""ms without a further event after which a chapter is over, if nothing is awaited."""
+# A chain becomes final after this long without an event, unless an outcome is pending.
+SETTLE_MS = 3_000
 
-INCIDENT = 15_000
-"""ms within which what happens to the ensemble belongs to the server that fell."""
+# Ensemble events are attributed to a server's failure or start within this time.
+INCIDENT_WINDOW_MS = 15_000
 
-WAIT = 1_000
-"""ms for which the cause of an event is waited for."""
+# How long an event is held back while its cause is expected.
+CAUSE_TIMEOUT_MS = 1_000
 
-BROKEN = 3_600_000
-"""ms for which it stays the headline that a system lost its leader, while nobody leads it."""
+# How long the loss of an application's leader stays the headline if there is no successor.
+LEADERLESS_HEADLINE_MS = 3_600_000
 
-RETURNS = (ev.QuorumRestored, ev.ClientReconnected)
-"""Events that belong to the server that was started, and not to the one that failed."""
+# These events belong to the chain of the server that was started, not of the one that failed.
+_RECOVERY_EVENTS = (ev.QuorumRestored, ev.ClientReconnected)
 
-ACTS = (
+# An action on a process or link starts a new chain, unless its cause is in the newest chain.
+_ACTION_EVENTS = (
     ev.ProcessStarted,
     ev.ProcessStopping,
     ev.ProcessKilled,
     ev.ProcessExited,
     ev.ProcessPaused,
     ev.ProcessResumed,
-    ev.LinkCut,
+    ev.LinkPartitioned,
     ev.LinkSlowed,
     ev.LinkHealed,
 )
-"""What somebody does to processes and links. It begins a new chapter, unless its own chapter is the newest one."""
 
-_REPEATED = (
+# These events can repeat many times while the servers are overloaded, so they are aggregated.
+_FLAPPING_EVENTS = (
     ev.ServerDown,
     ev.ServerLeading,
     ev.ServerFollowing,
@@ -90,9 +88,8 @@ _REPEATED = (
     ev.BridgeDisconnected,
     ev.BridgeReconnected,
 )
-"""What can happen again and again while the servers have too much to do. Many of one kind are told as a number."""
 
-_OF_ENSEMBLE = (
+_ENSEMBLE_EVENTS = (
     ev.ServerDown,
     ev.ServerLooking,
     ev.ServerLeading,
@@ -104,7 +101,8 @@ _OF_ENSEMBLE = (
     ev.BridgeReconnected,
 )
 
-ARRIVALS = (
+# During startup, these events are part of the initial state.
+_STARTUP_EVENTS = (
     ev.ProcessStarted,
     ev.SessionOpened,
     ev.MemberJoined,
@@ -112,11 +110,11 @@ ARRIVALS = (
     ev.LeaderElected,
     ev.LeaderAcknowledged,
     ev.ClientReconnected,
-    *(kind for kind in _OF_ENSEMBLE if kind not in (ev.ServerDown, ev.QuorumLost)),
+    *(kind for kind in _ENSEMBLE_EVENTS if kind not in (ev.ServerDown, ev.QuorumLost)),
 )
-"""What belongs to how things stood, as long as the first chapter is open."""
 
-_ASIDE = (
+# If an entry has too many clauses, these events are dropped in this order. The timeline still shows them.
+_OPTIONAL_EVENTS = (
     ev.EphemeralDeleted,
     ev.SessionLossNoticed,
     ev.BridgeReconnected,
@@ -131,711 +129,820 @@ _ASIDE = (
     ev.ServerLeading,
     ev.SessionEnded,
 )
-"""What the timeline shows, and the headline leaves out where there is more to tell: the first of these first."""
 
-_OF_LOSS = (ev.BridgeDisconnected, ev.BridgeReconnected, ev.ClientSuspended, ev.ClientReconnected, ev.ServerFollowing)
-"""What goes without saying when the quorum is lost, and when it is back."""
+_IMPLIED_BY_QUORUM_LOSS = (
+    ev.BridgeDisconnected,
+    ev.BridgeReconnected,
+    ev.ClientSuspended,
+    ev.ClientReconnected,
+    ev.ServerFollowing,
+)
 
-_TOGETHER = (ev.ProcessStarted, ev.ProcessKilled, ev.ProcessPaused, ev.ProcessResumed)
-"""What is told in one clause of several servers."""
+# Identical actions on several processes share one clause.
+_COMBINABLE_ACTIONS = (ev.ProcessStarted, ev.ProcessKilled, ev.ProcessPaused, ev.ProcessResumed)
 
-_ALONE = (ev.EnsembleReconfigured, ev.WriteRefused, ev.WorkloadUpdated)
-"""What has a sentence of its own."""
+# Each of these events gets its own sentence.
+_STANDALONE_EVENTS = (ev.EnsembleReconfigured, ev.WriteRefused, ev.WorkloadUpdated)
 
 
-class Draft(msgspec.Struct, eq=False):
-    """A chapter that is being written. ``about``: a process, 'ensemble', 'znodes', 'opening' or 'scenario'."""
+class EventChain(msgspec.Struct, eq=False):
+    """The related events from which one summary entry is rendered.
+
+    ``category`` is a node ID, a group's path, 'ensemble' (optionally with 'up' or 'down'), 'znodes', 'opening' for the
+    initial state, or 'scenario'.
+    """
 
     id: str
-    about: str
+    category: str
     at: Ms
-    latest: Ms
+    latest_at: Ms
+    # The scenario step whose result the entry shows. Before the first result, a placeholder holds the title.
     step: Step | None = None
-    """The step of a scenario whose result it tells. Before the first result, this is the title."""
     events: list[Event] = []
+    # Includes the events that exceeded `MAX_EVENTS_PER_CHAIN`.
     counts: Counter[type[Event]] = msgspec.field(default_factory=Counter)
-    """Of events, by kind: not all of them are kept."""
-    made: Counter[ev.CreateMode] = msgspec.field(default_factory=Counter)
-    """Of znodes that were created, by what kind of znode they are."""
-    under: Path = ""
-    """The deepest path at or above all changes of znodes."""
-    tops: dict[type[Event], Path] = {}
-    """The shortest path of these, by kind."""
-    told: SummaryEntry | None = None
-    since: Sentence = msgspec.field(default_factory=Sentence)
-    """How the ensemble stood once it had come to rest."""
-    over: bool = False
-    """Nothing more is expected, and it keeps what it said."""
+    create_modes: Counter[ev.CreateMode] = msgspec.field(default_factory=Counter)
+    # The deepest path at or above all changed znodes.
+    common_ancestor: Path = ""
+    # The shortest changed path for each type of event.
+    shortest_paths: dict[type[Event], Path] = {}
+    entry: SummaryEntry | None = None
+    # The last description of the ensemble in which no election was pending.
+    ensemble_state: Sentence = msgspec.field(default_factory=Sentence)
+    is_final: bool = False
 
     def add(self, event: Event) -> bool:
-        """Whether it is kept."""
-        self.over = False
-        self.at, self.latest = min(self.at, event.at), max(self.latest, event.at)
+        """Count an event, and return whether it was also stored."""
+        self.is_final = False
+        self.at = min(self.at, event.at)
+        self.latest_at = max(self.latest_at, event.at)
         self.counts[type(event)] += event.count
         if isinstance(event, ev.BULK_EVENTS):
-            self.under = _shared(self.under, event.path) if self.under else event.path
-            self.tops[type(event)] = min(self.tops.get(type(event), event.path), event.path, key=len)
+            self.common_ancestor = (
+                _common_ancestor(self.common_ancestor, event.path) if self.common_ancestor else event.path
+            )
+            self.shortest_paths[type(event)] = min(
+                self.shortest_paths.get(type(event), event.path), event.path, key=len
+            )
         if isinstance(event, ev.ZnodeCreated):
-            self.made.update(event.modes)
-        kept = len(self.events) < KEPT or self.counts[type(event)] == event.count
-        if kept:
+            self.create_modes.update(event.modes)
+        is_retained = len(self.events) < MAX_EVENTS_PER_CHAIN or self.counts[type(event)] == event.count
+        if is_retained:
             self.events.append(event)
-        return kept
+        return is_retained
 
-    def all_like(self, event: Event) -> Event:
-        """One event for all of this kind."""
+    def aggregate(self, event: Event) -> Event:
+        """Return one event that represents all events of this type in the chain."""
         aggregate = msgspec.structs.replace(event, count=self.counts[type(event)])
         if isinstance(aggregate, ev.ZnodeEvent) and aggregate.count > 1:
-            aggregate.path = self.under
-            aggregate.includes_path = self.tops[type(event)] == self.under
+            aggregate.path = self.common_ancestor
+            aggregate.includes_path = self.shortest_paths[type(event)] == self.common_ancestor
             if isinstance(aggregate, ev.ZnodeCreated):
-                aggregate.modes = dict(self.made)
+                aggregate.modes = dict(self.create_modes)
         return aggregate
 
 
-class Opening(msgspec.Struct):
-    """What the first chapter tells beside what is in the log."""
+class InitialState(msgspec.Struct):
+    """The facts for the first entry that the event log does not provide."""
 
     cluster: str
+    # Why the bridge has not connected yet.
     problem: str = ""
-    """Why nothing is known yet."""
-    live: Ms | None = None
-    """Since when the tree is."""
-    znodes: int = 0
+    # When the mirror was first in sync.
+    live_since: Ms | None = None
+    znode_count: int = 0
 
 
-class Storyteller:
-    """Events are told when somebody reads the story, and as time passes, but not one by one: there may be a thousand a
-    second. ``stamp`` rises when a chapter differs."""
+class SummaryBuilder:
+    """Group events into chains, and render each chain as a summary entry.
 
-    def __init__(self, chronicle: Chronicle, opening: Opening) -> None:
-        self._chronicle, self._opening = chronicle, opening
-        self._first = Draft("c0", "opening", chronicle.start, chronicle.start)
-        self._drafts = [self._first]
-        self._of: dict[int, Draft] = {}
-        self._settled = False
+    There can be a thousand events per second, so they are processed in batches by `refresh`. ``version`` increases
+    whenever an entry changes.
+    """
+
+    def __init__(self, correlator: EventCorrelator, initial_state: InitialState) -> None:
+        self._correlator = correlator
+        self._initial_state = initial_state
+        self._initial_chain = EventChain("c0", "opening", correlator.started_at, correlator.started_at)
+        self._chains = [self._initial_chain]
+        self._chains_by_event: dict[int, EventChain] = {}
+        self._is_startup_over = False
         self._has_applications = False
         self._skipped_range: tuple[Ms, Ms] = (0.0, 0.0)
-        self._played: deque[tuple[Ms, str]] = deque([(0, "")], maxlen=20)
-        """The states of scenarios, and since when. While one is running or putting everything back, events begin no
-        chapter: the results of its steps are the chapters."""
-        self._renamed = 0
-        """How many names had changed when those in chapters were looked at last."""
-        self.stamp = 0
+        # Recent scenario states with their start times. While a scenario is running or resetting, events start no
+        # chains, because the results of its steps are shown instead.
+        self._scenario_states: deque[tuple[Ms, str]] = deque([(0, "")], maxlen=20)
+        self._names_version = 0
+        self.version = 0
 
     def value(self, now: Ms) -> Summary:
         self.refresh(now)
-        chapters = {draft.id: draft.told for draft in self._drafts if draft.told is not None}
-        newest = max((draft.latest for draft in self._drafts), default=0)
-        order = sorted(self._drafts, key=lambda draft: self._gravity(draft, newest))
-        return Summary(chapters, [draft.id for draft in order if draft.id in chapters])
+        entries = {chain.id: chain.entry for chain in self._chains if chain.entry is not None}
+        newest = max((chain.latest_at for chain in self._chains), default=0)
+        order = sorted(self._chains, key=lambda chain: self._headline_priority(chain, newest))
+        return Summary(entries, [chain.id for chain in order if chain.id in entries])
 
     def retain(self, is_allowed: Callable[[Sources], bool], is_visible: Callable[[Event], bool]) -> None:
-        """Drop the chapters that may no longer be shown. The opening chapter is written again instead."""
+        """Drop the entries that may no longer be shown. The initial entry is rendered again instead."""
 
-        def is_shown(draft: Draft) -> bool:
-            sources = Sources.of([draft.under, *draft.tops.values()]) | draft.since.sources
-            if draft.told is not None and draft.told.sources is not None:
-                sources |= draft.told.sources
-            return is_allowed(sources) and all(map(is_visible, draft.events))
+        def is_shown(chain: EventChain) -> bool:
+            sources = Sources.of([chain.common_ancestor, *chain.shortest_paths.values()]) | chain.ensemble_state.sources
+            if chain.entry is not None and chain.entry.sources is not None:
+                sources |= chain.entry.sources
+            return is_allowed(sources) and all(map(is_visible, chain.events))
 
-        opening = self._first
-        if not is_shown(opening):
-            opening.events = list(filter(is_visible, opening.events))
-            opening.told = None
-            opening.over = False
-        self._drafts = [draft for draft in self._drafts if draft is opening or is_shown(draft)]
-        self._of = {event_id: draft for event_id, draft in self._of.items() if draft in self._drafts}
-        self.stamp += 1
+        initial = self._initial_chain
+        if not is_shown(initial):
+            initial.events = list(filter(is_visible, initial.events))
+            initial.entry = None
+            initial.is_final = False
+        self._chains = [chain for chain in self._chains if chain is initial or is_shown(chain)]
+        self._chains_by_event = {
+            event_id: chain for event_id, chain in self._chains_by_event.items() if chain in self._chains
+        }
+        self.version += 1
 
-    def _gravity(self, draft: Draft, newest: Ms) -> int:
-        """Of what happens at the same time the worst is the headline."""
-        if draft is self._outage():
+    def _headline_priority(self, chain: EventChain, newest: Ms) -> int:
+        """Rank a chain by severity, so that the worst of several concurrent incidents becomes the headline."""
+        if chain is self._outage_chain():
             return 4
-        if draft is self._first:
+        if chain is self._initial_chain:
             return 0
-        past, groups = newest - draft.latest, {event.group for event in draft.events}
-        systems = [system for group in groups if (system := self._chronicle.system(group)) is not None]
-        if past <= BROKEN and any(system.state == "broken" for system in systems):
+        age_ms = newest - chain.latest_at
+        groups = {event.group for event in chain.events}
+        applications = [
+            application for group in groups if (application := self._correlator.get_application(group)) is not None
+        ]
+        if age_ms <= LEADERLESS_HEADLINE_MS and any(application.state == "broken" for application in applications):
             return 3
-        if self._chronicle.lab or past > SETTLE:
+        if self._correlator.is_lab or age_ms > SETTLE_MS:
             return 0
-        if draft.counts[ev.ServerDown] + draft.counts[ev.RollingRestartFinished]:
+        if chain.counts[ev.ServerDown] + chain.counts[ev.RollingRestartFinished]:
             return 2
-        return 1 if draft.counts[ev.LeaderElected] + draft.counts[ev.LeaderLost] else 0
+        return 1 if chain.counts[ev.LeaderElected] + chain.counts[ev.LeaderLost] else 0
 
-    def play(self, play: ScenarioRun | None, now: Ms) -> None:
-        """The run of a scenario, after each change."""
-        state = play.state if play is not None else ""
-        if state != self._played[-1][1]:
-            self.refresh(now)  # what came in the same millisecond came before
-            self._played.append((now, state))
-        if play is None or state != "running":
+    def on_scenario(self, run: ScenarioRun | None, now: Ms) -> None:
+        """Add an entry for the latest step result of a running scenario."""
+        state = run.state if run is not None else ""
+        if state != self._scenario_states[-1][1]:
+            self.refresh(now)  # Pending events from the same millisecond belong to the previous state.
+            self._scenario_states.append((now, state))
+        if run is None or state != "running":
             return
-        results = [step for step in play.steps if step.result]
-        step = results[-1] if results else Step("", play.started_at, spans=[ResultSpan(f"{play.title}.")])
-        ident = f"{play.run}-{len(results)}"
-        if self._drafts[-1].id != ident:
-            self._drafts.append(Draft(ident, "scenario", play.started_at, now, step))
+        results = [step for step in run.steps if step.result]
+        step = results[-1] if results else Step("", run.started_at, spans=[ResultSpan(f"{run.title}.")])
+        chain_id = f"{run.run}-{len(results)}"
+        if self._chains[-1].id != chain_id:
+            self._chains.append(EventChain(chain_id, "scenario", run.started_at, now, step))
 
     def note_skipped_changes(self, since: Ms, until: Ms) -> None:
         """Record that the mirror reread the tree instead of reporting each change in this time range."""
         self._skipped_range = since, until
-        for draft in filter(self._has_skipped_changes, self._drafts):
-            draft.over = False
+        for chain in filter(self._has_skipped_changes, self._chains):
+            chain.is_final = False
 
-    def _has_skipped_changes(self, draft: Draft) -> bool:
+    def _has_skipped_changes(self, chain: EventChain) -> bool:
         since, until = self._skipped_range
-        return draft.about == "znodes" and draft.latest >= since - SETTLE and draft.at <= until + SETTLE
+        return chain.category == "znodes" and chain.latest_at >= since - SETTLE_MS and chain.at <= until + SETTLE_MS
 
     def refresh(self, now: Ms) -> None:
-        """Take in what is new, and tell again what is not over. To be called a few times a second."""
-        log, waiting = self._chronicle.log, []
-        if log.new:  # Once per batch, because there can be thousands of both events and groups.
-            applications = filter(None, map(self._chronicle.system, self._chronicle.groups))
+        """Process new events and render the chains that are not final. Call this a few times per second."""
+        log = self._correlator.log
+        waiting = []
+        if log.unsummarized:  # Once per batch, because there can be thousands of both events and groups.
+            applications = filter(None, map(self._correlator.get_application, self._correlator.groups))
             self._has_applications = any(application.layout != ZOOSCOPE.title for application in applications)
-        for event in sorted(log.new, key=when):
-            if log.is_aside(event):
+        for event in sorted(log.unsummarized, key=chronological_key):
+            if log.is_excluded(event):
                 continue
-            if now - event.at < WAIT and any(one.waits for one in (event, *causes(event))):
+            if now - event.at < CAUSE_TIMEOUT_MS and any(
+                ancestor.awaits_cause for ancestor in (event, *iter_causes(event))
+            ):
                 waiting.append(event)
-            elif not event.found or isinstance(event, (ev.EphemeralDeleted, ev.SessionEnded)):
-                self._place(event)
-                # A burst can start thousands of chapters. Each would be searched for every later event, and rendered.
-                del self._drafts[: -MOST - 1]
-        log.new = waiting
-        self._settle(now)
-        if self._renamed != self._chronicle.names.changes:
-            self._renamed = self._chronicle.names.changes
-            self._rename()
-        for draft in self._drafts:
-            if not draft.over:
-                self._tell(draft, now)
-        if len(self._drafts) > MOST:
-            del self._drafts[:-MOST]
-            self._of = {ident: draft for ident, draft in self._of.items() if draft in self._drafts}
-            self.stamp += 1
+            elif not event.is_inferred or isinstance(event, (ev.EphemeralDeleted, ev.SessionEnded)):
+                self._assign(event)
+                # A burst can start thousands of chains. Each would be searched for every later event, and rendered.
+                del self._chains[: -MAX_ENTRIES - 1]
+        log.unsummarized = waiting
+        self._check_startup_over(now)
+        if self._names_version != self._correlator.names.version:
+            self._names_version = self._correlator.names.version
+            self._refresh_names()
+        for chain in self._chains:
+            if not chain.is_final:
+                self._render(chain, now)
+        if len(self._chains) > MAX_ENTRIES:
+            del self._chains[:-MAX_ENTRIES]
+            self._chains_by_event = {
+                chain_id: chain for chain_id, chain in self._chains_by_event.items() if chain in self._chains
+            }
+            self.version += 1
 
-    # ---- which chapter ----
+    # Assigning events to chains
 
-    def _place(self, event: Event) -> None:
-        if event.at < self._chronicle.start and event.who != "bridge":
+    def _assign(self, event: Event) -> None:
+        if event.at < self._correlator.started_at and event.subject != "bridge":
             return
-        cause = next((self._of[one.id] for one in causes(event) if one.id in self._of), None)
-        draft = None if cause is None and silent(event, self._chronicle) else self._chapter(event, cause)
-        if draft is None:
-            if not isinstance(event, ev.BULK_EVENTS) and self._is_left_out(event):
-                # How things stand since the newest chapter may differ now, and is told anew until that has settled.
-                newest = self._drafts[-1]
-                newest.latest, newest.over = max(newest.latest, event.at), False
+        cause = next(
+            (
+                self._chains_by_event[ancestor.id]
+                for ancestor in iter_causes(event)
+                if ancestor.id in self._chains_by_event
+            ),
+            None,
+        )
+        chain = None if cause is None and is_implied(event, self._correlator) else self._choose_chain(event, cause)
+        if chain is None:
+            if not isinstance(event, ev.BULK_EVENTS) and self._is_omitted(event):
+                # The event may have changed the state that the newest entry describes, so that entry is reopened.
+                newest = self._chains[-1]
+                newest.latest_at = max(newest.latest_at, event.at)
+                newest.is_final = False
             return
-        if draft.add(event):
-            self._of[event.id] = draft
-        for one in causes(event):
-            # What was silent and began no chapter belongs to this one, and so does all that follows from it.
-            self._of.setdefault(one.id, draft)
+        if chain.add(event):
+            self._chains_by_event[event.id] = chain
+        for ancestor in iter_causes(event):
+            # Implied causes that started no chain join this one, so that their other effects do too.
+            self._chains_by_event.setdefault(ancestor.id, chain)
 
-    def _chapter(self, event: Event, cause: Draft | None) -> Draft | None:
-        """None where it is not told."""
-        opening, newest = self._first, self._drafts[-1]
-        arrives = isinstance(event, ARRIVALS) and (cause is opening or (cause is None and not self._settled))
-        if arrives or any(one.who == "bridge" for one in (event, *causes(event))):
-            return opening
+    def _choose_chain(self, event: Event, cause: EventChain | None) -> EventChain | None:
+        """Find or create the chain for an event, or return None if the summary omits the event."""
+        initial = self._initial_chain
+        newest = self._chains[-1]
+        is_startup_event = isinstance(event, _STARTUP_EVENTS) and (
+            cause is initial or (cause is None and not self._is_startup_over)
+        )
+        if is_startup_event or any(ancestor.subject == "bridge" for ancestor in (event, *iter_causes(event))):
+            return initial
         if not isinstance(event, ev.BULK_EVENTS):
-            self._settled = True
-        if cause is not None and cause is not opening:
-            returns = isinstance(event, RETURNS) and cause.about.startswith("ensemble")
-            if cause is newest or silent(event, self._chronicle) or not (isinstance(event, ACTS) or returns):
+            self._is_startup_over = True
+        if cause is not None and cause is not initial:
+            is_recovery = isinstance(event, _RECOVERY_EVENTS) and cause.category.startswith("ensemble")
+            if (
+                cause is newest
+                or is_implied(event, self._correlator)
+                or not (isinstance(event, _ACTION_EVENTS) or is_recovery)
+            ):
                 return cause
-        # What is written while the first chapter is open is part of how things stood.
-        if (isinstance(event, ev.ZnodeEvent) and not self._settled) or any(
-            map(self._is_left_out, (event, *causes(event)))
+        # Writes during startup are part of the initial state.
+        if (isinstance(event, ev.ZnodeEvent) and not self._is_startup_over) or any(
+            map(self._is_omitted, (event, *iter_causes(event)))
         ):
-            return None if cause is opening else cause
-        about = self._about(event)
-        for draft in reversed(self._drafts):
-            if self._takes(draft, event, about):
-                return draft
-        place = next((n for n in range(len(self._drafts), 1, -1) if self._drafts[n - 1].at <= event.at), 1)
-        self._drafts.insert(place, Draft(f"c{event.id}", about, event.at, event.at))
-        return self._drafts[place]
+            return None if cause is initial else cause
+        category = self._categorize(event)
+        for chain in reversed(self._chains):
+            if self._belongs_to(chain, event, category):
+                return chain
+        index = next((n for n in range(len(self._chains), 1, -1) if self._chains[n - 1].at <= event.at), 1)
+        self._chains.insert(index, EventChain(f"c{event.id}", category, event.at, event.at))
+        return self._chains[index]
 
-    def _is_left_out(self, event: Event) -> bool:
+    def _is_omitted(self, event: Event) -> bool:
         if isinstance(event, ev.ZnodeEvent) and self._has_applications:
-            return True  # where systems run, what is written is for the change table
-        state = next((state for since, state in reversed(self._played) if since <= event.at), "")
+            return True  # With applications present, individual writes appear only in the change table.
+        state = next((state for since, state in reversed(self._scenario_states) if since <= event.at), "")
         return state == "running" or (state == "resetting" and not isinstance(event, ev.QuorumLost))
 
     @staticmethod
-    def _takes(draft: Draft, event: Event, about: str) -> bool:
-        """Whether an event that follows from none in a chapter belongs to ``draft`` all the same."""
-        if about == "ensemble":
-            # An election, and clients that come back, belong to the server that fell or was started.
-            again = isinstance(event, ev.EnsembleReconfigured) and draft.counts[ev.EnsembleReconfigured]
-            return draft.about.startswith(about) and event.at - draft.latest <= INCIDENT and not again
-        if isinstance(event, ACTS):
-            # Clients may say before the supervisor does that a server fell.
-            return about.startswith(draft.about) and about != event.who and event.at - draft.at <= AT_ONCE
-        return draft.about == about and event.at - draft.latest <= SETTLE
+    def _belongs_to(chain: EventChain, event: Event, category: str) -> bool:
+        """Return whether an event belongs to ``chain`` even though its cause is not in any chain."""
+        if category == "ensemble":
+            # Elections and client reconnections belong to the server that failed or was started.
+            is_second_reconfig = isinstance(event, ev.EnsembleReconfigured) and chain.counts[ev.EnsembleReconfigured]
+            return (
+                chain.category.startswith(category)
+                and event.at - chain.latest_at <= INCIDENT_WINDOW_MS
+                and not is_second_reconfig
+            )
+        if isinstance(event, _ACTION_EVENTS):
+            # Clients can report a server failure before the supervisor does.
+            return (
+                category.startswith(chain.category)
+                and category != event.subject
+                and event.at - chain.at <= CLEAN_CLOSE_WINDOW_MS
+            )
+        return chain.category == category and event.at - chain.latest_at <= SETTLE_MS
 
-    def _about(self, event: Event) -> str:
-        """A process, a group, 'znodes', or the ensemble: that servers fall is one thing, and that they come another."""
+    def _categorize(self, event: Event) -> str:
+        """Return the category of the event's chain. Server failures and recoveries have different categories."""
         if isinstance(event, (ev.WorkloadUpdated, ev.RollingRestartFinished)):
             return f"{event.tag} {event.id}"
         if isinstance(event, ev.BULK_EVENTS):
             return "znodes"
-        if is_node(event.who) and not isinstance(event, (ev.ClientSuspended, ev.ClientReconnected)):
-            return event.who
-        if isinstance(event, ACTS):
+        if is_node(event.subject) and not isinstance(event, (ev.ClientSuspended, ev.ClientReconnected)):
+            return event.subject
+        if isinstance(event, _ACTION_EVENTS):
             return (
                 "ensemble up"
                 if isinstance(event, (ev.ProcessStarted, ev.ProcessResumed, ev.LinkHealed))
                 else "ensemble down"
             )
-        return "ensemble" if event.who.startswith("server-") or not event.group else event.group
+        return "ensemble" if event.subject.startswith("server-") or not event.group else event.group
 
-    def _settle(self, now: Ms) -> None:
-        """Nodes that join while the first chapter is open are part of how things stood."""
-        live, latest = self._opening.live, self._first.latest
-        if self._settled or live is None:
+    def _check_startup_over(self, now: Ms) -> None:
+        """End the startup phase once events have stopped. Wait longer while nodes are still joining."""
+        live_since = self._initial_state.live_since
+        latest_at = self._initial_chain.latest_at
+        if self._is_startup_over or live_since is None:
             return
-        starting = any(one.node and one.runs and not one.candidate for one in self._chronicle.processes.values())
-        self._settled = now - max(live, latest) > (10 * SETTLE if starting else SETTLE)
+        has_starting_nodes = any(
+            process.is_node and process.is_running and not process.candidate
+            for process in self._correlator.processes.values()
+        )
+        self._is_startup_over = now - max(live_since, latest_at) > (10 * SETTLE_MS if has_starting_nodes else SETTLE_MS)
 
-    def _outage(self) -> Draft | None:
-        """While there is no quorum, the newest chapter about the ensemble: it is told last, so it is the headline. None
-        if a scenario has caused it and tells of it."""
-        if self._chronicle.lost is None or self._drafts[-1].step is not None:
+    def _outage_chain(self) -> EventChain | None:
+        """Return the newest chain about the ensemble while there is no quorum, unless a scenario reports the outage."""
+        if self._correlator.quorum_loss is None or self._chains[-1].step is not None:
             return None
-        return next((draft for draft in reversed(self._drafts) if draft.about.startswith("ensemble")), None)
+        return next((chain for chain in reversed(self._chains) if chain.category.startswith("ensemble")), None)
 
-    # ---- in words ----
+    # Rendering
 
-    def _tell(self, draft: Draft, now: Ms) -> None:
-        told = Sentence()
-        if draft.about == "opening" and self._settled and draft.told is not None:
-            draft.told, draft.over = msgspec.structs.replace(draft.told, open=False, end=draft.latest), True
-            self.stamp += 1
+    def _render(self, chain: EventChain, now: Ms) -> None:
+        text = Sentence()
+        if chain.category == "opening" and self._is_startup_over and chain.entry is not None:
+            chain.entry = msgspec.structs.replace(chain.entry, open=False, end=chain.latest_at)
+            chain.is_final = True
+            self.version += 1
             return
-        if draft.step is not None:
-            self._tell_step(draft, draft.step, now)
+        if chain.step is not None:
+            self._render_step(chain, chain.step, now)
             return
-        if draft.about == "opening":
-            awaited = self._tell_opening(told, draft)
+        if chain.category == "opening":
+            is_pending = self._write_initial_state(text, chain)
         else:
-            self._tell_events(told, draft)
-            if self._has_skipped_changes(draft):
-                told.text(" These counts are incomplete: too many znodes changed at once.")
-            self._add_failover_timing(told, draft)
-            if draft is self._outage():
-                self._tell_outage(told, draft)
-            awaited = self._tell_since(told, draft)
-        is_open = awaited or (draft.about != "opening" and now - draft.latest <= SETTLE)
-        end = None if is_open else max((mark.at for mark in told.marks), default=draft.latest)
-        if draft.about == "opening" and not self._settled:
+            self._write_events(text, chain)
+            if self._has_skipped_changes(chain):
+                text.text(" These counts are incomplete: too many znodes changed at once.")
+            self._add_failover_timing(text, chain)
+            if chain is self._outage_chain():
+                self._write_outage(text, chain)
+            is_pending = self._write_aftermath(text, chain)
+        is_open = is_pending or (chain.category != "opening" and now - chain.latest_at <= SETTLE_MS)
+        end = None if is_open else max((mark.at for mark in text.marks), default=chain.latest_at)
+        if chain.category == "opening" and not self._is_startup_over:
             end = None
-        chapter = SummaryEntry(draft.id, draft.at, told.parts, told.marks, is_open, end, self._sources(told))
-        draft.over = not is_open and (draft.about != "opening" or self._settled)
-        if chapter != draft.told:
-            draft.told = chapter
-            self.stamp += 1
+        entry = SummaryEntry(chain.id, chain.at, text.parts, text.marks, is_open, end, self._sources(text))
+        chain.is_final = not is_open and (chain.category != "opening" or self._is_startup_over)
+        if entry != chain.entry:
+            chain.entry = entry
+            self.version += 1
 
-    def _tell_step(self, draft: Draft, step: Step, now: Ms) -> None:
-        """The result of a scenario's step, with numerals at the events that the log has."""
-        told = Sentence()
-        events = [event for event in reversed(self._chronicle.log.events()) if event.at >= draft.at]
+    def _render_step(self, chain: EventChain, step: Step, now: Ms) -> None:
+        """Render the result of a scenario step, with marks at the matching events in the log."""
+        text = Sentence()
+        events = [event for event in reversed(self._correlator.log.sorted_events()) if event.at >= chain.at]
         for span in step.spans:
             match span.kind:
                 case "text":
-                    told.text(span.text)
+                    text.text(span.text)
                 case "node":
-                    told.node(span.ref, span.text)
+                    text.node(span.ref, span.text)
                 case "server":
-                    told.server(span.ref)
+                    text.server(span.ref)
                 case "znode":
-                    told.znode(span.ref, whole=True)
+                    text.znode(span.ref, full_path=True)
                 case "event":
                     matches = [
                         event
                         for event in events
-                        if event.tag == span.event and span.ref in ("*", event.who, event.path)
+                        if event.tag == span.event and span.ref in ("*", event.subject, event.path)
                     ]
                     if matches:
-                        self._mark(told, matches[:1] if matches[0].who == span.ref else matches)
-        marks = [mark.at for mark in told.marks]
-        # It happened when its last event did, and not when the scenario began to wait for that.
+                        self._add_mark(text, matches[:1] if matches[0].subject == span.ref else matches)
+        marks = [mark.at for mark in text.marks]
+        # The entry ends with its last event, not when the scenario started waiting for that event.
         end = max(marks, default=step.at + (step.duration_ms or 0))
-        chapter = SummaryEntry(
-            draft.id, min(step.at, *marks, end), told.parts, told.marks, end=end, sources=self._sources(told)
+        entry = SummaryEntry(
+            chain.id, min(step.at, *marks, end), text.parts, text.marks, end=end, sources=self._sources(text)
         )
-        draft.over = now - draft.latest > SETTLE  # until then the log may get more of the events
-        if chapter != draft.told:
-            draft.told = chapter
-            self.stamp += 1
+        chain.is_final = now - chain.latest_at > SETTLE_MS  # Until then, more matching events can arrive.
+        if entry != chain.entry:
+            chain.entry = entry
+            self.version += 1
 
     def _sources(self, text: Sentence) -> Sources:
         mark_paths = Sources.of(mark.path for mark in text.marks)
-        return text.sources | mark_paths | part_sources(text.parts, self._chronicle)
+        return text.sources | mark_paths | part_sources(text.parts, self._correlator)
 
-    def _rename(self) -> None:
-        """Call clients in chapters that are over by the names that they have now."""
-        for draft in self._drafts:
-            if not draft.over or draft.told is None:
+    def _refresh_names(self) -> None:
+        """Update the client names in entries that are already final."""
+        for chain in self._chains:
+            if not chain.is_final or chain.entry is None:
                 continue
-            parts, events = list[Part](), {f"m{event.id}": event for event in draft.events}
-            for part in draft.told.parts:
+            parts = list[Part]()
+            events = {f"m{event.id}": event for event in chain.events}
+            for part in chain.entry.parts:
                 if part.kind == "node":
-                    name = clean(self._chronicle.called(part.ref))
-                    fresh = not parts or parts[-1].text.endswith(". ")
-                    part = msgspec.structs.replace(part, text=begins(name) if fresh else name)
+                    name = clean(self._correlator.display_name(part.ref))
+                    starts_sentence = not parts or parts[-1].text.endswith(". ")
+                    part = msgspec.structs.replace(part, text=begins(name) if starts_sentence else name)
                 parts.append(part)
             marks = [
-                msgspec.structs.replace(mark, label=label(events[mark.event], self._chronicle))
+                msgspec.structs.replace(mark, label=format_label(events[mark.event], self._correlator))
                 if mark.event in events
                 else mark
-                for mark in draft.told.marks
+                for mark in chain.entry.marks
             ]
-            sources = (draft.told.sources or Sources()) | part_sources(parts, self._chronicle)
+            sources = (chain.entry.sources or Sources()) | part_sources(parts, self._correlator)
             for mark in marks:
                 if mark.event in events:
-                    sources |= event_sources(events[mark.event], self._chronicle)
-            draft.told = msgspec.structs.replace(draft.told, parts=parts, marks=marks, sources=sources)
-            self.stamp += 1
+                    sources |= event_sources(events[mark.event], self._correlator)
+            chain.entry = msgspec.structs.replace(chain.entry, parts=parts, marks=marks, sources=sources)
+            self.version += 1
 
-    def _tell_events(self, told: Sentence, draft: Draft) -> None:
-        """In the order of time, in one sentence."""
-        teller, runs = Teller(told, self._chronicle), self._runs(draft)
-        most = TOLD - (draft is self._outage())
-        for kind in _ASIDE:
-            if len(runs) > most:
-                runs = [run for run in runs if not isinstance(run[0], kind)] or runs
-        more, runs = len(runs) - most, runs[:most]
-        for index, run in enumerate(runs):
-            last = index == len(runs) - 1 and more <= 0
-            if index and (isinstance(run[0], _ALONE) or isinstance(runs[index - 1][0], _ALONE)):
-                told.text(". ")
-                teller.begin()
+    def _write_events(self, text: Sentence, chain: EventChain) -> None:
+        """Describe the chain's events in chronological order."""
+        writer = ClauseWriter(text, self._correlator)
+        clauses = self._group_into_clauses(chain)
+        max_clauses = MAX_CLAUSES - (chain is self._outage_chain())
+        for kind in _OPTIONAL_EVENTS:
+            if len(clauses) > max_clauses:
+                clauses = [
+                    clause_events for clause_events in clauses if not isinstance(clause_events[0], kind)
+                ] or clauses
+        omitted_count = len(clauses) - max_clauses
+        clauses = clauses[:max_clauses]
+        for index, clause_events in enumerate(clauses):
+            is_last = index == len(clauses) - 1 and omitted_count <= 0
+            if index and (
+                isinstance(clause_events[0], _STANDALONE_EVENTS)
+                or isinstance(clauses[index - 1][0], _STANDALONE_EVENTS)
+            ):
+                text.text(". ")
+                writer.start_sentence()
             else:
-                told.text("" if not index else ", " if not last else " and " if index == 1 else ", and ")
-            found = phrase(run[0], self._chronicle)
-            several = run[0].count > 1 or len({event.who for event in run}) > 1
-            teller.say(found.many if several and found.many else found.told, run)
-            self._mark(told, run)
-        told.text(f", and {more} more." if more > 0 else "." if runs else "")
+                text.text("" if not index else ", " if not is_last else " and " if index == 1 else ", and ")
+            template = get_template(clause_events[0], self._correlator)
+            is_plural = clause_events[0].count > 1 or len({event.subject for event in clause_events}) > 1
+            writer.write(template.plural if is_plural and template.plural else template.singular, clause_events)
+            self._add_mark(text, clause_events)
+        text.text(f", and {omitted_count} more." if omitted_count > 0 else "." if clauses else "")
 
-    def _runs(self, draft: Draft) -> list[list[Event]]:
-        """Events as they are told: several of one kind that have one cause are one."""
-        events = self._worth_telling(draft)
-        times = Counter[type[Event]](type(event) for event in events if isinstance(event, _REPEATED))
-        changes = sum(total for kind, total in draft.counts.items() if issubclass(kind, ev.BULK_EVENTS))
-        crowd = draft.about.startswith("/") and sum(draft.counts.values()) > TOLD
-        runs: dict[object, list[Event]] = {}
-        act: ev.Action | None = None
+    def _group_into_clauses(self, chain: EventChain) -> list[list[Event]]:
+        """Group the events that share a clause, such as those with the same type and cause."""
+        events = self._significant_events(chain)
+        occurrences = Counter[type[Event]](type(event) for event in events if isinstance(event, _FLAPPING_EVENTS))
+        changes = sum(total for kind, total in chain.counts.items() if issubclass(kind, ev.BULK_EVENTS))
+        is_busy_group = chain.category.startswith("/") and sum(chain.counts.values()) > MAX_CLAUSES
+        clauses: dict[object, list[Event]] = {}
+        action: ev.Action | None = None
         for event in events:
-            if times[type(event)] > _ONE_BY_ONE:
-                if not isinstance(event, ev.BridgeReconnected):  # which goes without saying
-                    runs.setdefault(type(event), [msgspec.structs.replace(event, count=times[type(event)])])
-            elif crowd or (isinstance(event, ev.BULK_EVENTS) and changes > _ONE_BY_ONE):
-                runs.setdefault(type(event), [draft.all_like(event)])
-            elif isinstance(event, _TOGETHER):
-                if act is None or _action_key(act) != _action_key(event):
-                    act = event
-                runs.setdefault(act.id, []).append(event)
+            if occurrences[type(event)] > _AGGREGATION_THRESHOLD:
+                if not isinstance(event, ev.BridgeReconnected):  # Repeated disconnections imply reconnections.
+                    clauses.setdefault(type(event), [msgspec.structs.replace(event, count=occurrences[type(event)])])
+            elif is_busy_group or (isinstance(event, ev.BULK_EVENTS) and changes > _AGGREGATION_THRESHOLD):
+                clauses.setdefault(type(event), [chain.aggregate(event)])
+            elif isinstance(event, _COMBINABLE_ACTIONS):
+                if action is None or _action_key(action) != _action_key(event):
+                    action = event
+                clauses.setdefault(action.id, []).append(event)
             else:
-                runs.setdefault(self._in_common(event, draft), []).append(event)
-        return list(runs.values())
+                clauses.setdefault(self._clause_key(event, chain), []).append(event)
+        return list(clauses.values())
 
-    def _worth_telling(self, draft: Draft) -> list[Event]:
-        """In the order of time, without what goes without saying."""
-        fallen = {
-            event.who
-            for event in draft.events
+    def _significant_events(self, chain: EventChain) -> list[Event]:
+        """Return the chain's events in chronological order, without those that other events imply."""
+        failed = {
+            event.subject
+            for event in chain.events
             if isinstance(event, (ev.ProcessKilled, ev.ProcessExited, ev.ProcessPaused))
         }
         events = [
             event
-            for event in sorted(draft.events, key=when)
-            if not silent(event, self._chronicle) and not (isinstance(event, ev.ServerDown) and event.who in fallen)
+            for event in sorted(chain.events, key=chronological_key)
+            if not is_implied(event, self._correlator)
+            and not (isinstance(event, ev.ServerDown) and event.subject in failed)
         ]
-        turns: dict[type[Event], Event] = {
+        last_quorum_events: dict[type[Event], Event] = {
             type(event): event for event in events if isinstance(event, (ev.QuorumLost, ev.QuorumRestored))
         }
-        if ev.QuorumLost not in turns:
+        if ev.QuorumLost not in last_quorum_events:
             return events
-        alone = self._chronicle.quorum is not None and self._chronicle.quorum.size == 1
-        if alone or draft is self._outage():  # `_tell_outage` tells the loss, and nobody leads
-            left_out = (*_OF_LOSS, ev.QuorumLost, ev.QuorumRestored, ev.ServerLeading)
-            return [event for event in events if not isinstance(event, left_out)]
-        # It may be lost, back, and lost again within moments: that is one loss.
-        return [event for event in events if not isinstance(event, _OF_LOSS) and turns.get(type(event), event) is event]
+        is_standalone = self._correlator.quorum is not None and self._correlator.quorum.size == 1
+        if is_standalone or chain is self._outage_chain():  # `_write_outage` reports the loss, and there is no leader.
+            implied = (*_IMPLIED_BY_QUORUM_LOSS, ev.QuorumLost, ev.QuorumRestored, ev.ServerLeading)
+            return [event for event in events if not isinstance(event, implied)]
+        # The quorum can be lost and restored several times in quick succession. Report that as one loss.
+        return [
+            event
+            for event in events
+            if not isinstance(event, _IMPLIED_BY_QUORUM_LOSS) and last_quorum_events.get(type(event), event) is event
+        ]
 
-    def _in_common(self, event: Event, draft: Draft) -> object:
-        """What events have in common that are told as one."""
+    def _clause_key(self, event: Event, chain: EventChain) -> object:
+        """Return a value that is equal for events that share a clause."""
         if isinstance(event, (ev.ClientSuspended, ev.ClientReconnected)):
             return type(event)
         if (
             isinstance(event, ev.MemberJoined)
-            and self._chronicle.system(event.group)
-            and draft.counts[ev.MemberJoined] > _ONE_BY_ONE
+            and self._correlator.get_application(event.group)
+            and chain.counts[ev.MemberJoined] > _AGGREGATION_THRESHOLD
         ):
             return type(event), event.group
         if isinstance(event, ev.MemberJoined) or (
-            isinstance(event, ev.EphemeralDeleted) and (event.cause is not None or event.found)
+            isinstance(event, ev.EphemeralDeleted) and (event.cause is not None or event.is_inferred)
         ):
-            return type(event), event.who
+            return type(event), event.subject
         if isinstance(event, (ev.WatchFired, ev.WatchSet)):
             return type(event), event.path
         return (type(event), event.cause) if isinstance(event, ev.TasksReassigned) else event.id
 
-    def _mark(self, told: Sentence, run: list[Event]) -> None:
-        """A numeral for events of one kind, at each node to which it happened."""
-        event = run[0]
+    def _add_mark(self, text: Sentence, clause_events: list[Event]) -> None:
+        """Add a numbered mark that links a clause to the affected elements of the diagram."""
+        event = clause_events[0]
         on: MarkerTarget = "node"
-        ref, path = event.who, event.path
+        ref = event.subject
+        path = event.path
         if isinstance(event, ev.WriteRefused):
-            on, path = "storage", ""
+            on = "storage"
+            path = ""
         elif isinstance(event, (ev.WatchFired, ev.WatchSet)):
-            path = ""  # of another znode than the node's own, or of one that is gone
+            path = ""  # The watched znode belongs to another node, or has been deleted.
         elif isinstance(event, (ev.SessionEnded, ev.SessionLossNoticed)):
-            on, path = "session", ""
+            on = "session"
+            path = ""
         elif isinstance(event, (ev.EphemeralDeleted, ev.MemberJoined, ev.ZnodeEvent)) and path:
-            on, ref = "znode", path
-        elif event.who.startswith("server-") or event.who in ("", "bridge", "zooscope"):
-            on, ref = "server", event.who.removeprefix("server-") if event.who.startswith("server-") else ""
-        also = dict.fromkeys(one.who.removeprefix("server-") for one in run if one.who != event.who)
-        told.mark(on, ref, event.at, f"m{event.id}", path, label(event, self._chronicle), list(also))
-        told.sources |= event_sources(event, self._chronicle)
+            on = "znode"
+            ref = path
+        elif event.subject.startswith("server-") or event.subject in ("", "bridge", "zooscope"):
+            on = "server"
+            ref = event.subject.removeprefix("server-") if event.subject.startswith("server-") else ""
+        other_refs = dict.fromkeys(
+            other.subject.removeprefix("server-") for other in clause_events if other.subject != event.subject
+        )
+        text.mark(on, ref, event.at, f"m{event.id}", path, format_label(event, self._correlator), list(other_refs))
+        text.sources |= event_sources(event, self._correlator)
 
-    # ---- how things stand since ----
+    # Describing the resulting state
 
-    def _add_failover_timing(self, text: Sentence, draft: Draft) -> None:
+    def _add_failover_timing(self, text: Sentence, chain: EventChain) -> None:
         """Qualify an application's failover. In the lab, the events themselves show the detection time."""
         elections = [
             event
-            for event in draft.events
+            for event in chain.events
             if isinstance(event, ev.LeaderElected)
-            and (system := self._chronicle.system(event.group)) is not None
-            and system.kind != "lock"
+            and (application := self._correlator.get_application(event.group)) is not None
+            and application.kind != "lock"
         ]
         # One crash can cause elections in several groups. The slowest one ends the outage.
         timings = [timing for timing in map(measure_failover, elections) if timing is not None]
         if timings and (sentences := format_failover(max(timings, key=lambda timing: timing.election_ms))):
-            text.go_on().text(sentences)
+            text.separate().text(sentences)
 
-    def _tell_since(self, told: Sentence, draft: Draft) -> bool:
-        """Whether more is to come."""
-        events, awaited = [event for event in draft.events if not silent(event, self._chronicle)], False
-        outage = any(event.who.startswith("server-") or isinstance(event, _OF_ENSEMBLE) for event in events)
-        for who in dict.fromkeys(event.who for event in events if is_node(event.who) and not outage):
-            awaited |= self._tell_session(told, events, who)
-        left = [event for event in draft.events if isinstance(event, ev.EphemeralDeleted)]
-        left = [event for event in left if event in events or self._chronicle.system(event.group)]
-        for group in list(dict.fromkeys(event.group for event in left))[:_GROUPS]:
-            woken = len({event.who for event in events if isinstance(event, ev.WatchFired) and event.group == group})
-            if woken > 1:
-                told.text(f" {woken} nodes woke up where one was enough (herd effect).")
-            awaited |= self._tell_leader(told, draft, group)
-        return (outage and self._tell_ensemble(told, draft)) or awaited
-
-    def _tell_session(self, told: Sentence, events: list[Event], who: str) -> bool:
-        chronicle, process = self._chronicle, self._chronicle.process(who)
-        owned = sorted(
-            chronicle.owned(process.session), key=lambda path: parent_of(path) != parent_of(process.candidate)
+    def _write_aftermath(self, text: Sentence, chain: EventChain) -> bool:
+        """Describe the state after the chain's events, and return whether an outcome is still pending."""
+        events = [event for event in chain.events if not is_implied(event, self._correlator)]
+        is_pending = False
+        involves_ensemble = any(
+            event.subject.startswith("server-") or isinstance(event, _ENSEMBLE_EVENTS) for event in events
         )
-        trouble = process.trouble
-        if not owned:
+        for subject in dict.fromkeys(
+            event.subject for event in events if is_node(event.subject) and not involves_ensemble
+        ):
+            is_pending |= self._write_session_state(text, events, subject)
+        deletions = [event for event in chain.events if isinstance(event, ev.EphemeralDeleted)]
+        deletions = [event for event in deletions if event in events or self._correlator.get_application(event.group)]
+        for group in list(dict.fromkeys(event.group for event in deletions))[:_MAX_DESCRIBED_GROUPS]:
+            woken_count = len(
+                {event.subject for event in events if isinstance(event, ev.WatchFired) and event.group == group}
+            )
+            if woken_count > 1:
+                text.text(f" {woken_count} nodes woke up where one was enough (herd effect).")
+            is_pending |= self._write_group_leader(text, chain, group)
+        return (involves_ensemble and self._write_ensemble_state(text, chain)) or is_pending
+
+    def _write_session_state(self, text: Sentence, events: list[Event], subject: str) -> bool:
+        correlator = self._correlator
+        process = self._correlator.get_process(subject)
+        ephemerals = sorted(
+            correlator.get_ephemerals(process.session), key=lambda path: parent_of(path) != parent_of(process.candidate)
+        )
+        fault = process.fault
+        if not ephemerals:
             return False
-        if trouble is None:
-            kinds = {type(event) for event in events if event.who == who}
+        if fault is None:
+            kinds = {type(event) for event in events if event.subject == subject}
             if kinds & {ev.ProcessResumed, ev.LinkHealed, ev.EphemeralDeleted} and not kinds & {
                 ev.SessionEnded,
                 ev.SessionLossNoticed,
             }:
-                told.text(" ").node(who, who).text("'s session is still alive.")
+                text.text(" ").node(subject, subject).text("'s session is still alive.")
             return False
-        if not any(one in events for one in (trouble, *causes(trouble))):
+        if not any(ancestor in events for ancestor in (fault, *iter_causes(fault))):
             return False
-        if isinstance(trouble, ev.ProcessStopping):
+        if isinstance(fault, ev.ProcessStopping):
             return True
-        if chronicle.lost is not None:
-            told.text(" Its session cannot expire without a quorum.")
-        elif chronicle.gap is not None:
-            told.text(" Zooscope is disconnected, so the state of its session is unknown.")
+        if correlator.quorum_loss is not None:
+            text.text(" Its session cannot expire without a quorum.")
+        elif correlator.disconnection is not None:
+            text.text(" Zooscope is disconnected, so the state of its session is unknown.")
         else:
-            after = f"after {timeout(process.timeout)} without a heartbeat" if process.timeout else "when it expires"
-            told.text(f" Its session is still alive: {after}, ZooKeeper deletes ").znode(owned[0])
-            told.text(f" and {count(len(owned) - 1, 'more znode')}." if len(owned) > 1 else ".")
+            after = (
+                f"after {timeout(process.timeout_ms)} without a heartbeat" if process.timeout_ms else "when it expires"
+            )
+            text.text(f" Its session is still alive: {after}, ZooKeeper deletes ").znode(ephemerals[0])
+            text.text(f" and {count(len(ephemerals) - 1, 'more znode')}." if len(ephemerals) > 1 else ".")
         return True
 
-    def _tell_leader(self, told: Sentence, draft: Draft, group: Path) -> bool:
-        chronicle = self._chronicle
-        known = chronicle.groups.get(group)
-        if known is None or known.kind not in ("election", "lock"):
+    def _write_group_leader(self, text: Sentence, chain: EventChain, group: Path) -> bool:
+        correlator = self._correlator
+        group_state = correlator.groups.get(group)
+        if group_state is None or group_state.kind not in ("election", "lock"):
             return False
-        who, teller = chronicle.leads(group), Teller(told, chronicle)
-        if not who:
-            if not chronicle.led_by_one(group):
+        subject = correlator.leader_of(group)
+        writer = ClauseWriter(text, correlator)
+        if not subject:
+            if not correlator.has_single_leader(group):
                 return False
-            self._add_vacancy(told.text(" "), known)
+            self._add_vacancy(text.text(" "), group_state)
             return False
-        trouble = chronicle.process(who).trouble
-        since = chronicle.log.get(("leads", known.leader))
-        if trouble is not None and not isinstance(trouble, ev.ClientSuspended) and known.line:
-            told.text(" First in line at ").znode(group, whole=True).text(" is ")
-            teller.name(who)
-            told.text(f", which {_FAULT_STATES.get(type(trouble), 'has exited')}.")
+        fault = correlator.get_process(subject).fault
+        election = correlator.log.get(("elected", group_state.leader))
+        if fault is not None and not isinstance(fault, ev.ClientSuspended) and group_state.line:
+            text.text(" First in line at ").znode(group, full_path=True).text(" is ")
+            writer.write_name(subject)
+            text.text(f", which {_FAULT_STATES.get(type(fault), 'has exited')}.")
             return True
-        if since is None or since not in draft.events or silent(since, chronicle):
-            told.text(" ")
-            teller.name(who)
-            still = since is None or since.at < draft.at
-            told.text(f" {leads(known, 'still' if still else 'now')} ")
-            teller.group(group)
-            told.text(".")
+        if election is None or election not in chain.events or is_implied(election, correlator):
+            text.text(" ")
+            writer.write_name(subject)
+            is_unchanged = election is None or election.at < chain.at
+            text.text(f" {format_leading_verb(group_state, 'still' if is_unchanged else 'now')} ")
+            writer.write_group(group)
+            text.text(".")
         return False
 
-    def _tell_ensemble(self, told: Sentence, draft: Draft) -> bool:
-        chronicle, quorum, events = self._chronicle, self._chronicle.quorum, draft.events
-        blind = chronicle.gap is not None and chronicle.gap in events
-        back = next((event for event in reversed(events) if isinstance(event, ev.BridgeReconnected)), None)
-        lost = next((event for event in events if isinstance(event, ev.QuorumLost)), None)
-        # Without a quorum, it goes without saying that nothing new was seen.
-        if blind and lost is None:
-            told.text(" The data shown may be stale.")
-        elif back is not None and lost is None:
-            verb = "was" if back.count == 1 else "were"
-            changes = f"{count(back.count, 'change')} {verb} found" if back.count else "No changes were found"
-            told.text(f" {changes} after reconnecting.")
-        if quorum is None or {type(event) for event in events} <= {ev.BridgeDisconnected, ev.BridgeReconnected}:
-            return blind
-        if lost is not None and lost.duration_ms is not None:
-            told.text(
-                "" if any(isinstance(event, ev.QuorumRestored) for event in events) else f" {format_detail(lost)}"
+    def _write_ensemble_state(self, text: Sentence, chain: EventChain) -> bool:
+        correlator = self._correlator
+        quorum = self._correlator.quorum
+        events = chain.events
+        is_disconnected = correlator.disconnection is not None and correlator.disconnection in events
+        reconnection = next((event for event in reversed(events) if isinstance(event, ev.BridgeReconnected)), None)
+        quorum_loss = next((event for event in events if isinstance(event, ev.QuorumLost)), None)
+        # A lost quorum already implies that no changes were observed.
+        if is_disconnected and quorum_loss is None:
+            text.text(" The data shown may be stale.")
+        elif reconnection is not None and quorum_loss is None:
+            verb = "was" if reconnection.count == 1 else "were"
+            changes = (
+                f"{count(reconnection.count, 'change')} {verb} found" if reconnection.count else "No changes were found"
             )
-            return blind
-        if draft is self._outage():
+            text.text(f" {changes} after reconnecting.")
+        if quorum is None or {type(event) for event in events} <= {ev.BridgeDisconnected, ev.BridgeReconnected}:
+            return is_disconnected
+        if quorum_loss is not None and quorum_loss.duration_ms is not None:
+            text.text(
+                ""
+                if any(isinstance(event, ev.QuorumRestored) for event in events)
+                else f" {format_detail(quorum_loss)}"
+            )
+            return is_disconnected
+        if chain is self._outage_chain():
             return True
-        since = Sentence()
-        awaited = self._tell_election(since, draft, quorum)
-        if any(other.about.startswith("ensemble") and other.at > draft.at for other in self._drafts):
-            # How things stand now is told there.
-            told.also(draft.since)
-            return blind or lost is not None
-        told.also(since)
-        if not awaited:
-            draft.since = since
-        return awaited or blind
+        ensemble_state = Sentence()
+        is_pending = self._write_ensemble_leader(ensemble_state, chain, quorum)
+        if any(other.category.startswith("ensemble") and other.at > chain.at for other in self._chains):
+            # A newer entry describes the current state.
+            text.extend(chain.ensemble_state)
+            return is_disconnected or quorum_loss is not None
+        text.extend(ensemble_state)
+        if not is_pending:
+            chain.ensemble_state = ensemble_state
+        return is_pending or is_disconnected
 
-    def _tell_outage(self, told: Sentence, draft: Draft) -> None:
-        """That there is no quorum, after what led to it or was done about it."""
-        if (quorum := self._chronicle.quorum) is None:
+    def _write_outage(self, text: Sentence, chain: EventChain) -> None:
+        """State that there is no quorum, and why."""
+        if (quorum := self._correlator.quorum) is None:
             return
-        told.go_on().text("Nothing can be read or written" if quorum.size == 1 else "There is no quorum")
-        if lost := next((event for event in draft.events if isinstance(event, ev.QuorumLost)), None):
-            self._mark(told, [lost])
+        text.separate().text("Nothing can be read or written" if quorum.size == 1 else "There is no quorum")
+        if quorum_loss := next((event for event in chain.events if isinstance(event, ev.QuorumLost)), None):
+            self._add_mark(text, [quorum_loss])
         if quorum.size == 1:
-            told.text(".")
+            text.text(".")
             return
-        answer = f"{quorum.up or 'none'} of {quorum.size} {quorum.unit} {'responds' if quorum.up < 2 else 'respond'}"
-        why = "but there is no leader" if quorum.up >= quorum.required else f"and {quorum.required} are needed"
-        told.text(f": {answer}, {why}.")
+        responding = (
+            f"{quorum.up or 'none'} of {quorum.size} {quorum.unit} {'responds' if quorum.up < 2 else 'respond'}"
+        )
+        reason = "but there is no leader" if quorum.up >= quorum.required else f"and {quorum.required} are needed"
+        text.text(f": {responding}, {reason}.")
 
-    def _tell_election(self, told: Sentence, draft: Draft, quorum: Quorum) -> bool:
-        """Who leads the ensemble. What the quorum can lose is shown beside the story, where it is always current."""
-        chronicle, events = self._chronicle, draft.events
+    def _write_ensemble_leader(self, text: Sentence, chain: EventChain, quorum: Quorum) -> bool:
+        """Name the ensemble's leader, and return whether an election is pending."""
+        correlator = self._correlator
+        events = chain.events
         if quorum.size == 1:
             return False
-        fallen = {
-            event.who for event in events if isinstance(event, (ev.ProcessKilled, ev.ProcessExited, ev.ProcessPaused))
+        failed = {
+            event.subject
+            for event in events
+            if isinstance(event, (ev.ProcessKilled, ev.ProcessExited, ev.ProcessPaused))
         }
-        unseen = fallen - {
-            event.who for event in events if isinstance(event, (ev.ServerDown, ev.ServerFollowing, ev.ServerLeading))
+        undetected = failed - {
+            event.subject
+            for event in events
+            if isinstance(event, (ev.ServerDown, ev.ServerFollowing, ev.ServerLeading))
         }
-        fell = f"server-{chronicle.led}" in fallen and (not chronicle.leader or f"server-{chronicle.leader}" in unseen)
-        if fell or not (chronicle.leader or quorum.has_quorum):
-            told.text(" Writes are blocked until the ensemble elects a new leader.")
-            return True
-        elected = any(
-            isinstance(event, ev.ServerLeading) and event.who == f"server-{chronicle.leader}" for event in events
+        has_leader_failed = f"server-{correlator.last_leader_id}" in failed and (
+            not correlator.leader_id or f"server-{correlator.leader_id}" in undetected
         )
-        if chronicle.leader and not elected:
-            still = "still" if chronicle.led_since < draft.at else "now"
-            told.text(" ").server(chronicle.leader).text(f" {still} leads the ensemble.")
+        if has_leader_failed or not (correlator.leader_id or quorum.has_quorum):
+            text.text(" Writes are blocked until the ensemble elects a new leader.")
+            return True
+        was_elected = any(
+            isinstance(event, ev.ServerLeading) and event.subject == f"server-{correlator.leader_id}"
+            for event in events
+        )
+        if correlator.leader_id and not was_elected:
+            adverb = "still" if correlator.last_leader_since < chain.at else "now"
+            text.text(" ").server(correlator.leader_id).text(f" {adverb} leads the ensemble.")
         return False
 
-    def _tell_opening(self, told: Sentence, draft: Draft) -> bool:
-        """How things stood when Zooscope came."""
-        chronicle, opening, quorum = self._chronicle, self._opening, self._chronicle.quorum
-        if chronicle.ended is not None:
-            restart = [event for event in draft.events if event.who == "bridge"]
-            self._tell_events(told, msgspec.structs.replace(draft, events=restart))
-        if opening.live is None:
-            told.go_on().text(f"Zooscope is connecting to {clean(opening.cluster)}.")
-            told.text(f" {opening.problem}" if opening.problem else "")
+    def _write_initial_state(self, text: Sentence, chain: EventChain) -> bool:
+        """Describe the cluster as Zooscope found it, and return whether the bridge is still connecting."""
+        correlator = self._correlator
+        initial = self._initial_state
+        quorum = self._correlator.quorum
+        if correlator.previous_bridge_exit is not None:
+            restart = [event for event in chain.events if event.subject == "bridge"]
+            self._write_events(text, msgspec.structs.replace(chain, events=restart))
+        if initial.live_since is None:
+            text.separate().text(f"Zooscope is connecting to {clean(initial.cluster)}.")
+            text.text(f" {initial.problem}" if initial.problem else "")
             return True
         groups = sorted(
-            chronicle.groups.values(),
-            key=lambda one: (not self._leaderless(one), not one.leader, not one.kind, one.kind, one.path),
+            correlator.groups.values(),
+            key=lambda group: (
+                not self._is_leaderless(group),
+                not group.leader,
+                not group.kind,
+                group.kind,
+                group.path,
+            ),
         )
-        for group in groups[:_GROUPS]:
-            self._tell_group(told, group, draft.latest)
+        for group in groups[:_MAX_DESCRIBED_GROUPS]:
+            self._write_group(text, group, chain.latest_at)
         if not groups:
-            told.go_on().text(
-                f"The tree has {count(opening.znodes, 'znode')}; no election, lock or other group was detected."
+            text.separate().text(
+                f"The tree has {count(initial.znode_count, 'znode')}; no election, lock or other group was detected."
             )
-        elif more := sum(bool(group.kind) for group in groups[_GROUPS:]):
-            what = "more group" if chronicle.lab else "more application"
-            told.text(f" There {'is' if more == 1 else 'are'} {count(more, what)}.")
+        elif omitted_count := sum(bool(group.kind) for group in groups[_MAX_DESCRIBED_GROUPS:]):
+            noun = "more group" if correlator.is_lab else "more application"
+            text.text(f" There {'is' if omitted_count == 1 else 'are'} {count(omitted_count, noun)}.")
         if quorum is None or quorum.size < 2:
-            told.text(" The ensemble is a single server." if quorum is not None and quorum.size else "")
+            text.text(" The ensemble is a single server." if quorum is not None and quorum.size else "")
             return False
-        if not chronicle.leader:
-            told.text(f" The ensemble has {quorum.size} {quorum.unit}.")
+        if not correlator.leader_id:
+            text.text(f" The ensemble has {quorum.size} {quorum.unit}.")
             return False
-        told.text(f" The ensemble of {quorum.size} {quorum.unit} is led by ").server(chronicle.leader)
-        told.mark("server", chronicle.leader, draft.latest, label="leads the ensemble").text(".")
+        text.text(f" The ensemble of {quorum.size} {quorum.unit} is led by ").server(correlator.leader_id)
+        text.mark("server", correlator.leader_id, chain.latest_at, label="leads the ensemble").text(".")
         return False
 
-    def _leaderless(self, group: Group) -> bool:
-        """Whether it is a system that must have a leader, and has none."""
-        return group.state == "broken" and not group.leader and self._chronicle.system(group.path) is not None
+    def _is_leaderless(self, group: Group) -> bool:
+        """Return whether the group is an application that requires a leader and has none."""
+        return group.state == "broken" and not group.leader and self._correlator.get_application(group.path) is not None
 
     def _add_vacancy(self, text: Sentence, group: Group) -> None:
         """State that a group has no leader, using the application's own term for the role."""
         role = group.role if has_role(group) else "holder" if group.kind == "lock" else "leader"
-        Teller(text, self._chronicle).group(group.path)
+        ClauseWriter(text, self._correlator).write_group(group.path)
         text.text(f" has no {role}.")
 
-    def _tell_group(self, told: Sentence, group: Group, at: Ms) -> None:
+    def _write_group(self, text: Sentence, group: Group, at: Ms) -> None:
         members = len(group.members)
-        told.go_on()
-        if self._leaderless(group):
-            self._add_vacancy(told, group)
+        text.separate()
+        if self._is_leaderless(group):
+            self._add_vacancy(text, group)
             return
         if not group.leader:
             if group.kind:
-                told.text(
+                text.text(
                     f"{count(members, 'member') if members else 'No members'} {'is' if members == 1 else 'are'} in "
                 )
             else:
                 sessions = len({member.session for member in group.members} - {""})
-                told.text(f"{count(sessions, 'session')} {'owns' if sessions == 1 else 'own'} ephemeral znodes in ")
-            told.znode(group.path, whole=True).text(".")
+                text.text(f"{count(sessions, 'session')} {'owns' if sessions == 1 else 'own'} ephemeral znodes in ")
+            text.znode(group.path, full_path=True).text(".")
             return
-        who, teller = self._chronicle.leads(group.path), Teller(told, self._chronicle)
-        teller.name(who)
-        told.text(f" {leads(group)} ")
-        teller.group(group.path)
-        told.mark("node", who, at, path=group.leader, label="leads")
-        more = f"; {members - 1:,} more {'is' if members == 2 else 'are'} {'in line' if group.line else 'registered'}."
-        # Others may stand by without a znode, where nobody stands in line.
-        told.text(more if members > 1 else "; it is the only candidate." if group.line else ".")
+        subject = self._correlator.leader_of(group.path)
+        writer = ClauseWriter(text, self._correlator)
+        writer.write_name(subject)
+        text.text(f" {format_leading_verb(group)} ")
+        writer.write_group(group.path)
+        text.mark("node", subject, at, path=group.leader, label="leads")
+        others = (
+            f"; {members - 1:,} more {'is' if members == 2 else 'are'} {'in line' if group.line else 'registered'}."
+        )
+        # Without a queue, standby members need not have a znode, so the leader may not be the only candidate.
+        text.text(others if members > 1 else "; it is the only candidate." if group.line else ".")
 
 
 _FAULT_STATES: dict[type[Event], str] = {
     ev.ProcessKilled: "was killed",
     ev.ProcessPaused: "is paused",
-    ev.LinkCut: "is partitioned",
+    ev.LinkPartitioned: "is partitioned",
     ev.ProcessStopping: "is shutting down",
 }
 
@@ -845,11 +952,11 @@ def _action_key(action: ev.Action) -> object:
     return type(action), action.user, action.is_automatic, format_detail(action)
 
 
-def _shared(one: Path, other: Path) -> Path:
-    """The deepest path above both."""
-    both: list[str] = []
-    for mine, theirs in zip(one.split("/"), other.split("/"), strict=False):
-        if mine != theirs:
+def _common_ancestor(path: Path, other: Path) -> Path:
+    """Return the deepest path at or above both paths."""
+    shared: list[str] = []
+    for segment, other_segment in zip(path.split("/"), other.split("/"), strict=False):
+        if segment != other_segment:
             break
-        both.append(mine)
-    return "/".join(both) or "/"
+        shared.append(segment)
+    return "/".join(shared) or "/"

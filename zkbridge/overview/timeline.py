@@ -1,4 +1,4 @@
-"""The timeline, read off the log: moments and spans on a lane for each node, the ensemble, and other znodes. Pure."""
+"""The ``timeline`` topic: events and spans in one lane per member, one for the ensemble and one for other znodes."""
 
 from __future__ import annotations
 
@@ -8,202 +8,217 @@ from collections.abc import Collection, Sequence
 import msgspec
 
 from zkbridge.events import types as ev
-from zkbridge.events.correlator import Chronicle
-from zkbridge.events.descriptions import event_sources, label, phrase, short_label, silent
+from zkbridge.events.correlator import EventCorrelator
+from zkbridge.events.descriptions import event_sources, format_label, format_short_label, get_template, is_implied
 from zkbridge.events.types import Event
 from zkbridge.model.process_log import is_node, server_of
 from zkbridge.protocol.base import Ms, Path, Sources
 from zkbridge.protocol.events import Lane, Span, SpanKind, Timeline, TimelineEvent
 
-REACH = 600_000
-"""ms that the timeline goes back."""
+WINDOW_MS = 600_000
 
-ENSEMBLE = "ensemble"
-ZNODES = "znodes"
+ENSEMBLE_LANE = "ensemble"
+ZNODES_LANE = "znodes"
 
-_UNDRAWN = (ev.ExpiryRequested, ev.MemberAbsent, ev.GroupRemoved)
+_HIDDEN_EVENTS = (ev.ExpiryRequested, ev.MemberAbsent, ev.GroupRemoved)
 
-MOST_SPANS = 2_000
-"""Spans that have ended and are kept. Where there were more, the timeline does not go back as far."""
+# If more spans have closed, the timeline's window is shortened.
+MAX_CLOSED_SPANS = 2_000
 
-_BURST = 50
-"""Moments closer than this, ms, are one burst."""
+# Events that are at most this far apart belong to one burst.
+_BURST_GAP_MS = 50
 
 
-class Spans:
-    """A fold over events: what goes on, by (lane, kind, group or server), and what has ended."""
+class SpanTracker:
+    """Derive spans from events. A span is identified by its lane, its kind and a scope: a group, a server or ''."""
 
     def __init__(self) -> None:
         # A cluster can have thousands of locks, and the log is replayed for each value, so no event may scan them all.
         self._open: dict[tuple[str, SpanKind], dict[str, Span]] = {}
         self._leader_lanes: dict[Path, str] = {}
-        self.ended = deque[tuple[str, Span]]()
-        self.since: Ms = 0
-        """Of the time before this, not all of them are kept."""
-        self._reshaped: Ms = 0
-        """When the ensemble last got other members."""
+        self.closed = deque[tuple[str, Span]]()
+        # Spans that closed before this time may have been evicted.
+        self.complete_since: Ms = 0
+        self._reconfigured_at: Ms = 0
 
-    def copy(self) -> Spans:
-        copied = Spans()
+    def copy(self) -> SpanTracker:
+        copied = SpanTracker()
         copied._open = {key: dict(spans) for key, spans in self._open.items()}
         copied._leader_lanes = dict(self._leader_lanes)
-        copied.ended = self.ended.copy()
-        copied.since = self.since
-        copied._reshaped = self._reshaped
+        copied.closed = self.closed.copy()
+        copied.complete_since = self.complete_since
+        copied._reconfigured_at = self._reconfigured_at
         return copied
 
-    def forget(self, before: Ms) -> None:
-        """Those that ended ``before`` this."""
-        while self.ended and (self.ended[0][1].end or 0) <= before:
-            self.ended.popleft()
+    def prune(self, before: Ms) -> None:
+        """Drop the spans that closed at or before the given time."""
+        while self.closed and (self.closed[0][1].end or 0) <= before:
+            self.closed.popleft()
 
-    def leave(self, servers: Collection[str]) -> None:
-        """The ensemble lacks none but these. A server can also end after it has left."""
-        for who in list(self._open.get((ENSEMBLE, "down"), ())):
-            if server_of(who) not in servers:
-                self._end(Event(self._reshaped), ENSEMBLE, "down", more=who)
+    def close_removed_servers(self, servers: Collection[str]) -> None:
+        """Close the downtime spans of servers that are not in ``servers``. A server can exit after it was removed."""
+        for subject in list(self._open.get((ENSEMBLE_LANE, "down"), ())):
+            if server_of(subject) not in servers:
+                self._end(Event(self._reconfigured_at), ENSEMBLE_LANE, "down", scope=subject)
 
-    def of(self, group: Path) -> list[Span]:
-        """All but those of members of other groups."""
-        every = [*(entry for spans in self._open.values() for entry in spans.items()), *self.ended]
-        return [span for more, span in every if more == group or not more.startswith("/")]
+    def for_group(self, group: Path) -> list[Span]:
+        """Return all spans except those that belong to other groups."""
+        all_spans = [*(entry for spans in self._open.values() for entry in spans.items()), *self.closed]
+        return [span for scope, span in all_spans if scope == group or not scope.startswith("/")]
 
-    def take(self, event: Event) -> None:
-        who, group = event.who, event.group
+    def on_event(self, event: Event) -> None:
+        subject = event.subject
+        group = event.group
         if isinstance(event, ev.EnsembleReached):
-            self._begin(event, ENSEMBLE, "alive")
+            self._begin(event, ENSEMBLE_LANE, "alive")
         elif isinstance(event, ev.EnsembleReconfigured):
-            self._reshaped = event.at
-        elif who in ("zooscope", "bridge"):
+            self._reconfigured_at = event.at
+        elif subject in ("zooscope", "bridge"):
             if isinstance(event, (ev.BridgeDisconnected, ev.ProcessKilled, ev.ProcessExited)):
-                self._begin(event, ENSEMBLE, "gap")
+                self._begin(event, ENSEMBLE_LANE, "gap")
             elif isinstance(event, ev.BridgeReconnected):
-                self._end(event, ENSEMBLE, "gap")
-        elif who.startswith("server-"):
+                self._end(event, ENSEMBLE_LANE, "gap")
+        elif subject.startswith("server-"):
             if isinstance(event, (ev.ServerDown, ev.ProcessKilled, ev.ProcessExited)):
-                self._begin(event, ENSEMBLE, "down", who)
+                self._begin(event, ENSEMBLE_LANE, "down", subject)
             elif isinstance(event, (ev.ServerLeading, ev.ServerFollowing, ev.ServerServing, ev.ServerLooking)):
-                self._end(event, ENSEMBLE, "down", more=who)
+                self._end(event, ENSEMBLE_LANE, "down", scope=subject)
         elif isinstance(event, (ev.ProcessKilled, ev.ProcessExited)):
-            alive = (who, "alive") in self._open
-            self._end(event, who, "alive", "paused", "leading")
-            if alive and not (isinstance(event.cause, ev.ProcessStopping)):
-                self._begin(event, who, "silent")
+            was_alive = (subject, "alive") in self._open
+            self._end(event, subject, "alive", "paused", "leading")
+            if was_alive and not (isinstance(event.cause, ev.ProcessStopping)):
+                self._begin(event, subject, "silent")
         elif isinstance(event, ev.ProcessPaused):
-            self._begin(event, who, "paused")
+            self._begin(event, subject, "paused")
         elif isinstance(event, (ev.ProcessResumed, ev.SessionEnded)):
-            self._end(event, who, "paused", "silent")
+            self._end(event, subject, "paused", "silent")
         elif isinstance(event, (ev.MemberJoined, ev.JoinReported)):
-            self._begin(event, who, "alive", group)
+            self._begin(event, subject, "alive", group)
         elif isinstance(event, ev.EphemeralDeleted):
-            self._end(event, who, "alive", "leading", more=group)
+            self._end(event, subject, "alive", "leading", scope=group)
         elif isinstance(event, (ev.LeaderElected, ev.LeaderLost, ev.GroupRemoved)):
-            leads = who if isinstance(event, ev.LeaderElected) else ""
-            if (previous := self._leader_lanes.get(group, leads)) != leads:
-                self._end(event, previous, "leading", more=group)
-            if leads:
-                self._begin(event, who, "leading", group)
-                self._leader_lanes[group] = who
+            leader = subject if isinstance(event, ev.LeaderElected) else ""
+            if (previous := self._leader_lanes.get(group, leader)) != leader:
+                self._end(event, previous, "leading", scope=group)
+            if leader:
+                self._begin(event, subject, "leading", group)
+                self._leader_lanes[group] = subject
 
-    def _begin(self, event: Event, lane: str, kind: SpanKind, more: str = "") -> None:
-        self._open.setdefault((lane, kind), {}).setdefault(more, Span(f"s{event.id}{kind}", lane, event.at, kind))
+    def _begin(self, event: Event, lane: str, kind: SpanKind, scope: str = "") -> None:
+        self._open.setdefault((lane, kind), {}).setdefault(scope, Span(f"s{event.id}{kind}", lane, event.at, kind))
 
-    def _end(self, event: Event, lane: str, *kinds: SpanKind, more: str = "") -> None:
+    def _end(self, event: Event, lane: str, *kinds: SpanKind, scope: str = "") -> None:
         for kind in kinds:
             spans = self._open.get((lane, kind), {})
-            for key in spans.keys() & {more} if more else list(spans):
+            for key in spans.keys() & {scope} if scope else list(spans):
                 span = spans.pop(key)
                 if kind == "leading":
                     self._leader_lanes.pop(key, None)
-                self.ended.append((key, msgspec.structs.replace(span, end=max(event.at, span.start))))
-                if len(self.ended) > MOST_SPANS:
-                    self.since = self.ended.popleft()[1].end or 0
+                self.closed.append((key, msgspec.structs.replace(span, end=max(event.at, span.start))))
+                if len(self.closed) > MAX_CLOSED_SPANS:
+                    self.complete_since = self.closed.popleft()[1].end or 0
             if not spans:
                 self._open.pop((lane, kind), None)
 
 
-class Lanes:
-    """``value`` reads the whole log anew: it is short. What made room there is kept as spans."""
+class TimelineBuilder:
+    """Build the timeline by replaying the event log, which is short. Evicted events are retained as spans."""
 
-    def __init__(self, chronicle: Chronicle) -> None:
-        self._chronicle = chronicle
-        self._before, self._cut = Spans(), deque[Ms](maxlen=10_000)
-        self._made: dict[int, tuple[object, TimelineEvent]] = {}
-        chronicle.log.dropped = self._dropped
+    def __init__(self, correlator: EventCorrelator) -> None:
+        self._correlator = correlator
+        self._evicted_spans = SpanTracker()
+        self._eviction_times = deque[Ms](maxlen=10_000)
+        self._cache: dict[int, tuple[object, TimelineEvent]] = {}
+        correlator.log.on_evicted = self._on_evicted
 
     def value(self, lanes: Sequence[Lane], group: Path, servers: Collection[str], now: Ms) -> Timeline:
-        """``lanes``: the members of ``group`` in the order of their slots. ``servers``: those of the
-        ensemble, by their ids."""
-        chronicle = self._chronicle
-        events = chronicle.log.events()
-        began = events[0].at if events and chronicle.ended is not None else chronicle.start
-        spans = self._before.copy()
+        """Return the timeline of a group.
+
+        Args:
+            lanes: The group's members, in slot order.
+            servers: The IDs of the ensemble's current servers.
+        """
+        correlator = self._correlator
+        events = correlator.log.sorted_events()
+        earliest = events[0].at if events and correlator.previous_bridge_exit is not None else correlator.started_at
+        spans = self._evicted_spans.copy()
         for event in events:
-            spans.take(event)
-        spans.leave(servers)
-        start = max(min(began, chronicle.start), (now - REACH) // 10_000 * 10_000, spans.since)
-        moments, named = {}, {lane.id for lane in lanes}
-        first = last = 0.0
+            spans.on_event(event)
+        spans.close_removed_servers(servers)
+        start = max(min(earliest, correlator.started_at), (now - WINDOW_MS) // 10_000 * 10_000, spans.complete_since)
+        timeline_events = {}
+        lane_ids = {lane.id for lane in lanes}
+        burst_start = previous_at = 0.0
         for event in events:
-            lane = self._lane(event, named, group)
+            lane = self._choose_lane(event, lane_ids, group)
             if event.at < start or not lane:
                 continue
-            first, last = (first if event.at - last <= _BURST else event.at), event.at
-            delta = event.since if event.cause is not None else event.at - first if event.at > first else None
-            moments[f"m{event.id}"] = self._moment(event, lane, None if delta is None else round(delta, 1))
-        self._made = {ident: made for ident, made in self._made.items() if f"m{ident}" in moments}
-        drawn = [*lanes, Lane(ENSEMBLE, "ensemble", Sources())]
-        if any(moment.lane == ZNODES for moment in moments.values()):
-            drawn.append(Lane(ZNODES, "znodes", Sources()))
-        cut = sum(at >= start for at in self._cut)
-        shown = {
+            burst_start = burst_start if event.at - previous_at <= _BURST_GAP_MS else event.at
+            previous_at = event.at
+            delta_ms = (
+                event.ms_since_cause
+                if event.cause is not None
+                else event.at - burst_start
+                if event.at > burst_start
+                else None
+            )
+            timeline_events[f"m{event.id}"] = self._render_event(
+                event, lane, None if delta_ms is None else round(delta_ms, 1)
+            )
+        self._cache = {event_id: entry for event_id, entry in self._cache.items() if f"m{event_id}" in timeline_events}
+        all_lanes = [*lanes, Lane(ENSEMBLE_LANE, "ensemble", Sources())]
+        if any(timeline_event.lane == ZNODES_LANE for timeline_event in timeline_events.values()):
+            all_lanes.append(Lane(ZNODES_LANE, "znodes", Sources()))
+        evicted_count = sum(at >= start for at in self._eviction_times)
+        visible_spans = {
             span.id: span
-            for span in spans.of(group)
-            if (span.lane in named or span.lane == ENSEMBLE) and (span.end is None or span.end >= start)
+            for span in spans.for_group(group)
+            if (span.lane in lane_ids or span.lane == ENSEMBLE_LANE) and (span.end is None or span.end >= start)
         }
-        return Timeline(drawn, moments, shown, start, cut)
+        return Timeline(all_lanes, timeline_events, visible_spans, start, evicted_count)
 
-    def _moment(self, event: Event, lane: str, delta: float | None) -> TimelineEvent:
-        """Made anew only where more is known of the event than before: most moments stay as they are."""
-        known = (lane, delta, msgspec.structs.astuple(event), self._chronicle.names.changes)
-        if event.id not in self._made or self._made[event.id][0] != known:
-            moment, words = phrase(event, self._chronicle).moment, label(event, self._chronicle)
+    def _render_event(self, event: Event, lane: str, delta_ms: float | None) -> TimelineEvent:
+        """Render an event. The result is cached, because most events never change."""
+        cache_key = (lane, delta_ms, msgspec.structs.astuple(event), self._correlator.names.version)
+        if event.id not in self._cache or self._cache[event.id][0] != cache_key:
+            kind = get_template(event, self._correlator).kind
+            label = format_label(event, self._correlator)
             cause = f"m{event.cause.id}" if event.cause is not None else ""
-            made = TimelineEvent(
+            entry = TimelineEvent(
                 f"m{event.id}",
                 lane,
                 event.at,
-                moment,
-                words,
+                kind,
+                label,
                 event.zxid,
-                delta,
+                delta_ms,
                 cause,
                 event.path,
-                short_label(event),
-                event_sources(event, self._chronicle),
+                format_short_label(event),
+                event_sources(event, self._correlator),
             )
-            self._made[event.id] = (known, made)
-        return self._made[event.id][1]
+            self._cache[event.id] = (cache_key, entry)
+        return self._cache[event.id][1]
 
-    def _lane(self, event: Event, named: set[str], group: Path) -> str:
-        """'' for what is not drawn: how things were at first look, and what concerns members of other groups."""
-        if isinstance(event, _UNDRAWN) or (
-            isinstance(event, (ev.LeaderElected, ev.LeaderLost)) and silent(event, self._chronicle)
+    def _choose_lane(self, event: Event, lane_ids: set[str], group: Path) -> str:
+        """Return the event's lane, or '' to hide it. The initial state and members of other groups are hidden."""
+        if isinstance(event, _HIDDEN_EVENTS) or (
+            isinstance(event, (ev.LeaderElected, ev.LeaderLost)) and is_implied(event, self._correlator)
         ):
             return ""
-        if event.found and not isinstance(event, ev.ServerLeading):
+        if event.is_inferred and not isinstance(event, ev.ServerLeading):
             return ""
         if isinstance(event, ev.BULK_EVENTS):
-            return ZNODES
+            return ZNODES_LANE
         if isinstance(event, ev.EphemeralDeleted):
-            return ENSEMBLE if event.group == group else ZNODES if not is_node(event.who) else ""
+            return ENSEMBLE_LANE if event.group == group else ZNODES_LANE if not is_node(event.subject) else ""
         if isinstance(event, (ev.MemberJoined, ev.LeaderElected, ev.LeaderLost)) and event.group != group:
             return ""
-        if event.who in ("", "bridge", "zooscope") or event.who.startswith("server-"):
-            return ENSEMBLE
-        return event.who if event.who in named else ""
+        if event.subject in ("", "bridge", "zooscope") or event.subject.startswith("server-"):
+            return ENSEMBLE_LANE
+        return event.subject if event.subject in lane_ids else ""
 
-    def _dropped(self, event: Event) -> None:
-        self._before.take(event)
-        self._before.forget(event.at - REACH)
-        self._cut.append(event.at)
+    def _on_evicted(self, event: Event) -> None:
+        self._evicted_spans.on_event(event)
+        self._evicted_spans.prune(event.at - WINDOW_MS)
+        self._eviction_times.append(event.at)

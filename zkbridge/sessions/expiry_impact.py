@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 
 from zkbridge.applications.detector import Finder
 from zkbridge.events.descriptions import has_role
-from zkbridge.events.member_slots import ranked
+from zkbridge.events.member_slots import is_succession_order
 from zkbridge.model.observations import hexadecimal, signed
 from zkbridge.model.text import begins, clean, count
 from zkbridge.model.znode import name_of
@@ -105,7 +105,7 @@ def _describe_role_impact(
 
 def _is_led_by_sequence_order(group: Group) -> bool:
     """Return whether the next in line takes over. It does not with shared locks or a separate leader znode."""
-    return group.line and bool(group.leader) and ranked(group.members, group.leader)
+    return group.line and bool(group.leader) and is_succession_order(group.members, group.leader)
 
 
 def _describe_recipe_impact(

@@ -13,7 +13,7 @@ import msgspec
 
 from zkbridge.applications.detector import Finder
 from zkbridge.ensemble.state import EnsembleState
-from zkbridge.events.correlator import Chronicle
+from zkbridge.events.correlator import EventCorrelator
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.observations import Probe, SessionFacts, SessionSeen, hexadecimal, signed
 from zkbridge.model.process_log import is_node
@@ -135,7 +135,7 @@ class SessionRegistry:
     `SessionTopics` adds what the tree says of them: ephemeral znodes and groups.
     """
 
-    def __init__(self, ensemble: EnsembleState, chronicle: Chronicle) -> None:
+    def __init__(self, ensemble: EnsembleState, chronicle: EventCorrelator) -> None:
         self.sessions: dict[int, Known] = {}
         self.gone: dict[int, Gone] = {}
         self.connections = True
@@ -183,10 +183,10 @@ class SessionRegistry:
             return self._expiries[1][known.session], True
         signs, timeout = [known.heard], known.timeout
         ident = hexadecimal(known.session)
-        process = self._chronicle.process(self._chronicle.who(ident))
+        process = self._chronicle.get_process(self._chronicle.subject_of(ident))
         if process.session == ident:
-            signs.append(process.paused or process.ended)
-            timeout = process.timeout or timeout
+            signs.append(process.paused_at or process.exited_at)
+            timeout = process.timeout_ms or timeout
         last = max((at for at in signs if at is not None), default=None)
         if last is None or not timeout:
             return None, False
@@ -304,7 +304,9 @@ class SessionRegistry:
         if known.connected is None and not known.owns:
             return  # its server lists no sessions any more: nobody knows whether it ended
         seen = self._cause(known, expiries is not None, now)
-        self.gone[known.session] = Gone(known, now, *self._chronicle.parted(hexadecimal(known.session), seen, now))
+        self.gone[known.session] = Gone(
+            known, now, *self._chronicle.on_session_removed(hexadecimal(known.session), seen, now)
+        )
         while len(self.gone) > MOST_GONE:
             del self.gone[next(iter(self.gone))]
 
@@ -409,7 +411,7 @@ class SessionTopics:
         self,
         tree: TreeReader,
         session_registry: SessionRegistry,
-        chronicle: Chronicle,
+        chronicle: EventCorrelator,
         finder: Finder,
         stamps: Stamps,
         chroot: str = "",
@@ -515,7 +517,7 @@ class SessionTopics:
         ident = hexadecimal(session)
         owned = self._tree.owners.get(session, ())
         row = self._row(known, len(owned), expiry_impact.roles_by_session(self._finder.all()).get(session, []))
-        lost = expiry_impact.group_impacts(session, self._finder, self._chronicle.holder)
+        lost = expiry_impact.group_impacts(session, self._finder, self._chronicle.name_of_session)
         close_bytes = close_session_bytes(owned, self._chroot)
         is_lower_bound = bool(self._chroot or self._has_hidden_paths or self._tree.locked)
         refusal = None
@@ -562,14 +564,14 @@ class SessionTopics:
         watches = self._watches.of(known)
         if known.session == self._facts.session:
             return Row(known, OWN, "", owned, places, watches)
-        who = self._chronicle.who(hexadecimal(known.session))
-        return Row(known, self._chronicle.name(who), who if is_node(who) else "", owned, places, watches)
+        who = self._chronicle.subject_of(hexadecimal(known.session))
+        return Row(known, self._chronicle.name_of_subject(who), who if is_node(who) else "", owned, places, watches)
 
     def _session(self, row: Row, ident: str) -> Session:
         known = row.known
-        process = self._chronicle.process(row.node)
+        process = self._chronicle.get_process(row.node)
         owned = self._tree.owners.get(known.session, ())
-        timeout, server = known.timeout or process.timeout, known.server
+        timeout, server = known.timeout or process.timeout_ms, known.server
         own = known.session == self._facts.session
         return Session(
             id=ident,
@@ -579,7 +581,7 @@ class SessionTopics:
             server=server,
             connected=known.connected,
             timeout=timeout or (self._facts.timeout if own else 0),
-            requested_timeout=process.timeout_asked,
+            requested_timeout=process.requested_timeout_ms,
             last_seen_at=known.heard,
             expires_at=known.expires,
             expiry="" if known.expires is None else "server" if known.sure else "estimated",
@@ -597,8 +599,8 @@ class SessionTopics:
     def _gone(self) -> dict[str, EndedSession]:
         found = {}
         for session, gone in self._session_registry.gone.items():
-            ident, name = hexadecimal(session), self._chronicle.holder(session)
-            sources = self._chronicle.names.sources(self._chronicle.who(ident))
+            ident, name = hexadecimal(session), self._chronicle.name_of_session(session)
+            sources = self._chronicle.names.sources(self._chronicle.subject_of(ident))
             found[ident] = EndedSession(ident, gone.at, name, gone.known.client, gone.cause, gone.by, sources)
         return found
 

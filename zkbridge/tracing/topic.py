@@ -8,8 +8,8 @@ from functools import partial
 import msgspec
 
 from zkbridge.applications.detector import Finder
-from zkbridge.events.correlator import Chronicle
-from zkbridge.events.names import keep
+from zkbridge.events.correlator import EventCorrelator
+from zkbridge.events.names import put_bounded
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.observations import hexadecimal
 from zkbridge.model.seen_clients import SeenClient
@@ -53,7 +53,7 @@ class _Last(msgspec.Struct):
 class LensView:
     """`take` whatever is new of a client; `judge` when anything has changed."""
 
-    def __init__(self, tree: TreeReader, chronicle: Chronicle, finder: Finder, visibility: Visibility) -> None:
+    def __init__(self, tree: TreeReader, chronicle: EventCorrelator, finder: Finder, visibility: Visibility) -> None:
         self._tree, self._chronicle, self._finder = tree, chronicle, finder
         self._visibility = visibility
         self._concealed: dict[Path, None] = {}
@@ -92,9 +92,9 @@ class LensView:
     def _conceal(self, client: SeenClient, protected_until: Mapping[Path, int]) -> None:
         for step in client.steps:
             # The proxy outlives the bridge, which does not know the ACLs from before its start.
-            is_older = step.at < self._chronicle.start
+            is_older = step.at < self._chronicle.started_at
             if step.path and (is_older or self._visibility.unlistable_ancestor(step.path, ANY_ZXID, protected_until)):
-                keep(self._concealed, step.path, None, MAX_CONCEALED_PATHS)
+                put_bounded(self._concealed, step.path, None, MAX_CONCEALED_PATHS)
 
     def take_node(self, client: SeenClient) -> None:
         self.nodes.pop(client.session, None)
@@ -155,7 +155,7 @@ class LensView:
             last.judged.verdict,
             last.judged.says,
             sorted(children)[:MOST_WATCHES],
-            self._chronicle.name(self._chronicle.who(session)) if session else "",
+            self._chronicle.name_of_subject(self._chronicle.subject_of(session)) if session else "",
             client.address,
             client.began,
             client.timeout,

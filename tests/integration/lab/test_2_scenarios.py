@@ -21,7 +21,7 @@ from tests.support.ensemble import SCALE, connected, wait_for
 from tests.support.person import Person
 from tests.support.recorded import compare
 from tests.support.stack import Page
-from zkbridge.events.sentence import plain
+from zkbridge.events.sentence import format_plain
 from zkbridge.history.frame_recorder import TOPICS
 from zkbridge.lab import description
 from zkbridge.lab.client import LabClient
@@ -215,7 +215,7 @@ async def test_what_a_class_must_see_is_so(demo: Command, operator: Person, play
     async with Page(operator, "summary") as page:  # type: ignore[arg-type]
         await page.until("the story is there", lambda: page.values.get("summary"))
         story = msgspec.convert(page.values["summary"], Summary)
-    sentences = [plain(story.entries[ident].parts) for ident in story.order]
+    sentences = [format_plain(story.entries[ident].parts) for ident in story.order]
     moment, end = TOLD[name]
     assert any(re.fullmatch(moment, sentence) for sentence in sentences[:-1]), "\n".join(sentences)
     assert re.fullmatch(end, sentences[-1]), sentences[-1]

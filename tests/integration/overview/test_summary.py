@@ -15,7 +15,7 @@ from tests.support.ensemble import RunningEnsemble
 from tests.support.mirroring import Mirroring, clock, mirroring
 from tests.support.nodes import Nodes
 from zkbridge.cluster_state import ClusterState
-from zkbridge.events.sentence import plain
+from zkbridge.events.sentence import format_plain
 from zkbridge.lab.servers import TICK_TIME_MS
 from zkbridge.launcher.process_log import Tail, Writer
 from zkbridge.model.observations import LabFacts
@@ -78,7 +78,7 @@ class Watching:
     def told(self) -> list[str]:
         story = self.cluster_state.value(parse_topic("summary"), clock())
         assert isinstance(story, Summary)
-        return [plain(story.entries[ident].parts) for ident in story.order]
+        return [format_plain(story.entries[ident].parts) for ident in story.order]
 
     async def tells(self, pattern: str) -> None:
         try:

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 import msgspec
 
-from zkbridge.events.correlator import Chronicle
+from zkbridge.events.correlator import EventCorrelator
 from zkbridge.events.types import WorkloadPhase, WorkloadReport
 from zkbridge.lab.workload.invariant import Places, TaskCheck, numbers, read_ledger
 from zkbridge.mirror.tree import TreeReader
@@ -78,7 +78,7 @@ class Counter(msgspec.Struct):
 class WorkloadView:
     """``registry`` is where workers have their entries. Without a lab it is '', and there is no workload."""
 
-    def __init__(self, tree: TreeReader, chronicle: Chronicle, registry: str) -> None:
+    def __init__(self, tree: TreeReader, chronicle: EventCorrelator, registry: str) -> None:
         self._tree, self._chronicle, self._registry = tree, chronicle, registry
         self._placing = TaskCheck()
         self._results = Counter()
@@ -289,4 +289,4 @@ class WorkloadView:
         return found
 
     def _node(self, entry: str) -> str:
-        return self._nodes.get(entry) or self._chronicle.owner(join(self._registry, entry))
+        return self._nodes.get(entry) or self._chronicle.owner_of(join(self._registry, entry))
