@@ -52,7 +52,7 @@ def test_a_class_predicts_who_leads_next(operator: Page, open_page: Opener, demo
     last.tab.reload()
     expect(last.find('[aria-pressed="true"]')).to_contain_text("The next lowest number")
 
-    operator.button("Go", exact=True).click()
+    operator.button("Close voting", exact=True).click()
     expect(operator.find(".asked .bar")).to_have_text(["1", "2"])
     leader.button(re.compile("^Leave")).click()
     expect(heir.find("h1")).to_have_text("You lead")
@@ -103,8 +103,8 @@ def test_a_scenario_asks_the_class_first(operator: Page, open_page: Opener, demo
     expect(options).to_have_count(3, timeout=20_000 * SCALE)
     options.first.click()
     expect(operator.find(".asked header")).to_contain_text(re.compile(r"1 of \d have answered\."))
-    expect(operator.button("Go", exact=True)).to_be_in_viewport()
-    operator.button("Go", exact=True).click()
+    expect(operator.button("Close voting", exact=True)).to_be_in_viewport()
+    operator.button("Close voting", exact=True).click()
     expect(page.find(".phone-result")).to_be_visible(timeout=40_000 * SCALE)
     # Nothing goes on while the class talks about the answer.
     expect(operator.find(".play .play-state")).to_contain_text("waiting for the lecturer")

@@ -108,7 +108,7 @@ def test_a_lesson_with_ten_phones(lecturer: Page, open_page: Opener, chromium: B
     for phone in phones:
         phone.page.find(".phone-options button", "newest" if phone is first else "lowest").click()
     expect(lecturer.find(".asked header")).to_contain_text(f"{PHONES} of {PHONES} have answered")
-    lecturer.button("Go", exact=True).click()
+    lecturer.button("Close voting", exact=True).click()
 
     # The leader crashes, and only the next one is woken.
     first.press("Crash")

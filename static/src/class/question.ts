@@ -106,7 +106,7 @@ function leading(view: View, { open, correct: right, source: by }: Question): Te
   const act = (what: "question/close" | "question/skip") => () => view.send({ want: "class", act: what });
   const off = view.liveness.held;
   return html`<div class="asked-acts">
-    ${open ? html`<button type="button" class="asked-go" ?disabled=${off} title="Close voting${by === "scenario" ? " and continue the scenario" : ""}" @click=${act("question/close")}>${icon("i-play")}Go</button>` : nothing}
+    ${open ? html`<button type="button" class="asked-go" ?disabled=${off} @click=${act("question/close")}>${icon("i-play")}Close voting</button>` : nothing}
     ${!open && !right && by !== "scenario" ? html`<span>Select the correct answer.</span>` : nothing}
     ${right && by === "scenario"
       ? html`<button type="button" class="asked-go" ?disabled=${off} title="Continue the scenario" @click=${act("question/skip")}>${icon("i-play")}Continue</button>`

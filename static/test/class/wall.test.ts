@@ -202,7 +202,7 @@ describe("the wall", () => {
       render(questionPanel({ ...sampleView({}), may: new Set(["scenario.run"]), classroom: { admission: "open", question } }, true), place);
       return [...place.querySelectorAll("button")].map((one) => one.textContent ?? "");
     };
-    expect([buttons({ open: true }), buttons({}), buttons({ correct: "a" })]).toEqual([["Go", "Skip question"], [], ["Continue"]]);
+    expect([buttons({ open: true }), buttons({}), buttons({ correct: "a" })]).toEqual([["Close voting", "Skip question"], [], ["Continue"]]);
   });
 
   it("asks on pages of the past too, and shows a question of the past as it was", () => {
@@ -224,6 +224,6 @@ describe("the wall", () => {
     expect(place.querySelector(".asked-go")).toBeNull();
     render(wallPage({ ...view, may: new Set(["scenario.run"]) }), place);
     expect(place.querySelectorAll(".asked li button")).toHaveLength(0);
-    expect(place.querySelector(".asked-go")?.textContent).toBe("Go");
+    expect(place.querySelector(".asked-go")?.textContent).toBe("Close voting");
   });
 });
