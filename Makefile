@@ -103,7 +103,7 @@ test-kerberos: .venv/.zooscope-test .venv/.java .venv/.kerberos
 # before each test. Skipped tests are listed at the end with the reason.
 test-deployment: NEEDS += chromium nginx postgres
 test-deployment: .venv/.zooscope-test .venv/.java .venv/.chromium .venv/.nginx .venv/.postgres $(DIST)
-	COMPANY=1 .venv/bin/python -m pytest -m "" -r s --timeout 900 tests/browser
+	HA_DEPLOYMENT=1 .venv/bin/python -m pytest -m "" -r s --timeout 900 tests/browser
 
 # If an application cannot be installed, its test fails and the others still run.
 test-applications: .venv/.zooscope-test .venv/.java

@@ -10,7 +10,7 @@ from playwright.sync_api import Browser, Page, sync_playwright
 
 from tests.benchmarks.figures import Figure
 from tests.benchmarks.running import Rounds, main
-from tests.browser.conftest import ARGUMENTS, CHROMIUM
+from tests.browser.conftest import CHROMIUM, CHROMIUM_ARGS
 from tests.support.commands import Command
 
 TIMEOUT, TICK = 4.0, 1.0
@@ -36,7 +36,7 @@ NEXT_LEADER = """async ([action, forbidden]) => {
 
 def rounds() -> Rounds:
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=ARGUMENTS)
+        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)
         try:
             while True:
                 with tempfile.TemporaryDirectory(prefix="zs") as home:

@@ -20,7 +20,7 @@ from playwright.sync_api import sync_playwright
 from tests.benchmarks.crowd import Page
 from tests.benchmarks.figures import Figure, percentile
 from tests.benchmarks.running import Rounds, main
-from tests.browser.conftest import ARGUMENTS, CHROMIUM, WIDE
+from tests.browser.conftest import CHROMIUM, CHROMIUM_ARGS, DESKTOP_VIEWPORT
 from tests.support.commands import Command
 from zkbridge.protocol.patch import apply_patch
 
@@ -175,7 +175,9 @@ def lesson(room: Class, viewers: str) -> list[Figure]:
     late = max(room.told.values()) - room.value["phones"][follower]["fired_at"]
 
     with sync_playwright() as playwright:
-        wall = playwright.chromium.launch(executable_path=CHROMIUM, args=ARGUMENTS).new_page(viewport=WIDE)
+        wall = playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS).new_page(
+            viewport=DESKTOP_VIEWPORT
+        )
         wall.goto(viewers)
         wall.goto(f"{viewers.partition('/invite/')[0]}/classroom")
         wall.wait_for_selector(".dot")

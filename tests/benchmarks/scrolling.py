@@ -20,7 +20,7 @@ from tests.benchmarks.figures import Figure, percentile
 from tests.benchmarks.forest import plant, wide
 from tests.benchmarks.running import Rounds, main
 from tests.benchmarks.servers import servers
-from tests.browser.conftest import ARGUMENTS, CHROMIUM, WIDE
+from tests.browser.conftest import CHROMIUM, CHROMIUM_ARGS, DESKTOP_VIEWPORT
 from tests.browser.scrolling import EMPTY, Frames, open_parent, scroll, twist
 from tests.support.ensemble import wait_for
 from tests.support.stack import ROOT, Stack
@@ -52,14 +52,14 @@ def rounds() -> Rounds:
         ends.callback(stack.stop)
         stack.start()
         playwright = ends.enter_context(sync_playwright())
-        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=ARGUMENTS)
+        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)
         ends.callback(browser.close)
         while True:
             yield figures(stack, browser)
 
 
 def figures(stack: Stack, browser: Browser) -> list[Figure]:
-    context = browser.new_context(viewport=WIDE)  # type: ignore[arg-type]
+    context = browser.new_context(viewport=DESKTOP_VIEWPORT)  # type: ignore[arg-type]
     try:
         empty, page = context.new_page(), context.new_page()
         empty.set_content(EMPTY)

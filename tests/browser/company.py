@@ -1,5 +1,7 @@
-"""The demo with all that a company may have around it, on one machine: nginx with TLS and a path, three web processes,
-two bridges, PostgreSQL and an identity provider."""
+"""A high-availability deployment of the demo on one machine.
+
+It consists of nginx with TLS and a path prefix, three web processes, two bridges, PostgreSQL and an OIDC provider.
+"""
 
 from __future__ import annotations
 
@@ -22,39 +24,39 @@ from tests.support.stack import MANAGE
 from zkbridge.lab import credentials
 from zkbridge.launcher.readiness import free_ports, is_free
 
-PAUSE = 1.0
-"""Seconds for which all processes run before one is killed again."""
+KILL_INTERVAL_SECONDS = 1.0
 
-BRIDGES, WEB = ("first", "second"), ("web-1", "web-2", "web-3")
+BRIDGE_NAMES = ("first", "second")
+WEB_NAMES = ("web-1", "web-2", "web-3")
 
 
-class Company(Demo):
-    """``base`` is the address that people use. The demo's own bridge and web process are not used."""
+class HaDeployment(Demo):
+    """The deployment. ``base_url`` points to nginx; the demo's own bridge and web process are not used."""
 
     def __init__(self, home: Path, nodes: int) -> None:
         super().__init__(home, nodes)
-        self._rest = ExitStack()
-        self._next = cycle((*WEB, *BRIDGES))
+        self._exit_stack = ExitStack()
+        self._victims = cycle((*WEB_NAMES, *BRIDGE_NAMES))
 
     def start(self) -> None:
         super().start()
-        database = self._rest.enter_context(postgres.running())
-        self.provider = self._rest.enter_context(provider())
+        database = self._exit_stack.enter_context(postgres.running())
+        self.provider = self._exit_stack.enter_context(run_identity_provider())
         self._processes = _Processes(self, self.provider, database)
-        self._rest.callback(self._processes.stop)
-        self._rest.callback(self._processes.nginx.stop)
-        self.base = self._processes.environment["ZOOSCOPE_URL"]
+        self._exit_stack.callback(self._processes.stop)
+        self._exit_stack.callback(self._processes.nginx.stop)
+        self.base_url = self._processes.environment["ZOOSCOPE_URL"]
         self.begin("first")
         links: dict[str, str] = {}
         for line in self.manage("links", "--migrate", "--permit", "ensemble.reconfig", "--on", "tested").splitlines():
             links |= json.loads(line)
-        self.operator, self.viewer = links["operator"], links["viewer"]
-        for name in ("second", *WEB):
+        self.operator_link, self.viewer_link = links["operator"], links["viewer"]
+        for name in ("second", *WEB_NAMES):
             self.begin(name)
 
     def stop(self) -> None:
         try:
-            self._rest.close()
+            self._exit_stack.close()
         finally:
             super().stop()
 
@@ -71,45 +73,45 @@ class Company(Demo):
         process.kill()
         process.wait()
 
-    def disturb(self) -> str:
-        """Kill a process, each time another one, and return its name. It is started again at once, as by a service
-        manager."""
-        wait_for("all processes listen", lambda: all(map(self._processes.listens, (*WEB, *BRIDGES))))
-        name = next(self._next)
+    def restart_next_process(self) -> str:
+        """Kill the next process and restart it immediately, as a service manager would. Return its name."""
+        wait_for("all processes listen", lambda: all(map(self._processes.listens, (*WEB_NAMES, *BRIDGE_NAMES))))
+        name = next(self._victims)
         self.kill(name)
         self._processes.begin(name)
         return name
 
     @contextmanager
-    def disturbed(self) -> Iterator[list[str]]:
-        """Meanwhile, `disturb` again and again. Gives the names of the processes that were killed so far."""
+    def restarting_processes(self) -> Iterator[list[str]]:
+        """Restart processes in turn while the block runs. Yield the list of those killed so far."""
         killed: list[str] = []
-        over = threading.Event()
+        finished = threading.Event()
 
-        def disturb() -> None:
-            while not over.wait(PAUSE):
-                killed.append(self.disturb())
+        def restart_until_finished() -> None:
+            while not finished.wait(KILL_INTERVAL_SECONDS):
+                killed.append(self.restart_next_process())
 
         with ThreadPoolExecutor(1) as thread:
-            disturbing = thread.submit(disturb)
+            future = thread.submit(restart_until_finished)
             try:
                 yield killed
             finally:
-                over.set()
-            disturbing.result()
+                finished.set()
+            future.result()
 
 
 class _Processes(TwoBridges):
     def __init__(self, demo: Demo, provider: Provider, database: dict[str, str]) -> None:
-        folder, run = demo.home / "company", demo.run
+        folder = demo.home / "company"
+        run = demo.run_dir
         folder.mkdir()
         super().__init__(demo.lab.hosts, folder, settings=f'digest_file = "{run / credentials.FILE_NAME}"')
         self.options = ("--lab", str(run))
-        self.ports = dict(zip(WEB, free_ports(len(WEB)), strict=True))
+        self.ports = dict(zip(WEB_NAMES, free_ports(len(WEB_NAMES)), strict=True))
         self.nginx = Nginx(folder, *self.ports.values())
         (folder / "secret").write_text(SECRET)
         self.environment |= database | {
-            "ZOOSCOPE_URL": f"https://{HOST}:{self.nginx.passing}/zooscope",
+            "ZOOSCOPE_URL": f"https://{HOST}:{self.nginx.prefix_passing_port}/zooscope",
             "ZOOSCOPE_TRUSTED_PROXIES": "127.0.0.1",
             "ZOOSCOPE_GROUP_ROLES": "zk-admins=admin, staff=viewer",
             "ZOOSCOPE_OIDC_ISSUER": provider.address,
@@ -118,24 +120,25 @@ class _Processes(TwoBridges):
         self.environment.pop("ZOOSCOPE_ORIGINS")
 
     def begin(self, name: str) -> None:
-        if name in BRIDGES:
+        if name in BRIDGE_NAMES:
             super().begin(name)
         else:
             self._launch(name, *MANAGE, "web", "--port", str(self.ports[name]))
 
     def listens(self, name: str) -> bool:
-        return super().listens(name) if name in BRIDGES else not is_free("127.0.0.1", self.ports[name])
+        return super().listens(name) if name in BRIDGE_NAMES else not is_free("127.0.0.1", self.ports[name])
 
 
 @contextmanager
-def provider() -> Iterator[Provider]:
-    """In a thread, because Playwright has this one."""
-    loop, found = asyncio.new_event_loop(), Provider()
+def run_identity_provider() -> Iterator[Provider]:
+    """Run an OIDC provider in its own thread, because Playwright occupies the main thread."""
+    loop = asyncio.new_event_loop()
+    identity_provider = Provider()
     thread = threading.Thread(target=loop.run_forever)
     thread.start()
-    runner = asyncio.run_coroutine_threadsafe(found.start(), loop).result()
+    runner = asyncio.run_coroutine_threadsafe(identity_provider.start(), loop).result()
     try:
-        yield found
+        yield identity_provider
     finally:
         asyncio.run_coroutine_threadsafe(runner.cleanup(), loop).result()
         loop.call_soon_threadsafe(loop.stop)

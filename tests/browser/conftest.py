@@ -1,4 +1,4 @@
-"""One demo and one Chromium for many tests. Each test opens its own pages, and fails if anything went wrong on them."""
+"""Fixtures that share one demo and one Chromium. A test fails if any of its pages reports an error."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ from tests.browser.page import Page
 from tests.support.ensemble import SCALE
 
 ROOT = Path(__file__).parents[2]
-SHOTS = Path(__file__).parent / "shots"
-# The one without windows needs half the processor time.
+SCREENSHOT_DIR = Path(__file__).parent / "shots"
+# The headless shell uses half the CPU time of the full browser.
 CHROMIUM = os.environ.get("CHROMIUM") or shutil.which("chromium-headless-shell") or "/usr/bin/chromium"
-# The browser must not use the network by itself, or need a display.
-ARGUMENTS = [
+# Disable background network traffic, and anything that needs a display.
+CHROMIUM_ARGS = [
     "--no-sandbox",
     "--disable-gpu",
     "--disable-background-networking",
@@ -29,15 +29,15 @@ ARGUMENTS = [
     "--disable-sync",
     "--no-first-run",
 ]
-WIDE: ViewportSize = {"width": 1600, "height": 900}
+DESKTOP_VIEWPORT: ViewportSize = {"width": 1600, "height": 900}
 
-COMPANY = os.environ.get("COMPANY") == "1"
-"""Whether tests run in a company's set-up (`tests.browser.company`), as with ``make test-deployment``."""
+# ``make test-deployment`` sets this, to run the tests against `tests.browser.ha_deployment`.
+USE_HA_DEPLOYMENT = os.environ.get("HA_DEPLOYMENT") == "1"
 
-if COMPANY:
-    ARGUMENTS.append("--ignore-certificate-errors")  # those of nginx are the tests' own
+if USE_HA_DEPLOYMENT:
+    CHROMIUM_ARGS.append("--ignore-certificate-errors")  # nginx uses a certificate from a test CA.
 
-Opener = Callable[..., Page]
+OpenPage = Callable[..., Page]
 
 expect.set_options(timeout=5_000 * SCALE)
 
@@ -46,60 +46,60 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
         if "tests/browser/" in item.nodeid:
             item.add_marker(pytest.mark.browser)
-        if COMPANY and (left_out := item.get_closest_marker("not_in_company")):
-            item.add_marker(pytest.mark.skip(*left_out.args))
+        if USE_HA_DEPLOYMENT and (marker := item.get_closest_marker("skip_in_ha_deployment")):
+            item.add_marker(pytest.mark.skip(*marker.args))
 
 
 @pytest.fixture(scope="package")
 def demo(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Iterator[Demo]:
     if not (ROOT / "static/dist/main.json").exists():
-        pytest.fail("The page is not built: 'npm ci && npm run build' in static/, or 'make test'.")
+        pytest.fail("The front end is not built. Run 'make test', or 'npm ci && npm run build' in static/.")
     home = tmp_path_factory.mktemp("demo")
-    if COMPANY:
-        from tests.browser.company import Company  # it needs packages that other tests do not
+    if USE_HA_DEPLOYMENT:
+        from tests.browser.company import HaDeployment  # Imported here because it needs optional packages.
 
-        demo: Demo = Company(home, nodes=4)
+        demo: Demo = HaDeployment(home, nodes=4)
     else:
-        demo = Demo(home, nodes=4)
+        demo = Demo(home, node_count=4)
     try:
         demo.start()
         yield demo
     finally:
         if request.session.testsfailed:
             for log in demo.home.glob("demo-*/logs/*.log"):
-                SHOTS.mkdir(exist_ok=True)
-                shutil.copy(log, SHOTS)
+                SCREENSHOT_DIR.mkdir(exist_ok=True)
+                shutil.copy(log, SCREENSHOT_DIR)
         demo.stop()
 
 
 @pytest.fixture(autouse=True)
-def disturbance(request: pytest.FixtureRequest) -> None:
-    """In a company's set-up, another process is killed before each test."""
-    if COMPANY and "demo" in request.fixturenames:
-        request.getfixturevalue("demo").disturb()
+def kill_one_process(request: pytest.FixtureRequest) -> None:
+    """In the high-availability deployment, kill a different process before each test."""
+    if USE_HA_DEPLOYMENT and "demo" in request.fixturenames:
+        request.getfixturevalue("demo").restart_next_process()
 
 
 @pytest.fixture(scope="package")
 def chromium() -> Iterator[Browser]:
     with sync_playwright() as playwright:
-        # Tabs share a renderer: starting one for each tab takes longer than most tests.
-        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=[*ARGUMENTS, "--process-per-site"])
+        # Tabs share a renderer, because starting one per tab takes longer than most tests.
+        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=[*CHROMIUM_ARGS, "--process-per-site"])
         yield browser
         browser.close()
 
 
 @pytest.fixture(scope="package")
 def operator_state(chromium: Browser, demo: Demo) -> StorageState:
-    """The cookies and storage of an operator. The operator's link works only once."""
-    return joined(chromium, demo.operator, demo.base)
+    """The browser state of a signed-in operator. It is shared because the login link works only once."""
+    return sign_in(chromium, demo.operator_link, demo.base_url)
 
 
 @pytest.fixture(scope="package")
 def viewer_state(chromium: Browser, demo: Demo) -> StorageState:
-    return joined(chromium, demo.viewer, demo.base)
+    return sign_in(chromium, demo.viewer_link, demo.base_url)
 
 
-def joined(chromium: Browser, link: str, base: str) -> StorageState:
+def sign_in(chromium: Browser, link: str, base: str) -> StorageState:
     context = chromium.new_context()
     tab = context.new_page()
     tab.goto(link)
@@ -111,57 +111,58 @@ def joined(chromium: Browser, link: str, base: str) -> StorageState:
 
 @pytest.fixture(scope="package")
 def contexts() -> dict[str, BrowserContext]:
-    """Contexts of the browser that no test uses now, by the storage and options that they were made with. Tests reuse
-    them, because making one takes as long as a short test."""
+    """Idle browser contexts by their options. They are reused because creating one takes as long as a short test."""
     return {}
 
 
 @pytest.fixture
 def open_page(
     chromium: Browser, demo: Demo, contexts: dict[str, BrowserContext], request: pytest.FixtureRequest
-) -> Iterator[Opener]:
-    """``open_page(state, viewport, **options of the context)`` is a new tab with this storage. Animations are off,
-    which saves much of the browser's work; ``reduced_motion="no-preference"`` turns them on."""
+) -> Iterator[OpenPage]:
+    """Return a factory for tabs: ``open_page(state, viewport, **context_options)``.
+
+    Animations are disabled to save CPU time. Pass ``reduced_motion="no-preference"`` to enable them.
+    """
     pages: list[tuple[str, Page]] = []
 
-    def opened(state: StorageState | None, viewport: ViewportSize = WIDE, **options: Any) -> Page:
+    def create_page(state: StorageState | None, viewport: ViewportSize = DESKTOP_VIEWPORT, **options: Any) -> Page:
         options = {"storage_state": state, "reduced_motion": "reduce"} | options
-        made_with = json.dumps(options, sort_keys=True)
-        page = Page(contexts.pop(made_with, None) or chromium.new_context(**options), demo.base)
-        if COMPANY:
-            page.expected |= {"502", "503", "504", "WebSocket"}  # what a killed process was just asked
+        context_key = json.dumps(options, sort_keys=True)
+        page = Page(contexts.pop(context_key, None) or chromium.new_context(**options), demo.base_url)
+        if USE_HA_DEPLOYMENT:
+            page.expected_errors |= {"502", "503", "504", "WebSocket"}  # Requests to the killed process fail.
         page.tab.set_viewport_size(viewport)
-        pages.append((made_with, page))
+        pages.append((context_key, page))
         return page
 
-    failed_before = request.session.testsfailed
-    yield opened
+    previous_failures = request.session.testsfailed
+    yield create_page
     for _, page in pages:
-        page.look_at_links()
-    troubles = [trouble for _, page in pages for trouble in page.trouble]
-    failed = bool(troubles) or request.session.testsfailed > failed_before
+        page.check_links()
+    errors = [error for _, page in pages for error in page.errors]
+    failed = bool(errors) or request.session.testsfailed > previous_failures
     if failed:
-        SHOTS.mkdir(exist_ok=True)
+        SCREENSHOT_DIR.mkdir(exist_ok=True)
         for number, (_, page) in enumerate(pages):
-            page.tab.screenshot(path=SHOTS / f"{request.node.name}-{number}.png")
+            page.tab.screenshot(path=SCREENSHOT_DIR / f"{request.node.name}-{number}.png")
         for _, page in pages[:1]:
-            page.put_back()
-    for made_with, page in pages:
-        state = json.loads(made_with)["storage_state"]
+            page.repair_lab()
+    for context_key, page in pages:
+        state = json.loads(context_key)["storage_state"]
         if failed or state is None:
             page.tab.context.close()
         else:
-            page.leave(state)
-            contexts[made_with] = page.tab.context
-    assert not troubles, "\n".join(troubles)
+            page.reset_context(state)
+            contexts[context_key] = page.tab.context
+    assert not errors, "\n".join(errors)
 
 
 @pytest.fixture
-def operator(open_page: Opener, operator_state: StorageState) -> Page:
-    """An operator's tab. The test opens a page in it."""
+def operator(open_page: OpenPage, operator_state: StorageState) -> Page:
+    """A blank tab that is signed in as an operator."""
     return open_page(operator_state)
 
 
 @pytest.fixture
-def viewer(open_page: Opener, viewer_state: StorageState) -> Page:
+def viewer(open_page: OpenPage, viewer_state: StorageState) -> Page:
     return open_page(viewer_state)

@@ -1,4 +1,4 @@
-"""A running demo, started as people start it."""
+"""A demo that is started through the command line."""
 
 from __future__ import annotations
 
@@ -16,50 +16,53 @@ from zkbridge.launcher.readiness import free_ports
 
 
 class Demo(Running):
-    """``manage.py demo`` with its run directory under ``home``. Its pages are below a path, so that no address can do
-    without."""
+    """``manage.py demo`` with its run directory under ``home``.
 
-    def __init__(self, home: Path, nodes: int) -> None:
-        self.home, self.nodes = home, nodes
-        self.base = self.operator = self.viewer = ""
+    It is served under a path prefix, so that the tests detect any URL that ignores the prefix.
+    """
+
+    def __init__(self, home: Path, node_count: int) -> None:
+        self.home = home
+        self.node_count = node_count
+        self.base_url = ""
+        self.operator_link = ""
+        self.viewer_link = ""
 
     def start(self) -> None:
-        """Start it, and wait for the links that it prints."""
+        """Start the demo, and wait for its login links."""
         (port,) = free_ports(1)
-        self.base = f"http://127.0.0.1:{port}/zooscope"
+        self.base_url = f"http://127.0.0.1:{port}/zooscope"
         self._command = Command(
-            self.home, "demo", ZOOSCOPE_PORT=str(port), ZOOSCOPE_NODES=str(self.nodes), ZOOSCOPE_URL=self.base
+            self.home, "demo", ZOOSCOPE_PORT=str(port), ZOOSCOPE_NODES=str(self.node_count), ZOOSCOPE_URL=self.base_url
         )
         self._command.wait_until_ready()
-        self.operator, self.viewer = self._command.link("Operator"), self._command.link("Viewers")
+        self.operator_link, self.viewer_link = self._command.link("Operator"), self._command.link("Viewers")
 
     def stop(self) -> None:
-        """End it as Ctrl-C does. Nothing is left, even if this fails."""
+        """Send SIGINT. Kill any remaining processes, even if the shutdown fails."""
         try:
             self._command.finish(signal.SIGINT, 15)
         finally:
             self._command.destroy()
 
     def manage(self, *arguments: str, typed: str = "") -> str:
-        """The output of another command for the same Zooscope."""
+        """Run another management command against this demo, and return its output."""
         return manage(self.home, *arguments, typed=typed)
 
     @property
-    def run(self) -> Path:
-        """Its run directory."""
+    def run_dir(self) -> Path:
         return self._command.path
 
     @property
     def lab(self) -> description.LabDescription:
-        return description.read(self.run)
+        return description.read(self.run_dir)
 
     def zookeeper(self) -> AbstractContextManager[KazooClient]:
         return connected(self.lab.hosts)
 
     def process(self, name: str) -> psutil.Process:
-        """A process that the demo has started: 'bridge', 'web', 'node-1', 'server-1' …"""
+        """Return one of the demo's processes, such as "bridge", "web", "node-1" or "server-1"."""
         return psutil.Process(self._command.running()[name])
 
-    def runs(self, name: str) -> bool:
-        """Whether `process` has this one."""
+    def is_running(self, name: str) -> bool:
         return name in self._command.running()

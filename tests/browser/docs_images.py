@@ -22,7 +22,7 @@ from urllib.parse import quote
 from PIL import Image
 from playwright.sync_api import Browser, Locator, ViewportSize, sync_playwright
 
-from tests.browser.conftest import ARGUMENTS, CHROMIUM, ROOT
+from tests.browser.conftest import CHROMIUM, CHROMIUM_ARGS, ROOT
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
 from tests.browser.sample_cluster import CHECKOUT_CONFIG, CONFIG_PATH, SampleCluster
@@ -102,7 +102,7 @@ def capture_overview(page: Page, cluster: SampleCluster) -> None:
     save(page, "overview.png")
     page.open(f"/?group={quote('/solr', safe='')}")
     save(page, "applications.png")
-    page.tab.goto(f"{page.base}/?at={before_failover_ms}")
+    page.tab.goto(f"{page.base_url}/?at={before_failover_ms}")
     page.find("#app[data-past=true]").wait_for()
     page.tab.wait_for_timeout(SETTLE_MS)
     save(page, "time-travel.png")
@@ -141,7 +141,7 @@ def capture_znodes(page: Page, cluster: SampleCluster, directory: Path) -> None:
     save(page, "diff.png", dialog)
 
     export = directory / "staging.ndjson"
-    export.write_bytes(page.tab.request.get(f"{page.base}/api/export?path=/config/staging").body())
+    export.write_bytes(page.tab.request.get(f"{page.base_url}/api/export?path=/config/staging").body())
     dialog = open_action(page, "/config/production", "import")
     dialog.locator("[type=file]").set_input_files(export)
     dialog.get_by_role("textbox").first.fill("/config/qa")
@@ -208,15 +208,15 @@ def save_animation(name: str, frames: list[tuple[float, bytes]], box: tuple[int,
 
 def capture_failover(browser: Browser, directory: Path) -> None:
     """Record the demo while its leader node is killed and the successor takes over."""
-    with Demo(directory, nodes=5) as demo:
-        page = sign_in(browser, demo.operator, demo.base)
-        page.sees("all nodes have joined", lambda: len(page.in_state("alive", "leader")) == demo.nodes)
+    with Demo(directory, node_count=5) as demo:
+        page = sign_in(browser, demo.operator_link, demo.base_url)
+        page.wait_until("all nodes have joined", lambda: len(page.nodes_in_state("alive", "leader")) == demo.node_count)
         page.tab.wait_for_timeout(WARM_UP_MS / 3)
         leader = page.leader()
         with screencast(page) as frames:
             page.tab.wait_for_timeout(2000)
             assert page.request("POST", f"/api/nodes/{leader}/kill").ok
-            page.sees("another node is the leader", lambda: page.leader() not in ("", leader), 30)
+            page.wait_until("another node is the leader", lambda: page.leader() not in ("", leader), 30)
             page.tab.wait_for_timeout(3000)
         box = page.tab.evaluate(CENTER_COLUMN_BOX)
         page.tab.context.close()
@@ -226,7 +226,7 @@ def capture_failover(browser: Browser, directory: Path) -> None:
 def main() -> None:
     groups = {"cluster": capture_cluster, "failover": capture_failover}
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=[*ARGUMENTS, "--disable-lcd-text"])
+        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=[*CHROMIUM_ARGS, "--disable-lcd-text"])
         for name in sys.argv[1:] or groups:
             with tempfile.TemporaryDirectory(prefix="zs") as directory:
                 groups[name](browser, Path(directory))

@@ -17,7 +17,7 @@ from playwright.sync_api import Browser, StorageState, sync_playwright
 
 from tests.applications.test_declarations import CASES, A, Case, Layout
 from tests.benchmarks.forest import plant, wide
-from tests.browser.conftest import ARGUMENTS, CHROMIUM, joined
+from tests.browser.conftest import CHROMIUM, CHROMIUM_ARGS, sign_in
 from tests.browser.demo import Demo
 from tests.browser.page import Page
 from tests.browser.test_3_servers import in_role, roles, start
@@ -55,8 +55,8 @@ class Look:
     def leave(self, path: str) -> None:
         """Open a page that is not live."""
         for page in self.pages.values():
-            page.tab.goto(page.base + path)
-            page.says("NO QUORUM")
+            page.tab.goto(page.base_url + path)
+            page.wait_for_status("NO QUORUM")
 
     def go(self, path: str) -> None:
         for page in self.pages.values():
@@ -66,21 +66,21 @@ class Look:
 def states(look: Look, demo: Demo) -> None:
     """The states of the demo, from no fault to a lost quorum."""
     page = look.page
-    page.sees("all nodes are here", lambda: len(page.in_state("alive", "leader")) == demo.nodes)
+    page.wait_until("all nodes are here", lambda: len(page.nodes_in_state("alive", "leader")) == demo.node_count)
     look.take("1-live")
     leader = page.leader()
-    page.act(page.node(leader), "Kill", confirm=True)
-    page.sees("it is silent", lambda: " left" in page.nodes()[leader]["says"])
+    page.run_action(page.node(leader), "Kill", confirm=True)
+    page.wait_until("it is silent", lambda: " left" in page.nodes()[leader]["label"])
     look.take("2-session-lives-on")
-    page.sees("another leads", lambda: page.leader() not in ("", leader))
-    page.sees("it is told", lambda: f"{leader} was killed" in page.headline())
+    page.wait_until("another leads", lambda: page.leader() not in ("", leader))
+    page.wait_until("it is told", lambda: f"{leader} was killed" in page.headline())
     look.take("3-failover")
-    other = page.some_follower()
-    page.act(page.node(other), "Pause")
-    page.sees("it is paused", lambda: other in page.in_state("paused"))
+    other = page.any_follower()
+    page.run_action(page.node(other), "Pause")
+    page.wait_until("it is paused", lambda: other in page.nodes_in_state("paused"))
     look.take("4-paused-node")
-    page.act(page.node(other), "Resume")
-    page.sees("it is back", lambda: other in page.in_state("alive"), 20)
+    page.run_action(page.node(other), "Resume")
+    page.wait_until("it is back", lambda: other in page.nodes_in_state("alive"), 20)
     page.node(other).click()
     page.find(".act .do button", "Kill").first.click()
     look.take("5-dialog")
@@ -106,9 +106,9 @@ def states(look: Look, demo: Demo) -> None:
     look.take("8-paused-page")
     page.find(".conn .toggle").click()
     for number in in_role(page, "follower"):
-        page.act(page.server(number), "Kill", confirm=True)
-        page.sees(f"server {number} is down", lambda number=number: roles(page)[number] != "follower")
-    page.says("NO QUORUM", 30)
+        page.run_action(page.server(number), "Kill", confirm=True)
+        page.wait_until(f"server {number} is down", lambda number=number: roles(page)[number] != "follower")
+    page.wait_for_status("NO QUORUM", 30)
     look.take("9-no-quorum")
     for name in PAGES:
         look.leave(f"/{name}")
@@ -116,7 +116,7 @@ def states(look: Look, demo: Demo) -> None:
     look.leave("/")
     for number in in_role(page, "down"):
         start(page, number)
-    page.is_live(40)
+    page.wait_until_live(40)
 
 
 class Systems:
@@ -161,7 +161,7 @@ def real(browser: Browser, demo: Demo, lab: Page, folder: Path) -> None:
     stack, systems = Stack(hosts), Systems(hosts)
     try:
         stack.start()
-        look = Look(browser, stack.origin, joined(browser, stack.links["operator"], stack.origin), folder)
+        look = Look(browser, stack.origin, sign_in(browser, stack.links["operator"], stack.origin), folder)
         look.take("10-empty")
         systems.put("", {f"/config/{name}": (0, b"1") for name in ("limits", "features", "routes")})
         look.take("11-plain-configuration")
@@ -183,9 +183,9 @@ def real(browser: Browser, demo: Demo, lab: Page, folder: Path) -> None:
             systems.put(f"team {number % 5}", {latch: (A, b"worker-%d" % (number % 5))})
         look.take("16-a-hundred")
         for number in in_role(lab, "follower"):
-            lab.act(lab.server(number), "Kill", confirm=True)
-            lab.sees(f"server {number} is down", lambda number=number: roles(lab)[number] != "follower")
-        look.page.says("NO QUORUM", 30)
+            lab.run_action(lab.server(number), "Kill", confirm=True)
+            lab.wait_until(f"server {number} is down", lambda number=number: roles(lab)[number] != "follower")
+        look.page.wait_for_status("NO QUORUM", 30)
         look.take("17-no-quorum")
     finally:
         systems.end()
@@ -195,11 +195,11 @@ def real(browser: Browser, demo: Demo, lab: Page, folder: Path) -> None:
 def main() -> None:
     folder = Path(sys.argv[1]) if len(sys.argv) > 1 else Path(__file__).parent / "shots"
     folder.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory() as home, sync_playwright() as playwright, Demo(Path(home), nodes=7) as demo:
-        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=ARGUMENTS)
+    with tempfile.TemporaryDirectory() as home, sync_playwright() as playwright, Demo(Path(home), node_count=7) as demo:
+        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)
         context = browser.new_context()
-        context.new_page().goto(demo.operator)
-        look = Look(browser, demo.base, context.storage_state(), folder)
+        context.new_page().goto(demo.operator_link)
+        look = Look(browser, demo.base_url, context.storage_state(), folder)
         states(look, demo)
         real(browser, demo, look.page, folder)
         browser.close()

@@ -1,4 +1,4 @@
-"""nginx, with the file from docs/deploy."""
+"""Runs nginx with the example configuration from docs/deploy."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ from tests.zookeeper.certificates import Authority
 from zkbridge.launcher.readiness import free_ports, is_free
 
 HOST = "tools.localhost"
-"""Browsers take this name for their own machine, without asking anybody."""
+"""Browsers resolve this name to the loopback address without DNS."""
 
-AROUND = """
+CONFIG_TEMPLATE = """
 daemon off; pid {folder}/pid; user {user};
 events {{}}
 http {{
@@ -30,38 +30,42 @@ http {{
 
 
 class Nginx:
-    """Leads to the web processes at these ports. It passes the path on at one port of its own, and removes it at the
-    other. ``changes``: texts of the file, and what people write in their place."""
+    """A reverse proxy for web processes. One of its ports passes the path prefix on, and the other strips it.
 
-    def __init__(self, folder: Path, *targets: int, changes: Mapping[str, str] = MappingProxyType({})) -> None:
-        self.passing, self.removing = free_ports(2)
-        certificate, key = Authority(folder).issue("site", HOST)
-        written = (ROOT / "docs/deploy/nginx.conf").read_text()
-        for theirs, ours in {
+    ``replacements`` maps text in the example configuration to the text that a user would put there.
+    """
+
+    def __init__(
+        self, directory: Path, *upstream_ports: int, replacements: Mapping[str, str] = MappingProxyType({})
+    ) -> None:
+        self.prefix_passing_port, self.prefix_stripping_port = free_ports(2)
+        certificate, key = Authority(directory).issue("site", HOST)
+        config = (ROOT / "docs/deploy/nginx.conf").read_text()
+        for placeholder, value in {
             "server 127.0.0.1:8000 max_fails=0;": " ".join(
-                f"server 127.0.0.1:{target} max_fails=0;" for target in targets
+                f"server 127.0.0.1:{upstream_port} max_fails=0;" for upstream_port in upstream_ports
             ),
             "/etc/ssl/certs/tools.example.pem": str(certificate),
             "/etc/ssl/private/tools.example.key": str(key),
             "tools.example": HOST,
-            **changes,
+            **replacements,
         }.items():
-            assert theirs in written
-            written = written.replace(theirs, ours)
-        removing = written[written.index("\nserver {") :].replace("http://zooscope;", "http://zooscope/;")
-        assert removing not in written
+            assert placeholder in config
+            config = config.replace(placeholder, value)
+        stripping_config = config[config.index("\nserver {") :].replace("http://zooscope;", "http://zooscope/;")
+        assert stripping_config not in config
         servers = "".join(
             text.replace("listen 443", f"listen 127.0.0.1:{port}")
-            for text, port in ((written, self.passing), (removing, self.removing))
+            for text, port in ((config, self.prefix_passing_port), (stripping_config, self.prefix_stripping_port))
         )
         user = "root" if os.getuid() == 0 else "nobody"
-        (folder / "conf").write_text(AROUND.format(folder=folder, user=user, servers=servers))
+        (directory / "conf").write_text(CONFIG_TEMPLATE.format(folder=directory, user=user, servers=servers))
         program = shutil.which("nginx", path=f"{os.environ['PATH']}:/usr/sbin")
         assert program, "Debian's package nginx is not installed: .ci/need nginx"
-        self.log = folder / "log"
-        command = [program, "-p", str(folder), "-c", str(folder / "conf"), "-e", str(self.log)]
+        self.log = directory / "log"
+        command = [program, "-p", str(directory), "-c", str(directory / "conf"), "-e", str(self.log)]
         self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL)
-        wait_for("nginx listens", lambda: not is_free("127.0.0.1", self.removing))
+        wait_for("nginx listens", lambda: not is_free("127.0.0.1", self.prefix_stripping_port))
 
     def stop(self) -> None:
         self.process.terminate()

@@ -1,4 +1,4 @@
-"""The page as people see and use it."""
+"""A page object for the dashboard."""
 
 from __future__ import annotations
 
@@ -12,32 +12,30 @@ from playwright.sync_api import BrowserContext, ConsoleMessage, Dialog, Locator,
 
 from tests.support.ensemble import SCALE
 
-NODES = """() => [...document.querySelectorAll('.slot-stage .node')].map((one) => ({
-    name: one.querySelector('.hit').getAttribute('aria-label').split(',')[0],
-    state: one.getAttribute('class').match(/is-(\\w+)/)[1],
-    says: one.querySelector('.hit').getAttribute('aria-label'),
+LIST_NODES_SCRIPT = """() => [...document.querySelectorAll('.slot-stage .node')].map((node) => ({
+    name: node.querySelector('.hit').getAttribute('aria-label').split(',')[0],
+    state: node.getAttribute('class').match(/is-(\\w+)/)[1],
+    label: node.querySelector('.hit').getAttribute('aria-label'),
 }))"""
 
-
-ASTRAY = """home => [...document.querySelectorAll('[href], [src], [action]')]
-    .map((one) => ['href', 'src', 'action'].map((name) => one.getAttribute(name)).find((text) => text !== null))
-    .filter((text) => {
-        const { origin, pathname } = new URL(text, location.href);
-        return origin === location.origin && !`${pathname}/`.startsWith(home);
+FIND_UNPREFIXED_URLS_SCRIPT = """prefix => [...document.querySelectorAll('[href], [src], [action]')]
+    .map((element) => ['href', 'src', 'action'].map((name) => element.getAttribute(name)).find((url) => url !== null))
+    .filter((url) => {
+        const { origin, pathname } = new URL(url, location.href);
+        return origin === location.origin && !`${pathname}/`.startsWith(prefix);
     })"""
-"""Addresses on the page that are not below ``home``."""
 
-REQUEST = """async ([address, method, token, body]) => {
+FETCH_SCRIPT = """async ([url, method, token, body]) => {
     const headers = {'X-CSRFToken': token, ...(body === null ? {} : {'Content-Type': 'application/json'})};
-    const answer = await fetch(address, {method, headers, body: body === null ? undefined : JSON.stringify(body)});
-    return [answer.status, await answer.json().catch(() => null)];
+    const response = await fetch(url, {method, headers, body: body === null ? undefined : JSON.stringify(body)});
+    return [response.status, await response.json().catch(() => null)];
 }"""
 
 
-class Answer(NamedTuple):
+class Response(NamedTuple):
     status: int
     value: Any
-    """From JSON; None if it is anything else."""
+    """The decoded JSON body, or None if the body is not JSON."""
 
     @property
     def ok(self) -> bool:
@@ -45,93 +43,106 @@ class Answer(NamedTuple):
 
 
 class Page:
-    """One tab. ``trouble`` collects what must never happen on it: errors, and addresses that are not below ``base``.
+    """One browser tab.
 
-    ``expected``: parts of messages that the test causes on purpose. A browser also reports each error status. If the
-    type of a browser's dialog is here, the dialog is accepted.
+    Attributes:
+        errors: Console errors, unexpected dialogs, and URLs outside ``base_url``. Any entry fails the test.
+        expected_errors: Substrings of console messages that the test provokes, such as an HTTP status. A native dialog
+            whose type is listed here is accepted.
     """
 
-    def __init__(self, context: BrowserContext, base: str) -> None:
-        self.base = base
-        self.trouble: list[str] = []
-        self.expected: set[str] = set()
-        self._requested: set[str] = set()
+    def __init__(self, context: BrowserContext, base_url: str) -> None:
+        self.base_url = base_url
+        self.errors: list[str] = []
+        self.expected_errors: set[str] = set()
+        self._requested_urls: set[str] = set()
         self.tab = context.new_page()
         self.tab.set_default_timeout(15_000 * SCALE)
         self.tab.on("console", self._on_console)
-        self.tab.on("pageerror", lambda error: self.trouble.append(f"error: {error}"))
+        self.tab.on("pageerror", lambda error: self.errors.append(f"error: {error}"))
         self.tab.on("dialog", self._on_dialog)
-        self.tab.on("request", lambda request: self._on_address(request.url))
-        self.tab.on("websocket", lambda socket: self._on_address(socket.url.replace("ws", "http", 1)))
+        self.tab.on("request", lambda request: self._check_url(request.url))
+        self.tab.on("websocket", lambda socket: self._check_url(socket.url.replace("ws", "http", 1)))
 
     def _on_console(self, message: ConsoleMessage) -> None:
         if message.type not in ("error", "warning"):
             return
         url = message.location["url"]
-        # A page reads more about each znode that it shows. A test may have deleted the znode by then.
-        late = "404" in message.text and re.search(r"/api/\w+\?path=", url)
-        if not late and url not in self._requested and not any(part in message.text for part in self.expected):
-            self.trouble.append(f"{message.type}: {message.text} {url}")
+        # The UI fetches details of the znodes that it shows, which the test may have deleted by then.
+        is_deleted_znode = "404" in message.text and re.search(r"/api/\w+\?path=", url)
+        if (
+            not is_deleted_znode
+            and url not in self._requested_urls
+            and not any(part in message.text for part in self.expected_errors)
+        ):
+            self.errors.append(f"{message.type}: {message.text} {url}")
 
     def _on_dialog(self, dialog: Dialog) -> None:
-        if dialog.type in self.expected:
+        if dialog.type in self.expected_errors:
             dialog.accept()
             return
-        self.trouble.append(f"dialog: {dialog.message}")
+        self.errors.append(f"dialog: {dialog.message}")
         dialog.dismiss()
 
-    def _on_address(self, url: str) -> None:
-        if urlsplit(url).scheme not in ("data", "blob") and not f"{url}/".startswith(f"{self.base}/"):
-            self.trouble.append(f"request to {url}")
+    def _check_url(self, url: str) -> None:
+        if urlsplit(url).scheme not in ("data", "blob") and not f"{url}/".startswith(f"{self.base_url}/"):
+            self.errors.append(f"request to {url}")
 
-    def look_at_links(self) -> None:
-        """Add to ``trouble`` what leads to another place than this Zooscope."""
-        if self.tab.url.startswith(self.base):
-            self.trouble += [f"leads to {text}" for text in self.tab.evaluate(ASTRAY, urlsplit(self.base).path + "/")]
+    def check_links(self) -> None:
+        """Record an error for each link on the page that lacks the path prefix."""
+        if self.tab.url.startswith(self.base_url):
+            self.errors += [
+                f"leads to {text}"
+                for text in self.tab.evaluate(FIND_UNPREFIXED_URLS_SCRIPT, urlsplit(self.base_url).path + "/")
+            ]
 
     @property
     def origin(self) -> str:
-        return self.base.removesuffix(urlsplit(self.base).path)
+        return self.base_url.removesuffix(urlsplit(self.base_url).path)
 
     @property
-    def csrf(self) -> str:
-        """The CSRF token, which the page sends with each change."""
-        key = f"zooscope-csrf-token{urlsplit(self.base).path}"
+    def csrf_token(self) -> str:
+        """The token that the front end sends with each write."""
+        key = f"zooscope-csrf-token{urlsplit(self.base_url).path}"
         return str(self.tab.evaluate("key => localStorage.getItem(key)", key))
 
-    def request(self, verb: str, path: str, body: object = None) -> Answer:
-        """Make a request as the page does. The test looks at the answer, so an error is no `trouble`."""
-        self._requested.add(self.base + path)
-        return Answer(*self.tab.evaluate(REQUEST, [self.base + path, verb, self.csrf, body]))
+    def request(self, method: str, path: str, body: object = None) -> Response:
+        """Send a request as the front end would. An error status is returned instead of being recorded."""
+        self._requested_urls.add(self.base_url + path)
+        return Response(*self.tab.evaluate(FETCH_SCRIPT, [self.base_url + path, method, self.csrf_token, body]))
 
-    def put_back(self) -> None:
-        """Repair the lab after a test that has failed, so that the next tests can pass. This needs an operator.
-        Requests that are not necessary are refused, which does no harm."""
-        self.expected.add("beforeunload")  # what the test has typed is given up
-        self.tab.goto(self.base + "/")
+    def repair_lab(self) -> None:
+        """Revert all faults after a failed test, so that later tests can pass. Requires an operator.
+
+        Unnecessary requests are rejected, which is harmless.
+        """
+        self.expected_errors.add("beforeunload")  # Discard unsaved edits.
+        self.tab.goto(self.base_url + "/")
         servers = [f"/api/servers/{number}/{action}" for number in (1, 2, 3) for action in ("resume", "start")]
-        for address in ["/api/lab/heal", *servers]:
-            self.request("POST", address)
+        for url in ["/api/lab/heal", *servers]:
+            self.request("POST", url)
 
-    def leave(self, state: StorageState) -> None:
-        """Close all tabs of the context and restore its first localStorage, so that the next test can use it."""
-        kept = {item["name"]: item["value"] for origin in state["origins"] for item in origin["localStorage"]}
-        self.tab.evaluate("kept => { localStorage.clear(); Object.assign(localStorage, kept); }", kept)
+    def reset_context(self, state: StorageState) -> None:
+        """Close the context's tabs and restore its initial localStorage, so that another test can reuse it."""
+        initial_storage = {
+            item["name"]: item["value"] for origin in state["origins"] for item in origin["localStorage"]
+        }
+        self.tab.evaluate("kept => { localStorage.clear(); Object.assign(localStorage, kept); }", initial_storage)
         for tab in self.tab.context.pages:
             tab.close()
 
     def open(self, path: str = "/") -> Page:
         """Go to ``path``, and wait until the page is live."""
-        self.tab.goto(self.base + path)
-        self.is_live()
+        self.tab.goto(self.base_url + path)
+        self.wait_until_live()
         return self
 
-    def is_live(self, timeout: float = 15) -> None:
-        self.says("LIVE", timeout)
+    def wait_until_live(self, timeout: float = 15) -> None:
+        self.wait_for_status("LIVE", timeout)
 
-    def says(self, word: str, timeout: float = 15) -> None:
-        """Wait until the connection state begins with ``word``."""
-        expect(self.find(".conn .lbl")).to_have_text(re.compile(f"^{word}"), timeout=timeout * 1000 * SCALE)
+    def wait_for_status(self, status: str, timeout: float = 15) -> None:
+        """Wait until the connection indicator starts with ``status``."""
+        expect(self.find(".conn .lbl")).to_have_text(re.compile(f"^{status}"), timeout=timeout * 1000 * SCALE)
 
     def find(self, selector: str, text: str | None = None) -> Locator:
         return self.tab.locator(selector) if text is None else self.tab.locator(selector, has_text=text)
@@ -139,28 +150,29 @@ class Page:
     def button(self, name: str | re.Pattern[str], exact: bool = False) -> Locator:
         return self.tab.get_by_role("button", name=name, exact=exact)
 
-    def sees(self, what: str, question: Callable[[], Any], timeout: float = 15) -> Any:
-        """Check again and again until the answer is true. The page continues to run meanwhile."""
+    def wait_until(self, description: str, condition: Callable[[], Any], timeout: float = 15) -> Any:
+        """Poll ``condition`` and return its first true result. The page keeps running in between."""
         deadline = time.monotonic() + timeout * SCALE
-        while not (answer := question()):
-            assert time.monotonic() < deadline, f"{what}: not so within {timeout * SCALE:g} s; nodes: {self.nodes()}"
+        while not (result := condition()):
+            assert time.monotonic() < deadline, (
+                f"Timed out after {timeout * SCALE:g} s waiting until {description}. Nodes: {self.nodes()}"
+            )
             self.tab.wait_for_timeout(50)
-        return answer
+        return result
 
     def nodes(self) -> dict[str, dict[str, str]]:
-        """The nodes on the stage by name: 'state' (alive, leader, paused, dead, …) and 'says', which is all text about
-        it."""
-        return {one["name"]: one for one in self.tab.evaluate(NODES)}
+        """Return the diagram's nodes by name, each with its ``state`` and its accessible ``label``."""
+        return {node["name"]: node for node in self.tab.evaluate(LIST_NODES_SCRIPT)}
 
-    def in_state(self, *states: str) -> list[str]:
+    def nodes_in_state(self, *states: str) -> list[str]:
         return [name for name, node in self.nodes().items() if node["state"] in states]
 
     def leader(self) -> str:
-        """The name of the node that is drawn as the leader, or ''."""
-        return next(iter(self.in_state("leader")), "")
+        """Return the name of the node that is drawn as the leader, or an empty string."""
+        return next(iter(self.nodes_in_state("leader")), "")
 
-    def some_follower(self) -> str:
-        return self.sees("a follower stands on the stage", lambda: self.in_state("alive"))[0]
+    def any_follower(self) -> str:
+        return self.wait_until("the diagram shows a follower", lambda: self.nodes_in_state("alive"))[0]
 
     def node(self, name: str) -> Locator:
         return self.find(".slot-stage .node .hit").and_(self.tab.get_by_role("button", name=re.compile(f"^{name},")))
@@ -168,31 +180,31 @@ class Page:
     def server(self, number: str) -> Locator:
         return self.find(".slot-stage .hit").and_(self.tab.get_by_role("button", name=re.compile(f"^server {number},")))
 
-    def act(self, what: Locator, label: str, confirm: bool = False) -> float:
-        """Select ``what``, press an action, and confirm it if necessary. Returns the time of the press (monotonic)."""
-        what.click()
+    def run_action(self, target: Locator, label: str, confirm: bool = False) -> float:
+        """Select ``target``, click an action, and optionally confirm it. Return the monotonic time of the click."""
+        target.click()
         self.find(".act .do button", label).first.click()
         if confirm:
-            at = time.monotonic()
+            clicked_at = time.monotonic()
             self.find("dialog[open] .btn-grave").click()
-            return at
+            return clicked_at
         return time.monotonic()
 
     def add_node(self) -> None:
-        """Before a test that kills one: tests that follow find as many as before."""
-        before = len(self.in_state("alive", "leader"))
+        """Add a node. Tests call this before killing one, so that later tests find the same number."""
+        initial_count = len(self.nodes_in_state("alive", "leader"))
         self.button("Add node").click()
-        self.sees("one more", lambda: len(self.in_state("alive", "leader")) > before, 20)
+        self.wait_until("one more", lambda: len(self.nodes_in_state("alive", "leader")) > initial_count, 20)
 
-    def numerals(self) -> dict[str, set[str]]:
-        """The numbers of the story's steps, by the part of the page that shows them."""
-        places = {
+    def marker_numbers(self) -> dict[str, set[str]]:
+        """Return the numbered markers that each panel shows."""
+        selectors = {
             "story": ".slot-story .num",
             "stage": ".slot-stage .numeral text",
             "tree": ".slot-tree .num",
             "timeline": ".slot-timeline .numeral text",
         }
-        return {place: set(self.find(selector).all_text_contents()) for place, selector in places.items()}
+        return {panel: set(self.find(selector).all_text_contents()) for panel, selector in selectors.items()}
 
     def headline(self) -> str:
         return " ".join(self.find(".slot-story .headline").inner_text().split())

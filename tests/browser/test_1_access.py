@@ -7,7 +7,7 @@ from collections.abc import Callable
 import pytest
 from playwright.sync_api import StorageState, ViewportSize, expect
 
-from tests.browser.conftest import ROOT, Opener
+from tests.browser.conftest import ROOT, OpenPage
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
 
@@ -105,10 +105,10 @@ def faults(page: Page, within: str = "html", *, colours: bool = True) -> list[st
 def shown(page: Page, path: str) -> Page:
     """Open ``path`` and wait for its content."""
     if path in PLAIN:
-        page.tab.goto(page.base + path)
+        page.tab.goto(page.base_url + path)
     else:
         page.open(path)
-        page.sees("what is asked for stands", lambda: page.find(STANDING).count())
+        page.wait_until("what is asked for stands", lambda: page.find(STANDING).count())
     return page
 
 
@@ -122,24 +122,24 @@ def test_every_page(operator: Page, path: str) -> None:
     assert faults(operator) == []
     assert unseen_stops(operator) == []
     operator.tab.set_viewport_size(PHONE)
-    operator.sees("it fits a phone", lambda: operator.tab.evaluate("document.documentElement.scrollWidth") <= 390)
+    operator.wait_until("it fits a phone", lambda: operator.tab.evaluate("document.documentElement.scrollWidth") <= 390)
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("path", [*PAGES, *PLAIN])
-def test_every_page_on_a_phone(open_page: Opener, operator_state: StorageState, path: str) -> None:
+def test_every_page_on_a_phone(open_page: OpenPage, operator_state: StorageState, path: str) -> None:
     phone = shown(open_page(operator_state, PHONE, has_touch=True), path)
     assert faults(phone, colours=False) == []
     assert phone.tab.evaluate("document.documentElement.scrollWidth") <= 390
 
 
 @pytest.mark.thorough
-def test_the_door(open_page: Opener, demo: Demo) -> None:
+def test_the_door(open_page: OpenPage, demo: Demo) -> None:
     page = open_page(None)
-    page.expected |= {"401", "403", "404"}
+    page.expected_errors |= {"401", "403", "404"}
     found = {}
     for path in ("/", "/login", "/invite/nonsense", "/nonsense"):
-        page.tab.goto(demo.base + path)
+        page.tab.goto(demo.base_url + path)
         found[path] = faults(page)
     assert found == {path: [] for path in found}
 
@@ -157,7 +157,7 @@ def remove(page: Page) -> None:
 
 def kill(page: Page) -> None:
     page.open()
-    page.node(page.some_follower()).click()
+    page.node(page.any_follower()).click()
     page.find(".act .do button", "Kill").first.click()
 
 

@@ -13,13 +13,13 @@ from tests.browser.page import Page
 
 @pytest.mark.thorough
 def test_try_it_out_writes_with_the_session(operator: Page, demo: Demo) -> None:
-    operator.tab.goto(f"{demo.base}/api/docs")
+    operator.tab.goto(f"{demo.base_url}/api/docs")
     operation = operator.tab.locator(".opblock-post[id$=znodes_create]")
     operation.locator(".opblock-summary-control").click()
     operation.get_by_role("button", name="Try it out").click()
     operation.locator("textarea").fill(json.dumps({"path": "/api-docs"}))
     operation.get_by_role("button", name="Execute").click()
     expect(operation.locator(".live-responses-table tbody .response-col_status")).to_have_text("201")
-    expect(operation.locator(".curl-command")).not_to_contain_text(operator.csrf)
+    expect(operation.locator(".curl-command")).not_to_contain_text(operator.csrf_token)
     with demo.zookeeper() as client:
         client.delete("/api-docs")

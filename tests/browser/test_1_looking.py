@@ -30,11 +30,13 @@ HOSTILE = [
 
 def test_the_page_is_live_and_shows_who_leads(operator: Page, demo: Demo) -> None:
     operator.open()
-    operator.sees("all nodes are on the stage", lambda: len(operator.in_state("alive", "leader")) == demo.nodes)
+    operator.wait_until(
+        "all nodes are on the stage", lambda: len(operator.nodes_in_state("alive", "leader")) == demo.node_count
+    )
     with demo.zookeeper() as client:
         first = min(client.get_children("/election"), key=lambda name: int(name[-10:]))
-    leader = operator.sees("somebody leads", operator.leader)
-    assert first in operator.nodes()[leader]["says"]
+    leader = operator.wait_until("somebody leads", operator.leader)
+    assert first in operator.nodes()[leader]["label"]
     expect(operator.row(first)).to_contain_text(leader)
     expect(operator.row(first).locator(".crown")).to_be_visible()
     for number in "123":
@@ -45,7 +47,7 @@ def test_the_page_is_live_and_shows_who_leads(operator: Page, demo: Demo) -> Non
 
 def test_a_viewer_sees_the_same_and_can_do_nothing(viewer: Page, demo: Demo) -> None:
     viewer.open()
-    leader = viewer.sees("somebody leads", viewer.leader)
+    leader = viewer.wait_until("somebody leads", viewer.leader)
     expect(viewer.button("Add node")).to_have_count(0)
     viewer.node(leader).click()
     expect(viewer.find(".insp")).to_contain_text(leader)
@@ -88,7 +90,7 @@ def test_data_longer_than_any_frame_of_a_page(operator: Page, demo: Demo) -> Non
         operator.button("more line").click()
         expect(operator.find(".insp .code > span")).to_have_count(12_800 + 1)
         client.delete("/long")
-    operator.is_live()
+    operator.wait_until_live()
 
 
 @pytest.mark.thorough
@@ -210,7 +212,7 @@ def test_hostile_names_and_data_are_text(operator: Page, demo: Demo) -> None:
     operator.open(znode_url(root))
     operator.row(root).locator("[data-twist]").click()
     rows = operator.find(".slot-tree .row[aria-level='2']")
-    operator.sees("all are listed", lambda: len(set(rows.locator(".nm").all_inner_texts())) >= len(HOSTILE))
+    operator.wait_until("all are listed", lambda: len(set(rows.locator(".nm").all_inner_texts())) >= len(HOSTILE))
     texts = rows.locator(".nm").all_inner_texts()
     assert HOSTILE[0] in texts
     assert "a\\u202Egpj.exe" in texts
@@ -227,7 +229,7 @@ def test_hostile_names_and_data_are_text(operator: Page, demo: Demo) -> None:
 
 def test_the_keyboard_reaches_a_node_and_its_actions(operator: Page) -> None:
     operator.open()
-    name = operator.some_follower()
+    name = operator.any_follower()
     tab = operator.tab
     for _ in range(60):
         tab.keyboard.press("Tab")
@@ -251,7 +253,7 @@ def test_the_keyboard_reaches_a_node_and_its_actions(operator: Page) -> None:
     tab.keyboard.press("Escape")
     expect(dialog).to_have_count(0)
     assert tab.evaluate(focused) == f"Kill {name}", "the focus did not return to the button"
-    assert name in operator.in_state("alive")
+    assert name in operator.nodes_in_state("alive")
 
 
 @pytest.mark.thorough
@@ -286,7 +288,7 @@ def test_pause_holds_the_page(operator: Page, demo: Demo) -> None:
         operator.tab.wait_for_timeout(500)
         expect(operator.row("/held-2")).to_have_count(0)
         operator.button("Back to live").click()
-        operator.is_live()
+        operator.wait_until_live()
         expect(operator.row("/held-2")).to_be_visible()
         client.delete("/held-2")
         client.delete("/held")

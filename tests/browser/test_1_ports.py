@@ -54,7 +54,7 @@ def ask(
     """Status and answer of a request that looks as if ``page`` had sent it."""
     headers = {"Cookie": cookies, "Origin": page.origin, "X-CSRFToken": token, "Content-Type": kind}
     try:
-        with urlopen(Request(page.base + path, body, headers), timeout=20 * SCALE) as answer:
+        with urlopen(Request(page.base_url + path, body, headers), timeout=20 * SCALE) as answer:
             return answer.status, answer.read().decode()
     except HTTPError as error:
         with error:
@@ -62,11 +62,11 @@ def ask(
 
 
 @pytest.mark.thorough
-@pytest.mark.not_in_company("cookies are sent only with HTTPS, which the other web server here does not have")
+@pytest.mark.skip_in_ha_deployment("cookies are sent only with HTTPS, which the other web server here does not have")
 def test_a_page_at_another_port_gets_nothing_that_suffices(operator: Page, other: Other) -> None:
     operator.open()
     tab = operator.tab.context.new_page()
-    tab.goto(f"http://127.0.0.1:{other.server_port}{urlsplit(operator.base).path}/")
+    tab.goto(f"http://127.0.0.1:{other.server_port}{urlsplit(operator.base_url).path}/")
     assert "zooscope_" in other.cookies and tab.evaluate("localStorage.length") == 0
     read = "".join(ask(operator, other.cookies, path)[1] for path in ("/", "/tokens", "/login", "/api/me"))
     found = {"", *re.findall(r"[\w-]{32,}", other.cookies + read)}
@@ -79,14 +79,14 @@ def test_a_page_at_another_port_gets_nothing_that_suffices(operator: Page, other
         assert {ask(operator, other.cookies, path, body, kind, token)[0] for token in found} == {403}, path
     # Nor can it have the browser send one.
     send = "address => fetch(address, {method: 'POST', mode: 'no-cors', credentials: 'include'})"
-    tab.evaluate(send, f"{operator.base}/logout")
+    tab.evaluate(send, f"{operator.base_url}/logout")
     for path, (body, kind) in changes.items():
-        assert ask(operator, other.cookies, path, body, kind, operator.csrf)[0] < 400, path
+        assert ask(operator, other.cookies, path, body, kind, operator.csrf_token)[0] < 400, path
 
 
 def test_a_browser_that_lost_the_secret_is_told_what_to_do(operator: Page) -> None:
-    operator.expected = {"403"}
-    operator.tab.goto(operator.base + "/tokens")
+    operator.expected_errors = {"403"}
+    operator.tab.goto(operator.base_url + "/tokens")
     operator.tab.evaluate("localStorage.clear()")
     operator.find("[name=name]").fill("lost")
     operator.find(".pages-form button[type=submit]").click()

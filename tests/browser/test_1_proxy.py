@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser, expect
 
-from tests.browser.conftest import WIDE
+from tests.browser.conftest import DESKTOP_VIEWPORT
 from tests.browser.demo import Demo
 from tests.browser.nginx import HOST, Nginx
 from tests.browser.page import Page, znode_url
@@ -28,7 +28,7 @@ def links(demo: Demo, tmp_path: Path) -> Iterator[dict[str, str]]:
         client.ensure_path(CHROOT)
     (port,) = free_ports(1)
     nginx = Nginx(tmp_path, port)
-    other = f"https://{HOST}:{nginx.removing}"
+    other = f"https://{HOST}:{nginx.prefix_stripping_port}"
     command = Command(
         tmp_path / "home",
         "serve",
@@ -36,7 +36,7 @@ def links(demo: Demo, tmp_path: Path) -> Iterator[dict[str, str]]:
         demo.lab.hosts + CHROOT,
         "--allow-changes",
         ZOOSCOPE_PORT=str(port),
-        ZOOSCOPE_URL=f"https://{HOST}:{nginx.passing}/zooscope/",
+        ZOOSCOPE_URL=f"https://{HOST}:{nginx.prefix_passing_port}/zooscope/",
         ZOOSCOPE_ORIGINS=other,
     )
     try:
@@ -54,13 +54,13 @@ def links(demo: Demo, tmp_path: Path) -> Iterator[dict[str, str]]:
 def test_people_change_and_watch_a_tree_through_nginx(chromium: Browser, links: dict[str, str]) -> None:
     here, there = links["operator"].partition("/login/link/")[0], f"{links['other']}/zooscope"
     operator, viewer = (
-        Page(chromium.new_context(ignore_https_errors=True, viewport=WIDE), base) for base in (here, there)
+        Page(chromium.new_context(ignore_https_errors=True, viewport=DESKTOP_VIEWPORT), base) for base in (here, there)
     )
     viewer.tab.goto(links["viewer"].replace(here, there))
-    viewer.is_live()
+    viewer.wait_until_live()
     viewer.find(".nav a:visible", "Znodes").click()
     operator.tab.goto(links["operator"])
-    operator.is_live()
+    operator.wait_until_live()
     operator.open(znode_url("/")).button("Create child").click()
     operator.find("dialog[open]").get_by_label("Name", exact=True).fill("through-nginx")
     operator.find("dialog[open]").get_by_role("button", name="Create").click()
@@ -68,8 +68,8 @@ def test_people_change_and_watch_a_tree_through_nginx(chromium: Browser, links: 
     operator.button("Share").click()
     expect(operator.find("dialog[open] .url")).to_have_text(links["viewer"])
     for page in (operator, viewer):
-        page.look_at_links()
-        assert not page.trouble
+        page.check_links()
+        assert not page.errors
         (cookie,) = [one for one in page.tab.context.cookies() if "csrf" not in one["name"]]
         assert (cookie["path"], cookie["secure"]) == ("/zooscope", True)
         page.tab.context.close()

@@ -9,7 +9,7 @@ import pytest
 from kazoo.client import KazooClient
 from playwright.sync_api import Browser, Locator, expect
 
-from tests.browser.conftest import WIDE, joined
+from tests.browser.conftest import DESKTOP_VIEWPORT, sign_in
 from tests.browser.demo import Demo
 from tests.browser.page import Page
 from tests.browser.test_1_access import faults
@@ -56,11 +56,13 @@ def stack(hosts: str) -> Iterator[Stack]:
 
 @pytest.fixture
 def page(chromium: Browser, stack: Stack) -> Iterator[Page]:
-    context = chromium.new_context(storage_state=joined(chromium, stack.links["viewer"], stack.origin), viewport=WIDE)
+    context = chromium.new_context(
+        storage_state=sign_in(chromium, stack.links["viewer"], stack.origin), viewport=DESKTOP_VIEWPORT
+    )
     page = Page(context, stack.origin).open()
     yield page
     context.close()
-    assert not page.trouble, "\n".join(page.trouble)
+    assert not page.errors, "\n".join(page.errors)
 
 
 def row(page: Page, name: str) -> Locator:
@@ -109,7 +111,7 @@ def test_an_operator_follows_a_failover(page: Page, session: Session) -> None:
     expect(pane).to_be_visible()
     page.tab.keyboard.press("Escape")
     expect(pane).to_have_count(0)
-    assert page.tab.url == f"{page.base}/"
+    assert page.tab.url == f"{page.base_url}/"
 
 
 def test_long_names_stay_on_one_line_and_can_be_told_apart(page: Page, session: Session) -> None:
@@ -128,7 +130,7 @@ def test_long_names_stay_on_one_line_and_can_be_told_apart(page: Page, session: 
             expect(name).to_be_visible()
             room, drawn = (one.bounding_box() for one in (name.locator("xpath=.."), name.locator("bdi")))
             assert room and drawn and drawn["width"] <= room["width"] + 1 and drawn["height"] < 30
-        page.sees("the headline names it", lambda: f"{scopes[1][-9:]} " in page.headline())
+        page.wait_until("the headline names it", lambda: f"{scopes[1][-9:]} " in page.headline())
         assert page.tab.evaluate("document.documentElement.scrollWidth <= innerWidth")
         widths = "one => [one.scrollWidth, one.clientWidth]"
         wide, room_there = page.find(".slot-story .headline").evaluate(widths)

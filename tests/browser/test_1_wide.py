@@ -28,8 +28,8 @@ def znodes(demo: Demo) -> Iterator[None]:
 
 @pytest.fixture
 def tree(viewer: Page) -> Page:
-    viewer.tab.goto(viewer.base + "/znodes")
-    viewer.is_live()
+    viewer.tab.goto(viewer.base_url + "/znodes")
+    viewer.wait_until_live()
     expect(viewer.row("/wide")).to_contain_text(re.compile(r"3,\d+\s*children"))
     return viewer
 

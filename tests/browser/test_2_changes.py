@@ -10,7 +10,7 @@ import pytest
 from playwright.sync_api import FilePayload, Locator, StorageState, expect
 
 from tests.benchmarks.forest import fell, plant
-from tests.browser.conftest import Opener
+from tests.browser.conftest import OpenPage
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
 from tests.support.ensemble import SCALE
@@ -62,7 +62,7 @@ def test_the_reason_of_a_refusal_is_in_sight_above_the_buttons(operator: Page) -
     large = FilePayload(name="large.txt", mimeType="text/plain", buffer=bytes(1_200_000))
     sheet(operator).get_by_label("Data file").set_input_files(large)
     expect(sheet(operator)).to_contain_text("1,200,000 bytes. ZooKeeper accepts about 1 MiB")
-    operator.expected = {"413"}
+    operator.expected_errors = {"413"}
     sheet(operator).get_by_role("button", name=re.compile("^Create")).click()
     reason = sheet(operator).get_by_role("alert")
     expect(reason).to_contain_text("would reject it (jute.maxbuffer)")
@@ -71,7 +71,7 @@ def test_the_reason_of_a_refusal_is_in_sight_above_the_buttons(operator: Page) -
         told, buttons = reason.bounding_box(), sheet(operator).locator(".answers").bounding_box()
         return bool(told and buttons) and told["y"] + told["height"] <= buttons["y"]
 
-    operator.sees("the whole reason", is_above)
+    operator.wait_until("the whole reason", is_above)
 
 
 def test_a_znode_is_created_and_deleted_by_keyboard(operator: Page, demo: Demo) -> None:
@@ -104,16 +104,16 @@ def test_a_znode_is_created_and_deleted_by_keyboard(operator: Page, demo: Demo) 
 
 
 @pytest.mark.thorough
-def test_who_may_change_one_path_alone_does_so_there_and_is_told_so_elsewhere(open_page: Opener, demo: Demo) -> None:
+def test_who_may_change_one_path_alone_does_so_there_and_is_told_so_elsewhere(open_page: OpenPage, demo: Demo) -> None:
     demo.manage("users", "add", "ann", "--password-file", "-", typed="a long sentence for ann\n")
     for permission in ("znode.create", "znode.set", "znode.delete"):
         demo.manage("users", "grant", "ann", permission, "--path", TOP)
     ann = open_page(None)
-    ann.tab.goto(f"{ann.base}/login")
+    ann.tab.goto(f"{ann.base_url}/login")
     ann.find("#name").fill("ann")
     ann.find("#password").fill("a long sentence for ann")
     ann.find("#password").press("Enter")
-    ann.is_live()
+    ann.wait_until_live()
     ann.open(znode_url(f"{TOP}x"))
     with demo.zookeeper() as client:
         client.create(f"{TOP}x")
@@ -357,7 +357,7 @@ def test_a_hostile_and_long_name_is_text_in_every_sheet(operator: Page, demo: De
 
 
 @pytest.mark.thorough
-def test_a_finger_opens_the_menu(open_page: Opener, operator_state: StorageState) -> None:
+def test_a_finger_opens_the_menu(open_page: OpenPage, operator_state: StorageState) -> None:
     page = open_page(operator_state, viewport={"width": 390, "height": 844}, has_touch=True, is_mobile=True)
     page.open("/znodes")
     box = page.row(TOP).locator(".pk").bounding_box()

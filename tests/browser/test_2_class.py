@@ -7,7 +7,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 
-from tests.browser.conftest import Opener
+from tests.browser.conftest import OpenPage
 from tests.browser.demo import Demo
 from tests.browser.page import Page
 from tests.support.ensemble import SCALE
@@ -17,16 +17,16 @@ pytestmark = pytest.mark.timeout(120 * SCALE)
 FITS = "() => { const one = document.querySelector('.figure'); return one.scrollHeight <= one.clientHeight; }"
 
 
-def phone(open_page: Opener, demo: Demo) -> tuple[Page, str]:
+def phone(open_page: OpenPage, demo: Demo) -> tuple[Page, str]:
     """A phone that has scanned the code, and its name."""
     page = open_page(None, {"width": 390, "height": 844})
-    page.tab.goto(demo.viewer.replace("/invite/", "/phone/"))
+    page.tab.goto(demo.viewer_link.replace("/invite/", "/phone/"))
     title = page.find("h1", re.compile("^You (lead|are .*in line)"))
     expect(title).to_be_visible()
     return page, page.tab.evaluate("fetch('api/phones').then((answer) => answer.json()).then(({name}) => name)")
 
 
-def test_a_class_predicts_who_leads_next(operator: Page, open_page: Opener, demo: Demo) -> None:
+def test_a_class_predicts_who_leads_next(operator: Page, open_page: OpenPage, demo: Demo) -> None:
     operator.tab.set_viewport_size({"width": 1280, "height": 720})
     operator.open("/classroom")
     phones = [phone(open_page, demo) for _ in range(3)]
@@ -71,7 +71,7 @@ def test_a_class_predicts_who_leads_next(operator: Page, open_page: Opener, demo
 
 
 @pytest.mark.thorough
-def test_a_phone_follows_the_lecturer_leaves_and_comes_back(operator: Page, open_page: Opener, demo: Demo) -> None:
+def test_a_phone_follows_the_lecturer_leaves_and_comes_back(operator: Page, open_page: OpenPage, demo: Demo) -> None:
     operator.open("/classroom")
     page, name = phone(open_page, demo)
     operator.button("Start presenting").click()
@@ -92,7 +92,7 @@ def test_a_phone_follows_the_lecturer_leaves_and_comes_back(operator: Page, open
 
 
 @pytest.mark.thorough
-def test_a_scenario_asks_the_class_first(operator: Page, open_page: Opener, demo: Demo) -> None:
+def test_a_scenario_asks_the_class_first(operator: Page, open_page: OpenPage, demo: Demo) -> None:
     operator.open("/lab")
     page, _ = phone(open_page, demo)
     run = operator.button("Run: Kill a node in the middle")

@@ -158,7 +158,7 @@ def test_text_that_is_not_utf_8_is_read_as_chosen_and_saved_so(operator: Page, c
     dialog = editor(operator, path)
     expect(dialog).to_contain_text("Version 0 · GBK · text, CRLF line endings")
     at_end(operator, "😀")
-    operator.expected = {"400"}
+    operator.expected_errors = {"400"}
     button(dialog, "Review").click()
     expect(dialog).to_contain_text("Cannot save: The character at line 2, column 1 cannot be encoded in GBK.")
     operator.tab.keyboard.press("Backspace")

@@ -16,14 +16,14 @@ def test_the_fall_of_a_leader_is_played_again(operator: Page, viewer: Page) -> N
     the link is led to the same moment."""
     for page in (operator, viewer):
         # On a busy machine the history answers too late, and is asked again.
-        page.expected.add("503")
+        page.expected_errors.add("503")
     operator.open()
-    leader = operator.sees("somebody leads", operator.leader)
+    leader = operator.wait_until("somebody leads", operator.leader)
     operator.add_node()
-    operator.act(operator.node(leader), "Kill", confirm=True)
-    operator.sees("another leads", lambda: operator.leader() not in ("", leader))
+    operator.run_action(operator.node(leader), "Kill", confirm=True)
+    operator.wait_until("another leads", lambda: operator.leader() not in ("", leader))
     heir = operator.leader()
-    operator.sees("it is told", lambda: f"{leader} was killed" in operator.headline())
+    operator.wait_until("it is told", lambda: f"{leader} was killed" in operator.headline())
 
     pill, app = operator.find(".conn .lbl"), operator.find("#app")
     operator.find(".story").get_by_role("button", name=re.compile(r"\d\d:\d\d:\d\d")).click()
@@ -31,21 +31,23 @@ def test_the_fall_of_a_leader_is_played_again(operator: Page, viewer: Page) -> N
     # What is told can begin before the kill, with nodes that had just joined. So play until it happens.
     operator.find(".time-svg").focus()
     operator.tab.keyboard.press("Space")
-    operator.sees("the session lives on", lambda: " left" in operator.nodes()[leader]["says"])
+    operator.wait_until("the session lives on", lambda: " left" in operator.nodes()[leader]["label"])
     operator.tab.keyboard.press("Space")
     for _ in range(4):
         operator.tab.keyboard.press("Shift+ArrowLeft")
-    operator.sees("it is alive", lambda: "left" not in operator.nodes()[leader]["says"] and operator.leader() == leader)
+    operator.wait_until(
+        "it is alive", lambda: "left" not in operator.nodes()[leader]["label"] and operator.leader() == leader
+    )
     expect(operator.button("Kill")).to_have_count(0)
 
     viewer.tab.goto(operator.tab.url)
     expect(viewer.find(".conn .lbl")).to_have_text(pill.inner_text())
-    viewer.sees("the same leader", lambda: viewer.leader() == leader)
+    viewer.wait_until("the same leader", lambda: viewer.leader() == leader)
 
     operator.tab.keyboard.press("Space")
     # On a busy machine the recording is some seconds behind, and playing waits for it.
-    operator.sees("the other leads again", lambda: operator.leader() == heir, 60)
+    operator.wait_until("the other leads again", lambda: operator.leader() == heir, 60)
     expect(app).to_have_attribute("data-past", "true")
     operator.tab.keyboard.press("Escape")
-    operator.is_live()
-    operator.act(operator.node(leader), "Dismiss")
+    operator.wait_until_live()
+    operator.run_action(operator.node(leader), "Dismiss")

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from playwright.sync_api import StorageState, expect
 
-from tests.browser.conftest import Opener
+from tests.browser.conftest import OpenPage
 from tests.browser.page import Page
 
 SIZES = """() => [...document.querySelectorAll('.node :is(.node-name, .znode .digits, .beside .digits)')].map((one) =>
@@ -59,9 +59,9 @@ def test_all_is_large_enough_for_the_last_row_and_stays_so_over_a_reload(operato
     def large() -> bool:
         return min(operator.tab.evaluate(SIZES), default=0) >= 22 and min(operator.tab.evaluate(TICKS), default=0) >= 16
 
-    operator.sees("large names, numbers and ticks", large)
+    operator.wait_until("large names, numbers and ticks", large)
     operator.tab.reload()
-    operator.sees("the same after a reload", large)
+    operator.wait_until("the same after a reload", large)
 
 
 def fills(page: Page, width: int) -> bool:
@@ -76,12 +76,12 @@ def test_the_figure_fills_the_wall(operator: Page) -> None:
     operator.tab.keyboard.press("p")
     for width in (1000, 1280, 1366, 1600):
         operator.tab.set_viewport_size({"width": width, "height": 720})
-        operator.sees(f"a figure as wide as {width} px", lambda width=width: fills(operator, width))  # type: ignore[misc]
+        operator.wait_until(f"a figure as wide as {width} px", lambda width=width: fills(operator, width))  # type: ignore[misc]
 
 
 @pytest.mark.thorough
 def test_its_button_and_the_keys_are_in_the_bar_of_a_small_projector(
-    open_page: Opener, operator_state: StorageState
+    open_page: OpenPage, operator_state: StorageState
 ) -> None:
     page = open_page(operator_state, viewport=SMALL).open()
     page.button("Projector view").click()
@@ -91,10 +91,10 @@ def test_its_button_and_the_keys_are_in_the_bar_of_a_small_projector(
 
 
 @pytest.mark.thorough
-def test_what_is_selected_covers_nothing_and_stays_closed(open_page: Opener, operator_state: StorageState) -> None:
+def test_what_is_selected_covers_nothing_and_stays_closed(open_page: OpenPage, operator_state: StorageState) -> None:
     page = open_page(operator_state, viewport=SMALL).open()
     details = page.find(".insp")
-    page.node(page.some_follower()).click()
+    page.node(page.any_follower()).click()
     for name in ("Overview", "Servers", "Sessions", "Lab"):
         page.find(".top .nav a", name).click()
         expect(details.locator(".title")).to_contain_text("node-")
@@ -123,19 +123,19 @@ def test_space_holds_after_a_click_and_presses_what_the_keyboard_led_to(operator
         if theme.evaluate("one => one === document.activeElement"):
             break
     operator.tab.keyboard.press("Space")
-    operator.sees("another theme", lambda: operator.find("html").get_attribute("data-theme") != before)
+    operator.wait_until("another theme", lambda: operator.find("html").get_attribute("data-theme") != before)
     is_held(operator, False)
 
 
 @pytest.mark.thorough
 def test_no_lane_is_cut_in_half_and_what_is_not_in_sight_is_named(operator: Page) -> None:
     operator.open()
-    while len(operator.in_state("alive", "leader")) < 4:
+    while len(operator.nodes_in_state("alive", "leader")) < 4:
         operator.add_node()
     for height in (620, 720, 900):
         operator.tab.set_viewport_size({"width": 1280, "height": height})
-        operator.sees("lanes", lambda: operator.tab.evaluate(HALVES)["all"] > 4)
-        operator.sees(f"whole lanes at {height} px", lambda: whole(operator.tab.evaluate(HALVES)))
+        operator.wait_until("lanes", lambda: operator.tab.evaluate(HALVES)["all"] > 4)
+        operator.wait_until(f"whole lanes at {height} px", lambda: whole(operator.tab.evaluate(HALVES)))
         assert height < 720 or operator.tab.evaluate(FITS), f"nobody has to scroll at {height} px"
     assert not operator.tab.evaluate(HALVES)["none"], "a window of usual height has lanes"
 

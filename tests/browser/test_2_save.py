@@ -7,21 +7,21 @@ from pathlib import Path
 
 from playwright.sync_api import Browser, expect
 
-from tests.browser.conftest import WIDE
+from tests.browser.conftest import DESKTOP_VIEWPORT
 from tests.browser.page import Page
 
 
 def test_a_lesson_is_taken_home(operator: Page, chromium: Browser, tmp_path: Path) -> None:
     operator.open()
-    leader = operator.sees("somebody leads", operator.leader)
+    leader = operator.wait_until("somebody leads", operator.leader)
     operator.add_node()
     before = time.strftime("%H:%M:%S")
-    operator.act(operator.node(leader), "Kill", confirm=True)
-    operator.sees("another leads", lambda: operator.leader() not in ("", leader))
+    operator.run_action(operator.node(leader), "Kill", confirm=True)
+    operator.wait_until("another leads", lambda: operator.leader() not in ("", leader))
     heir = operator.leader()
-    operator.sees("it is told", lambda: f"{leader} was killed" in operator.headline())
+    operator.wait_until("it is told", lambda: f"{leader} was killed" in operator.headline())
     operator.button("Last event").click()
-    operator.sees("the moment", lambda: "at=" in operator.tab.url)
+    operator.wait_until("the moment", lambda: "at=" in operator.tab.url)
     operator.button("Save…").click()
     moment = operator.find(".time-field input").input_value()
     # Tests before this one have made thousands of changes.
@@ -32,22 +32,22 @@ def test_a_lesson_is_taken_home(operator: Page, chromium: Browser, tmp_path: Pat
     expect(operator.find("dialog[open]")).to_contain_text("Saved")
     operator.tab.keyboard.press("Escape")
     operator.tab.keyboard.press("Escape")
-    operator.is_live()
-    operator.act(operator.node(leader), "Dismiss")
+    operator.wait_until_live()
+    operator.run_action(operator.node(leader), "Dismiss")
 
-    home = Page(chromium.new_context(offline=True, reduced_motion="reduce", viewport=WIDE), "file://")
+    home = Page(chromium.new_context(offline=True, reduced_motion="reduce", viewport=DESKTOP_VIEWPORT), "file://")
     try:
         home.tab.goto((tmp_path / "lesson.html").as_uri())
-        home.says("Recording")
+        home.wait_for_status("Recording")
         field = home.tab.get_by_label("Go to a time")
         expect(field).to_have_value(moment)  # where it was saved from
         field.fill(before)
         field.press("Enter")
-        home.sees("the old one leads", lambda: home.leader() == leader)
+        home.wait_until("the old one leads", lambda: home.leader() == leader)
         home.find(".time-controls").get_by_role("button", name="Play").click()
-        home.sees("the new one leads", lambda: home.leader() == heir, 30)
-        home.sees("the summary", lambda: f"{leader} was killed" in home.headline())
+        home.wait_until("the new one leads", lambda: home.leader() == heir, 30)
+        home.wait_until("the summary", lambda: f"{leader} was killed" in home.headline())
         expect(home.find(".moment").first).to_be_attached()
-        assert not home.trouble, home.trouble
+        assert not home.errors, home.errors
     finally:
         home.tab.context.close()

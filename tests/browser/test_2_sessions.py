@@ -22,14 +22,14 @@ def row(page: Page, name: str) -> Any:
 
 def on_sessions(page: Page, demo: Demo) -> Page:
     page.open("/sessions")
-    page.sees("every node is listed", lambda: sum(name.startswith("node-") for name in names(page)) >= 3)
+    page.wait_until("every node is listed", lambda: sum(name.startswith("node-") for name in names(page)) >= 3)
     return page
 
 
 @pytest.mark.thorough
 def test_who_has_a_session_and_for_how_long(operator: Page, demo: Demo) -> None:
     page = on_sessions(operator, demo)
-    first = page.sees("the leader's row", lambda: page.find(".ss-row", "leader of /election")).first
+    first = page.wait_until("the leader's row", lambda: page.find(".ss-row", "leader of /election")).first
     expect(first).to_contain_text("from leader")
     expect(first).to_contain_text("4 s")
     expect(page.find(".ss-row", "Zooscope’s own")).to_contain_text("Zooscope")
@@ -40,13 +40,13 @@ def test_who_has_a_session_and_for_how_long(operator: Page, demo: Demo) -> None:
         seen.add(part.get_attribute("stroke-dasharray"))
         return len(seen) > 5
 
-    page.sees("the ring drains and is filled", drains)
+    page.wait_until("the ring drains and is filled", drains)
     page.button("Disconnected").click()
     expect(page.find(".ss-none")).to_have_text("All sessions are connected.")
     page.tab.get_by_role("group", name="Session filter").get_by_role("button", name="All").click()
     name = first.locator(".ss-name").inner_text()
     page.find(".ss-find input").fill(name)
-    page.sees("only it is left", lambda: names(page) == [name])
+    page.wait_until("only it is left", lambda: names(page) == [name])
     # On a phone rows are cards.
     page.tab.set_viewport_size({"width": 390, "height": 844})
     page.find(".ss-fold").first.click()
@@ -70,12 +70,12 @@ def test_a_session_is_ended_by_hand_and_its_owner_comes_back(operator: Page, dem
     expect(page.find(".toast")).to_contain_text(f"Expired the session of {name}.")
     # Others may have gone just before, by what another test did.
     expect(row(page, name).filter(has_text="expired by ")).to_be_visible()
-    page.sees("it has a new session", lambda: row(page, name).filter(has_not_text="expired by").count())
-    page.sees("the next one leads", lambda: row(page, heir[1]).filter(has_text="leader of /election").count())
-    page.tab.goto(page.base + "/")
+    page.wait_until("it has a new session", lambda: row(page, name).filter(has_not_text="expired by").count())
+    page.wait_until("the next one leads", lambda: row(page, heir[1]).filter(has_text="leader of /election").count())
+    page.tab.goto(page.base_url + "/")
     # Its owner may have learnt of it before the bridge, and is named first then.
     told = f"{name}(.s session| learned .* its session) was expired by operator"
-    page.sees("the story tells who did it", lambda: re.search(told, page.headline()))
+    page.wait_until("the story tells who did it", lambda: re.search(told, page.headline()))
     assert "session expired" not in page.headline()
     page.node(name).click()
     expect(page.find(".insp .facts")).not_to_contain_text(before)
@@ -111,7 +111,7 @@ def test_who_watches_what_is_asked_when_somebody_asks(operator: Page, demo: Demo
             again.click()
         return False
 
-    page.sees("the chain", chained)
-    page.tab.goto(page.base + f"/znodes?znode=%2Felection%2F{line[0]}")
+    page.wait_until("the chain", chained)
+    page.tab.goto(page.base_url + f"/znodes?znode=%2Felection%2F{line[0]}")
     page.button("List watchers").click()
     expect(page.find(".ww-who")).to_contain_text("node-")

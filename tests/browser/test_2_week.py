@@ -15,7 +15,7 @@ from kazoo.security import make_acl, make_digest_acl
 from playwright.sync_api import Browser, Locator, expect
 
 from tests.benchmarks.forest import fell, plant
-from tests.browser.conftest import Opener, joined
+from tests.browser.conftest import OpenPage, sign_in
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
 from tests.browser.test_1_access import PHONE, faults
@@ -54,24 +54,24 @@ class Hands:
 
 
 def log_in(page: Page, name: str) -> Page:
-    page.expected |= {"401", "WebSocket"}  # when the login ends
-    page.tab.goto(f"{page.base}/login")
+    page.expected_errors |= {"401", "WebSocket"}  # when the login ends
+    page.tab.goto(f"{page.base_url}/login")
     page.tab.get_by_label("Username", exact=True).fill(name)
     page.tab.get_by_label("Password", exact=True).fill(PASSWORD)
     page.tab.keyboard.press("Enter")
-    page.is_live()
+    page.wait_until_live()
     return page
 
 
 @pytest.fixture
-def admin(open_page: Opener, demo: Demo) -> Iterator[Page]:
+def admin(open_page: OpenPage, demo: Demo) -> Iterator[Page]:
     """The tab of vera, who manages people."""
     if "vera" not in demo.manage("users", "list"):
         demo.manage("users", "add", "vera", "--role", "admin", typed=PASSWORD)
     yield log_in(open_page(None), "vera")
 
 
-def test_somebody_comes_and_goes(admin: Page, open_page: Opener) -> None:
+def test_somebody_comes_and_goes(admin: Page, open_page: OpenPage) -> None:
     hands = Hands(admin)
     hands.click(admin.find(".account-button"))
     hands.click(admin.find("#account").get_by_role("link", name="Users"))
@@ -96,10 +96,10 @@ def test_somebody_comes_and_goes(admin: Page, open_page: Opener) -> None:
     assert faults(admin) == []
 
 
-def test_a_link_is_taken_back(admin: Page, demo: Demo, open_page: Opener) -> None:
+def test_a_link_is_taken_back(admin: Page, demo: Demo, open_page: OpenPage) -> None:
     """Only one that nobody has used: other tests have come by the others."""
     demo.manage("links")
-    admin.tab.goto(f"{admin.base}/users")
+    admin.tab.goto(f"{admin.base_url}/users")
     unused = admin.tab.get_by_role("row", name=re.compile("single use"))
     before = unused.count()
     hands = Hands(admin)
@@ -112,8 +112,8 @@ def test_a_link_is_taken_back(admin: Page, demo: Demo, open_page: Opener) -> Non
 
 
 def test_the_last_admin_is_told(admin: Page) -> None:
-    admin.expected |= {"409"}
-    admin.tab.goto(f"{admin.base}/users?user=vera")
+    admin.expected_errors |= {"409"}
+    admin.tab.goto(f"{admin.base_url}/users?user=vera")
     hands = Hands(admin)
     hands.click(admin.button("viewer", exact=True))
     expect(admin.find("[role=alert]")).to_contain_text("removes the last administrator")
@@ -188,7 +188,7 @@ def test_two_people_edit_one_znode_and_both_changes_stay(operator: Page, top: Ka
     expect(dialog.locator(".cm-merge-a .cm-changedLine")).to_have_text('  "timeout": 30')
     expect(dialog.locator(".cm-merge-b .cm-changedLine")).to_have_text('  "timeout": 300')
     top.set(path, line(orders=250))
-    operator.expected = {"409"}
+    operator.expected_errors = {"409"}
     hands.press("ControlOrMeta+s")
     expect(dialog).to_contain_text("Version 1 changed line 2. Those changes are merged.")
     expect(dialog.locator(".cm-merge-b")).to_contain_text('"orders": 250')
@@ -223,7 +223,7 @@ def test_all_servers_are_restarted(admin: Page) -> None:
     expect(admin.find(".restart")).to_contain_text("Rolling restart")
     expect(admin.find(".ens-page")).to_contain_text("Servers 1, 2 and 3 were restarted.", timeout=90_000)
     assert hands.steps == 2
-    admin.is_live()
+    admin.wait_until_live()
 
 
 @pytest.fixture
@@ -395,10 +395,10 @@ def several(demo: Demo, top: KazooClient, chromium: Browser, tmp_path: Path) -> 
     try:
         command.wait_until_ready()
         base = f"http://127.0.0.1:{port}"
-        page = Page(chromium.new_context(storage_state=joined(chromium, command.link("Operator"), base)), base)
+        page = Page(chromium.new_context(storage_state=sign_in(chromium, command.link("Operator"), base)), base)
         yield page
         page.tab.context.close()
-        assert page.trouble == []
+        assert page.errors == []
     finally:
         command.destroy()
 

@@ -7,7 +7,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 
-from tests.browser.conftest import Opener
+from tests.browser.conftest import OpenPage
 from tests.browser.demo import Demo
 from tests.browser.page import Page
 from tests.support.ensemble import SCALE
@@ -15,10 +15,10 @@ from tests.support.ensemble import SCALE
 
 @pytest.mark.thorough
 def test_tasks_are_ordered_done_and_cleared_away(
-    operator: Page, demo: Demo, open_page: Opener, viewer_state: object
+    operator: Page, demo: Demo, open_page: OpenPage, viewer_state: object
 ) -> None:
     stage = open_page(viewer_state).open()
-    stage.sees("somebody works", lambda: len(stage.in_state("alive")) >= 2)
+    stage.wait_until("somebody works", lambda: len(stage.nodes_in_state("alive")) >= 2)
     expect(stage.find(".load")).to_have_count(0)
     operator.open("/lab")
     tasks, work = operator.tab.get_by_label("Tasks", exact=True), operator.tab.get_by_label("Time per task")

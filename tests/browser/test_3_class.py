@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import pytest
 from playwright.sync_api import Browser, Locator, ViewportSize, expect
 
-from tests.browser.conftest import ROOT, Opener
+from tests.browser.conftest import ROOT, OpenPage
 from tests.browser.page import Page
 from tests.browser.test_1_access import faults
 from tests.support.ensemble import SCALE
@@ -86,11 +86,11 @@ def lecturer(operator: Page) -> Iterator[Page]:
 
 
 @pytest.mark.thorough
-def test_a_lesson_with_ten_phones(lecturer: Page, open_page: Opener, chromium: Browser) -> None:
+def test_a_lesson_with_ten_phones(lecturer: Page, open_page: OpenPage, chromium: Browser) -> None:
     link = scanned(lecturer.find(".wall .qr"), chromium)
-    assert re.fullmatch(rf"{lecturer.base}/phone/[\w-]{{32}}", link)
+    assert re.fullmatch(rf"{lecturer.base_url}/phone/[\w-]{{32}}", link)
     phones = [Phone(open_page(None, SCREEN, has_touch=True), link) for _ in range(PHONES)]
-    assert all(phone.tab.url == f"{lecturer.base}/phone" for phone in phones), "the secret left the address"
+    assert all(phone.tab.url == f"{lecturer.base_url}/phone" for phone in phones), "the secret left the address"
     assert len({phone.name for phone in phones}) == PHONES
     expect(lecturer.find(".wall-join")).to_contain_text(f"{PHONES} phones in line")
     first, second, third, fourth, *others = phones
@@ -131,7 +131,7 @@ def test_a_lesson_with_ten_phones(lecturer: Page, open_page: Opener, chromium: B
     *_, sleeper, last = others
     sleeper.tab.goto("about:blank")
     last.says("Your watch fired")
-    sleeper.tab.goto(f"{lecturer.base}/phone")
+    sleeper.tab.goto(f"{lecturer.base_url}/phone")
     sleeper.says(f"You watch your predecessor, {last.name}")
     sleeper.says("You have a new session")
     expect(sleeper.title).to_contain_text(f"You are {sleeper.name}")

@@ -26,7 +26,7 @@ def roles(page: Page) -> dict[str, str]:
 
 
 def who(page: Page, role: str) -> str:
-    return page.sees(f"a {role}", lambda: [one for one, other in roles(page).items() if other == role])[0]
+    return page.wait_until(f"a {role}", lambda: [one for one, other in roles(page).items() if other == role])[0]
 
 
 def act(page: Page, number: str, label: str) -> None:
@@ -40,7 +40,7 @@ def act(page: Page, number: str, label: str) -> None:
 
 def start(page: Page, number: str) -> None:
     act(page, number, "Start")
-    page.sees(f"server {number} serves", lambda: roles(page)[number] in ("follower", "quorum leader"), 40)
+    page.wait_until(f"server {number} serves", lambda: roles(page)[number] in ("follower", "quorum leader"), 40)
     expect(page.find("#ens-quorum")).to_contain_text("3 of 3 up: can lose 1")
 
 
@@ -62,7 +62,7 @@ def test_what_servers_tell(operator: Page) -> None:
     ):
         expect(operator.find(".servers th", name)).to_be_visible()
     watches = operator.find(".servers .of-watches .figure-main")
-    operator.sees("somebody watches something", lambda: any(int(text) for text in watches.all_inner_texts()))
+    operator.wait_until("somebody watches something", lambda: any(int(text) for text in watches.all_inner_texts()))
     leading = row(operator, who(operator, "quorum leader"))
     expect(leading).to_contain_text(re.compile("2 followers(, . observers?)? in sync"))  # which other bridges are
     expect(operator.find(".lacks")).to_have_count(0)
@@ -81,7 +81,7 @@ def test_an_election_is_timed_by_whoever_knows_best(operator: Page) -> None:
     act(operator, leader, "Kill")
     expect(operator.find("#ens-quorum")).to_contain_text("2 of 3 up: can lose none")
     expect(row(operator, leader)).to_contain_text("its process was killed")
-    operator.sees("another one leads", lambda: "quorum leader" in roles(operator).values(), 30)
+    operator.wait_until("another one leads", lambda: "quorum leader" in roles(operator).values(), 30)
     expect(operator.find(".reign")).to_have_count(before + 1)
     new = operator.find(".reign").first
     expect(new).to_contain_text(re.compile(r"\d m?s without a leader"))
@@ -112,10 +112,10 @@ def test_a_server_that_answers_nonsense_does_no_harm_and_is_said_to(operator: Pa
         expect(row(operator, number).locator(".of-watches")).to_have_class(re.compile("is-none"))
         row(operator, number).click()
         expect(operator.find(".insp")).to_contain_text("Missing metrics: mntr:")
-        operator.is_live()
+        operator.wait_until_live()
     with hostile.instead((member.port, hostile.words(srvr=hostile.PAGE, mntr=b"", ruok=b""))):
         said = "its process was killed; the service on this port is not ZooKeeper: it returned a web page"
         expect(row(operator, number)).to_contain_text(said)
         expect(operator.find("#ens-quorum")).to_contain_text("2 of 3 up: can lose none")
-        operator.is_live()
+        operator.wait_until_live()
     start(operator, number)

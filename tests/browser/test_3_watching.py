@@ -34,11 +34,13 @@ def test_plots_are_drawn_and_read_by_mouse_keys_and_in_a_table(operator: Page) -
     # A server that nobody has asked anything has no latency.
     told = re.compile(r"Latency, ms, 5 s average: server \d [\d.]+ now")
     expect(latency.locator(".plot-canvas")).to_have_attribute("aria-label", told)
-    operator.expected.add("willReadFrequently")
-    operator.sees("a line is drawn", lambda: len(latency.locator("canvas").evaluate(INKED)) > 2)
+    operator.expected_errors.add("willReadFrequently")
+    operator.wait_until("a line is drawn", lambda: len(latency.locator("canvas").evaluate(INKED)) > 2)
     light = set(latency.locator("canvas").evaluate(INKED))
     operator.tab.keyboard.press("t")
-    operator.sees("it is drawn for the other theme", lambda: set(latency.locator("canvas").evaluate(INKED)) != light)
+    operator.wait_until(
+        "it is drawn for the other theme", lambda: set(latency.locator("canvas").evaluate(INKED)) != light
+    )
     operator.tab.keyboard.press("t")
     expect(operator.find(".plots-when")).to_be_empty()
     clients = plots.locator(".plot[data-kind=connections]")
@@ -53,7 +55,9 @@ def test_plots_are_drawn_and_read_by_mouse_keys_and_in_a_table(operator: Page) -
     plots.locator(".plots-set").focus()
     operator.tab.keyboard.press("ArrowLeft")
     operator.tab.keyboard.press("ArrowLeft")
-    by_keys = operator.sees("keys move the cursor", lambda: re.match(r"at ", operator.find(".plots-when").inner_text()))
+    by_keys = operator.wait_until(
+        "keys move the cursor", lambda: re.match(r"at ", operator.find(".plots-when").inner_text())
+    )
     assert by_keys
     plots.locator("summary", has_text="table").click()
     row = plots.locator("tbody tr", has_text=re.compile("^\\s*Connections"))
@@ -73,14 +77,14 @@ def test_a_server_that_is_down_is_an_alert_on_every_page_until_it_is_back(operat
     operator.open()
     # What a test before this one broke is over a while after it was mended.
     expect(viewer.find(".alert-badge")).to_have_count(0, timeout=20_000 * SCALE)
-    number = operator.sees("a follower", lambda: in_role(operator, "follower"))[0]
+    number = operator.wait_until("a follower", lambda: in_role(operator, "follower"))[0]
     operator.server(number).click()
     operator.find(".act .do button", "Kill").first.click()
     expect(operator.find("dialog[open]")).to_contain_text("leaves 2 of 3 servers. There is still a quorum")
     operator.find("dialog[open] .btn-grave").click()
-    operator.sees("it is down", lambda: roles(operator)[number] in ("down", "no answer"))
+    operator.wait_until("it is down", lambda: roles(operator)[number] in ("down", "no answer"))
     expect(operator.find(".slot-stage")).to_contain_text("can lose no")
-    operator.is_live(20)
+    operator.wait_until_live(20)
     expect(viewer.find(".alert-badge")).to_have_text(re.compile(r"1\s*alert"), timeout=40_000 * SCALE)
     viewer.find(".alert-badge").click()
     alert = viewer.find(".alerts-row")
@@ -88,7 +92,7 @@ def test_a_server_that_is_down_is_an_alert_on_every_page_until_it_is_back(operat
     expect(alert).to_contain_text(re.compile(r"warning · server-down · since \d\d:\d\d:\d\d"))
     expect(viewer.find(".alerts-rules [data-state=firing]")).to_contain_text("server-down")
     start(operator, number)
-    operator.sees("it follows again", lambda: roles(operator)[number] == "follower", 40)
+    operator.wait_until("it follows again", lambda: roles(operator)[number] == "follower", 40)
     expect(operator.find(".slot-stage")).to_contain_text("can lose 1")
     expect(viewer.find(".alert-badge")).to_have_count(0, timeout=40_000 * SCALE)
     expect(viewer.find(".alerts-past")).to_contain_text(f"Server {number} is down")

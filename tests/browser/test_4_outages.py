@@ -10,17 +10,19 @@ from playwright.sync_api import expect
 from tests.browser.demo import Demo
 from tests.browser.page import Page
 
-pytestmark = pytest.mark.not_in_company("another process takes over: test_7_company.py")
+pytestmark = pytest.mark.skip_in_ha_deployment("another process takes over: test_7_company.py")
 
 
 def test_a_bridge_that_dies_is_said_and_comes_back(operator: Page, demo: Demo) -> None:
     operator.open()
-    operator.expected = {"503"}
-    leader = operator.sees("somebody leads", operator.leader)
+    operator.expected_errors = {"503"}
+    leader = operator.wait_until("somebody leads", operator.leader)
     demo.process("bridge").kill()
-    operator.sees("it is not called live", lambda: not operator.find(".conn .lbl").inner_text().startswith("LIVE"))
-    operator.is_live(20)
-    operator.sees("the same node leads", lambda: operator.leader() == leader)
+    operator.wait_until(
+        "it is not called live", lambda: not operator.find(".conn .lbl").inner_text().startswith("LIVE")
+    )
+    operator.wait_until_live(20)
+    operator.wait_until("the same node leads", lambda: operator.leader() == leader)
     with demo.zookeeper() as client:
         client.create("/after-the-bridge")
         expect(operator.row("/after-the-bridge")).to_be_visible()
@@ -30,31 +32,33 @@ def test_a_bridge_that_dies_is_said_and_comes_back(operator: Page, demo: Demo) -
 @pytest.mark.thorough
 def test_what_was_before_a_restart_is_still_told(operator: Page, demo: Demo) -> None:
     operator.open()
-    operator.expected = {"503"}
+    operator.expected_errors = {"503"}
     operator.add_node()
-    dead = operator.some_follower()
-    operator.act(operator.node(dead), "Kill", confirm=True)
-    operator.sees("its session has expired", lambda: " after " in operator.nodes()[dead]["says"])
+    dead = operator.any_follower()
+    operator.run_action(operator.node(dead), "Kill", confirm=True)
+    operator.wait_until("its session has expired", lambda: " after " in operator.nodes()[dead]["label"])
     # It writes all that was heard before it answers.
     operator.tab.evaluate("fetch('api/history?path=/').then((answer) => answer.text())")
     demo.process("bridge").kill()
-    operator.sees("it is not called live", lambda: not operator.find(".conn .lbl").inner_text().startswith("LIVE"))
-    operator.is_live(20)
-    operator.sees("when that was", lambda: " after " in operator.nodes()[dead]["says"])
+    operator.wait_until(
+        "it is not called live", lambda: not operator.find(".conn .lbl").inner_text().startswith("LIVE")
+    )
+    operator.wait_until_live(20)
+    operator.wait_until("when that was", lambda: " after " in operator.nodes()[dead]["label"])
     expect(operator.find(".slot-timeline")).not_to_contain_text("silent")
     operator.find(".timeline-modes").get_by_role("button", name="Log").click()
     expect(operator.find(".log")).to_contain_text("deleted")
-    operator.act(operator.node(dead), "Dismiss")
+    operator.run_action(operator.node(dead), "Dismiss")
 
 
 def test_a_web_process_that_dies_is_said_and_comes_back(operator: Page, demo: Demo) -> None:
     operator.open()
-    operator.expected = {"WebSocket", "ERR_CONNECTION", "500", "502", "503"}
-    leader = operator.sees("somebody leads", operator.leader)
+    operator.expected_errors = {"WebSocket", "ERR_CONNECTION", "500", "502", "503"}
+    leader = operator.wait_until("somebody leads", operator.leader)
     demo.process("web").kill()
-    operator.says("OFFLINE", 10)
+    operator.wait_for_status("OFFLINE", 10)
     expect(operator.find(".slot-band")).to_contain_text(re.compile("Offline"))
-    operator.is_live(30)
-    operator.sees("the same node leads", lambda: operator.leader() == leader)
+    operator.wait_until_live(30)
+    operator.wait_until("the same node leads", lambda: operator.leader() == leader)
     operator.open("/znodes?znode=%2Felection")
     expect(operator.find(".insp .zn-name")).to_contain_text("/election")

@@ -13,7 +13,7 @@ from playwright.sync_api import expect
 
 from tests import claims
 from tests.browser.demo import Demo
-from tests.browser.page import Answer, Page
+from tests.browser.page import Page, Response
 from tests.browser.test_3_servers import in_role, roles
 from tests.support.ensemble import SCALE, wait_for
 from zkbridge.launcher.process_log import Tail
@@ -56,14 +56,14 @@ class Lab:
         self._records: list[Record] = []
 
     def topic(self, name: str) -> Any:
-        return self.page.tab.evaluate(TOPIC, [self.page.base, name])
+        return self.page.tab.evaluate(TOPIC, [self.page.base_url, name])
 
     def records(self, who: str, kind: str, since: float) -> list[Record]:
         while new := self._tail.read_new():
             self._records += new
         return [record for record in self._records if record.who == who and record.kind == kind and record.at >= since]
 
-    def post(self, path: str, body: dict[str, Any] | None = None) -> Answer:
+    def post(self, path: str, body: dict[str, Any] | None = None) -> Response:
         return self.page.request("POST", f"/api/{path}", body or {})
 
     def fault(self, kind: str, node: str, seconds: float | None = None) -> None:
@@ -125,13 +125,13 @@ def now() -> float:
 
 
 @pytest.mark.thorough
-@pytest.mark.not_in_company("it measures times, and processes that begin again need the processor")
+@pytest.mark.skip_in_ha_deployment("it measures times, and processes that begin again need the processor")
 def test_outages_shorter_than_the_session_change_nothing(lab: Lab) -> None:
     line = lab.all_in_line(4)
     before, since = lab.nodes(), now()
     for kind, node in zip(("cut", "cut outward", "cut inward", "pause"), line, strict=False):
         lab.fault(kind, node, 2)
-    lab.page.sees("a broken line on the stage", lambda: lab.page.find(".session-line.broken").count() >= 3)
+    lab.page.wait_until("a broken line on the stage", lambda: lab.page.find(".session-line.broken").count() >= 3)
     expect(lab.page.find(".fault-notice")).to_be_visible()
     for kind, node in (("cut", line[0]), ("healed", line[0]), ("paused", line[3]), ("resumed", line[3])):
         shown = lab.moment(node, kind, since)
@@ -150,16 +150,18 @@ def test_outages_shorter_than_the_session_change_nothing(lab: Lab) -> None:
 @pytest.mark.thorough
 def test_an_ensembles_leader_that_is_paused_is_missed_and_another_elected(lab: Lab) -> None:
     page = lab.page
-    leader = page.sees("a quorum leader", lambda: in_role(page, "quorum leader"))[0]
+    leader = page.wait_until("a quorum leader", lambda: in_role(page, "quorum leader"))[0]
     sessions = {name: node["session"] for name, node in lab.nodes().items()}
     began = time.monotonic()
-    page.act(page.server(leader), "Pause")
-    page.sees("another leads", lambda: in_role(page, "quorum leader") not in ([], [leader]), 20)
+    page.run_action(page.server(leader), "Pause")
+    page.wait_until("another leads", lambda: in_role(page, "quorum leader") not in ([], [leader]), 20)
     assert time.monotonic() - began < 12 * SCALE
-    page.sees("it is called paused", lambda: roles(page)[leader] == "paused")
-    page.is_live(20)
+    page.wait_until("it is called paused", lambda: roles(page)[leader] == "paused")
+    page.wait_until_live(20)
     lab.heal()
-    page.sees("all three serve", lambda: sorted(roles(page).values()) == ["follower", "follower", "quorum leader"], 40)
+    page.wait_until(
+        "all three serve", lambda: sorted(roles(page).values()) == ["follower", "follower", "quorum leader"], 40
+    )
     lab.all_in_line(len(sessions))
     story = lab.topic("summary")["entries"].values()
     told = " ".join("".join(part["text"] for part in chapter["parts"]) for chapter in story).lower()
@@ -169,14 +171,14 @@ def test_an_ensembles_leader_that_is_paused_is_missed_and_another_elected(lab: L
 @pytest.mark.thorough
 def test_a_follower_that_hears_nothing_serves_nobody_until_it_is_healed(lab: Lab) -> None:
     page = lab.page
-    leader = page.sees("a quorum leader", lambda: in_role(page, "quorum leader"))[0]
+    leader = page.wait_until("a quorum leader", lambda: in_role(page, "quorum leader"))[0]
     follower = in_role(page, "follower")[0]
     answer = lab.post("links/cut", {"from": f"server-{leader}", "to": f"server-{follower}", "both": False})
     assert answer.ok, answer
-    page.sees("it does not follow any more", lambda: roles(page)[follower] != "follower", 20)
+    page.wait_until("it does not follow any more", lambda: roles(page)[follower] != "follower", 20)
     assert in_role(page, "quorum leader") == [leader], "the leader still has the other one"
     lab.heal()
-    page.sees("it follows again", lambda: roles(page)[follower] == "follower", 20)
+    page.wait_until("it follows again", lambda: roles(page)[follower] == "follower", 20)
 
 
 def test_the_labs_page_cuts_slows_and_heals_a_link(lab: Lab) -> None:
@@ -191,7 +193,7 @@ def test_the_labs_page_cuts_slows_and_heals_a_link(lab: Lab) -> None:
     expect(page.button(f"{node} and the servers: partitioned")).to_be_visible()
     row = page.find(".fault-list li")
     expect(row).to_contain_text(f"Network partition between {node} and all servers")
-    page.sees("it counts down", lambda: re.search(r"heals in (2\d|1\d) s", row.inner_text()))
+    page.wait_until("it counts down", lambda: re.search(r"heals in (2\d|1\d) s", row.inner_text()))
     form.get_by_role("button", name="Heal").click()
     expect(page.button(f"{node} and the servers: healthy")).to_be_visible()
     page.button("server 1 to server 2: healthy").click()
@@ -210,7 +212,7 @@ def test_the_labs_page_cuts_slows_and_heals_a_link(lab: Lab) -> None:
 def test_everything_is_healed_out_of_a_mess(lab: Lab) -> None:
     page = lab.page
     line = lab.all_in_line(4)
-    page.sees("a quorum leader", lambda: in_role(page, "quorum leader"))
+    page.wait_until("a quorum leader", lambda: in_role(page, "quorum leader"))
     follower = in_role(page, "follower")[0]
     assert lab.post(f"servers/{follower}/kill").ok
     lab.fault("cut", line[0])
@@ -232,7 +234,9 @@ def test_everything_is_healed_out_of_a_mess(lab: Lab) -> None:
     expect(ended).to_have_count(0)
     page.open("/")
     expect(page.find(".fault-notice")).to_have_count(0)
-    page.sees("all three serve", lambda: sorted(roles(page).values()) == ["follower", "follower", "quorum leader"], 40)
+    page.wait_until(
+        "all three serve", lambda: sorted(roles(page).values()) == ["follower", "follower", "quorum leader"], 40
+    )
     assert line[3] in lab.all_in_line(len(line))
 
 
@@ -255,12 +259,14 @@ def add_ten(lab: Lab) -> None:
     page = lab.page.open("/lab")
     page.button("Add 10 nodes").click()
     lab.all_in_line(before + 10)
-    page.sees("they are counted", lambda: f"{running + 10} of at most 40" in page.find(".adding").first.inner_text())
+    page.wait_until(
+        "they are counted", lambda: f"{running + 10} of at most 40" in page.find(".adding").first.inner_text()
+    )
     page.open()
 
 
 @pytest.mark.thorough
-@pytest.mark.not_in_company("it measures times, and processes that begin again need the processor")
+@pytest.mark.skip_in_ha_deployment("it measures times, and processes that begin again need the processor")
 def test_outages_longer_than_the_session(lab: Lab) -> None:
     """The first in line, which leads, suffers one kind, and every second node another: whoever stands behind it has its
     watch fire, and says when."""
@@ -285,7 +291,7 @@ def test_outages_longer_than_the_session(lab: Lab) -> None:
     claims.hold("Ends of sessions as shown, off the watches", statistics.median(apart), CLOCKS / SCALE / 1000)
     elected = lab.own_word(line[1], "elected", since)
     assert abs(lab.moment(line[1], "leads", since) - elected) <= CLOCKS
-    lab.page.sees("the page shows who leads", lambda: lab.page.leader() == line[1])
+    lab.page.wait_until("the page shows who leads", lambda: lab.page.leader() == line[1])
     story = lab.topic("summary")["entries"].values()
     told = ["".join(part["text"] for part in chapter["parts"] if part.get("kind") != "numeral") for chapter in story]
     link = f"{line[0]} was partitioned"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from playwright.sync_api import StorageState, expect
 
-from tests.browser.conftest import Opener
+from tests.browser.conftest import OpenPage
 from tests.browser.demo import Demo
 from tests.browser.page import Page
 from tests.support.ensemble import SCALE
@@ -19,13 +19,15 @@ def members(page: Page) -> list[str]:
 
 
 def test_a_server_is_added_and_removed(operator: Page, demo: Demo) -> None:
-    operator.tab.goto(demo.base + "/lab")
-    operator.sees("three serve", lambda: len(members(operator)) == 3)
+    operator.tab.goto(demo.base_url + "/lab")
+    operator.wait_until("three serve", lambda: len(members(operator)) == 3)
     operator.button("Add server").click()
     expect(operator.find(".adding", "one is starting and will join")).to_be_visible()
     toast = operator.find(".toasts, .toast").first
     expect(toast).to_contain_text("4 voters, quorum of 3", timeout=40_000 * SCALE)
-    follow = operator.sees("the fourth follows", lambda: [w for w in members(operator) if "follower" in w][2:], 10)
+    follow = operator.wait_until(
+        "the fourth follows", lambda: [w for w in members(operator) if "follower" in w][2:], 10
+    )
     number = follow[0].split()[1]
     assert len(members(operator)) == 4
     expect(operator.find(".lab-quiet").filter(has_text="4 voters, quorum of 3, fault tolerance 1")).to_be_visible()
@@ -34,24 +36,24 @@ def test_a_server_is_added_and_removed(operator: Page, demo: Demo) -> None:
     operator.button(f"Remove server {number}").click()
     expect(operator.find("dialog[open]")).to_contain_text("3 voters, quorum of 2, fault tolerance stays at 1")
     operator.find("dialog[open] .btn-grave").click()
-    operator.sees("it is gone", lambda: len(members(operator)) == 3, 20)
-    operator.is_live(20)
-    operator.tab.goto(demo.base)
-    operator.sees("it is told", lambda: f"server {number} left the ensemble" in operator.headline().lower())
+    operator.wait_until("it is gone", lambda: len(members(operator)) == 3, 20)
+    operator.wait_until_live(20)
+    operator.tab.goto(demo.base_url)
+    operator.wait_until("it is told", lambda: f"server {number} left the ensemble" in operator.headline().lower())
 
 
 @pytest.fixture
-def sheet_page(open_page: Opener, operator_state: StorageState) -> Page:
+def sheet_page(open_page: OpenPage, operator_state: StorageState) -> Page:
     """The page on which an operator changes the members."""
     return open_page(operator_state).open("/servers")
 
 
 def test_the_sheet_shows_what_becomes_of_the_quorum_and_refuses(sheet_page: Page, demo: Demo) -> None:
-    sheet_page.expected |= {"409"}
+    sheet_page.expected_errors |= {"409"}
     sheet_page.button("Reconfigure…").click()
     rows = sheet_page.find(".rc-members li")
     expect(rows).to_have_count(3)
-    follower = sheet_page.sees(
+    follower = sheet_page.wait_until(
         "one follows in sync", lambda: [i for i in range(3) if "is a follower, in sync" in rows.nth(i).inner_text()]
     )[0]
     rows.nth(follower).get_by_role("button", name="Make observer").click()

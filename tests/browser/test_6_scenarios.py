@@ -66,8 +66,8 @@ def test_a_scenario_is_run_and_told_step_by_step(operator: Page, viewer: Page, d
     # The page of the figure says where it is, beside what it does there.
     line = viewer.find(".scenario-line")
     expect(line).to_contain_text("Wait for its session to expire", timeout=20_000 * SCALE)
-    viewer.sees(
-        "the figure shows the silent session", lambda: any(" left" in node["says"] for node in viewer.nodes().values())
+    viewer.wait_until(
+        "the figure shows the silent session", lambda: any(" left" in node["label"] for node in viewer.nodes().values())
     )
     line.get_by_role("button", name="All steps").click()
     expect(viewer.find(".play .play-steps > li").nth(1)).to_contain_text("with SIGTERM, so that it closes its session")

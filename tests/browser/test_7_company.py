@@ -12,8 +12,8 @@ import pytest
 from playwright.sync_api import Browser, Locator, expect
 
 from tests import postgres
-from tests.browser.company import BRIDGES, WEB, Company
-from tests.browser.conftest import WIDE
+from tests.browser.company import BRIDGE_NAMES, WEB_NAMES, HaDeployment
+from tests.browser.conftest import DESKTOP_VIEWPORT
 from tests.browser.page import Page, znode_url
 from tests.support.ensemble import SCALE
 
@@ -25,27 +25,29 @@ pytestmark = [
 
 
 @pytest.fixture
-def company(tmp_path: Path) -> Iterator[Company]:
-    with Company(tmp_path, nodes=3) as company:
+def company(tmp_path: Path) -> Iterator[HaDeployment]:
+    with HaDeployment(tmp_path, nodes=3) as company:
         yield company
 
 
-def person(chromium: Browser, company: Company, name: str, group: str) -> Page:
+def person(chromium: Browser, company: HaDeployment, name: str, group: str) -> Page:
     company.provider.claims = {"sub": name, "preferred_username": name, "groups": [group]}
-    page = Page(chromium.new_context(ignore_https_errors=True, viewport=WIDE), company.base)
-    page.expected |= {"502", "WebSocket", "Failed to load resource", "beforeunload"}
-    page.tab.goto(f"{company.base}/login")
+    page = Page(chromium.new_context(ignore_https_errors=True, viewport=DESKTOP_VIEWPORT), company.base_url)
+    page.expected_errors |= {"502", "WebSocket", "Failed to load resource", "beforeunload"}
+    page.tab.goto(f"{company.base_url}/login")
     page.find("a", "Sign in with").click()
-    page.is_live()
-    page.trouble.clear()  # the way led over the identity provider
+    page.wait_until_live()
+    page.errors.clear()  # the way led over the identity provider
     return page
 
 
-def test_people_go_on_working_while_one_process_after_the_other_is_killed(chromium: Browser, company: Company) -> None:
+def test_people_go_on_working_while_one_process_after_the_other_is_killed(
+    chromium: Browser, company: HaDeployment
+) -> None:
     ann = person(chromium, company, "ann", "zk-admins")
     bob = person(chromium, company, "bob", "staff")
     bob.open("/znodes")
-    for killed in ("nobody", *WEB, *BRIDGES):
+    for killed in ("nobody", *WEB_NAMES, *BRIDGE_NAMES):
         if killed != "nobody":
             company.kill(killed)
         ann.open(znode_url("/")).button("Create child").click()
@@ -53,11 +55,11 @@ def test_people_go_on_working_while_one_process_after_the_other_is_killed(chromi
         dialog.get_by_label("Name", exact=True).fill(f"without-{killed}")
         dialog.get_by_role("button", name="Create").click()
         expect(bob.row(f"/without-{killed}")).to_be_visible(timeout=15_000 * SCALE)
-        bob.is_live()
+        bob.wait_until_live()
         if killed != "nobody":
             company.begin(killed)
     for page in (ann, bob):
-        assert not page.trouble, page.trouble
+        assert not page.errors, page.errors
         page.tab.context.close()
 
 
@@ -65,7 +67,7 @@ def is_done(page: Page, form: Locator, button: str) -> bool:
     """Send a form. False if the page says that this was not done, or that it does not know."""
     form.get_by_role("button", name=button).click()
     why = form.locator('.note:is([data-tone="problem"], [data-tone="unknown"])')
-    page.sees("the form is closed, or says why not", lambda: why.count() or not form.count(), 30)
+    page.wait_until("the form is closed, or says why not", lambda: why.count() or not form.count(), 30)
     return not form.count()
 
 
@@ -77,7 +79,7 @@ def achieve(what: str, attempt: Callable[[], bool], is_so: Callable[[], object])
     assert not done or is_so(), f"{what}: the page called this done"
 
 
-def test_whole_tasks_are_done_while_processes_are_killed_all_the_time(chromium: Browser, company: Company) -> None:
+def test_whole_tasks_are_done_while_processes_are_killed_all_the_time(chromium: Browser, company: HaDeployment) -> None:
     ann = person(chromium, company, "ann", "zk-admins")
     form = ann.find("dialog[open]")
 
@@ -95,9 +97,11 @@ def test_whole_tasks_are_done_while_processes_are_killed_all_the_time(chromium: 
         return is_done(ann, form, "Save")
 
     def kill(node: str) -> bool:
-        ann.open().act(ann.node(node), "Kill", confirm=True)
+        ann.open().run_action(ann.node(node), "Kill", confirm=True)
         refused = ann.find('.toast:is([data-tone="problem"], [data-tone="unknown"])')
-        ann.sees("it is dead, or the page says why not", lambda: node in ann.in_state("dead") or refused.count(), 30)
+        ann.wait_until(
+            "it is dead, or the page says why not", lambda: node in ann.nodes_in_state("dead") or refused.count(), 30
+        )
         return not refused.count()
 
     def play() -> bool:
@@ -108,8 +112,8 @@ def test_whole_tasks_are_done_while_processes_are_killed_all_the_time(chromium: 
         expect(run).to_be_enabled(timeout=60_000 * SCALE)
         return ann.find('.play[data-state="passed"]', "Znode types").count() > 0
 
-    with company.disturbed() as killed, company.zookeeper() as client:
-        ann.sees("a scenario that no killed bridge ends", play, 120)
+    with company.restarting_processes() as killed, company.zookeeper() as client:
+        ann.wait_until("a scenario that no killed bridge ends", play, 120)
         for number in count():
             name = f"task-{number}"
             achieve("a new znode", lambda name=name: create(name), lambda name=name: client.exists(f"/{name}"))
@@ -117,9 +121,9 @@ def test_whole_tasks_are_done_while_processes_are_killed_all_the_time(chromium: 
             ann.open().tab.keyboard.press("/")
             ann.tab.get_by_role("combobox", name="Search znodes").fill(name)
             expect(ann.find(".found")).to_have_count(1)
-            if {*WEB, *BRIDGES} <= set(killed):
+            if {*WEB_NAMES, *BRIDGE_NAMES} <= set(killed):
                 break
-        achieve("the end of a node", lambda: kill("node-1"), lambda: not company.runs("node-1"))
-    ann.is_live()
-    assert not ann.trouble, ann.trouble
+        achieve("the end of a node", lambda: kill("node-1"), lambda: not company.is_running("node-1"))
+    ann.wait_until_live()
+    assert not ann.errors, ann.errors
     ann.tab.context.close()

@@ -208,7 +208,7 @@ async def test_nobody_says_through_nginx_who_they_are(site: Site, tmp_path: Path
     (tmp_path / "asking").mkdir()
     shipped, asking = (
         Nginx(tmp_path, site.stack.port),
-        Nginx(tmp_path / "asking", site.stack.port, changes=changes),
+        Nginx(tmp_path / "asking", site.stack.port, replacements=changes),
     )
     try:
         forged = {**named("mallory", "zk-admins"), "Host": site.stack.origin.removeprefix("http://")}
@@ -218,11 +218,13 @@ async def test_nobody_says_through_nginx_who_they_are(site: Site, tmp_path: Path
             (asking, {"known": "staff"}, "eve viewer"),
             (asking, {"known": ""}, "not-permitted"),
         ):
-            async with site.browser(f"https://127.0.0.1:{nginx.removing}/zooscope/" if nginx else "") as browser:
+            async with site.browser(
+                f"https://127.0.0.1:{nginx.prefix_stripping_port}/zooscope/" if nginx else ""
+            ) as browser:
                 browser.headers.update(forged)
                 browser.cookie_jar.update_cookies(cookies)
                 assert await role(browser) == expected
-        address = f"https://127.0.0.1:{asking.removing}/zooscope/"
+        address = f"https://127.0.0.1:{asking.prefix_stripping_port}/zooscope/"
         async with (
             site.browser(address) as browser,
             browser.get("", headers=forged, ssl=False, allow_redirects=False) as response,
