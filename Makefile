@@ -135,7 +135,7 @@ bench: .venv/.zooscope-test .venv/.java .venv/.chromium $(DIST)
 
 screenshots: NEEDS += chromium
 screenshots: .venv/.zooscope-test .venv/.java .venv/.chromium $(DIST)
-	.venv/bin/python -m tests.browser.look
+	.venv/bin/python -m tests.browser.screenshots
 
 # --strict fails on broken links and anchors. --clean makes it check unchanged pages too.
 docs: NEEDS = venv

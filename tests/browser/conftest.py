@@ -56,7 +56,7 @@ def demo(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureReques
         pytest.fail("The front end is not built. Run 'make test', or 'npm ci && npm run build' in static/.")
     home = tmp_path_factory.mktemp("demo")
     if USE_HA_DEPLOYMENT:
-        from tests.browser.company import HaDeployment  # Imported here because it needs optional packages.
+        from tests.browser.ha_deployment import HaDeployment  # Imported here because it needs optional packages.
 
         demo: Demo = HaDeployment(home, nodes=4)
     else:

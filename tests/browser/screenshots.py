@@ -1,4 +1,4 @@
-"""Takes pictures of the live page in its states: ``python -m tests.browser.look [folder]``.
+"""Takes pictures of the live page in its states: ``python -m tests.browser.screenshots [folder]``.
 
 All states are real. They come from a real demo, and from an ensemble with several systems. Each picture is taken at
 1600x900, 1440x900 and 390x844, dark and light.
