@@ -383,6 +383,8 @@ export class App {
         this.leave();
         // Each page shows what it can: the other tab stays for the way back.
         this.selection = intent.to === "tree" ? this.tabs.znode : (this.tabs.figure ?? this.selection);
+        // On a phone the inspector is a sheet, which would cover the new page.
+        if (intent.to !== "tree" && matchMedia("(max-width: 699.98px)").matches) this.selection = null;
         this.address();
         break;
       case "znode-action":
