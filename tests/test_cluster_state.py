@@ -11,9 +11,9 @@ import pytest
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.events.correlator import EventCorrelator
 from zkbridge.mirror.change_log import Entry
-from zkbridge.model.observations import SessionFacts, hexadecimal, signed
-from zkbridge.model.text import clean, count, duration, ordinal, short_name
-from zkbridge.model.transactions import Missed, Transaction, Write
+from zkbridge.model.observations import SessionStatus, format_hex, parse_hex
+from zkbridge.model.text import format_count, format_duration, format_ordinal, sanitize_name, shorten_name
+from zkbridge.model.transactions import Transaction, TransactionGap, Write
 from zkbridge.model.znode import Znode
 from zkbridge.overview import summary as story
 from zkbridge.protocol.base import Problem
@@ -96,8 +96,8 @@ def test_an_idle_scene_rests() -> None:
 def test_a_new_reading_touches_everything() -> None:
     world = SimulatedCluster().start_nodes(1)
     before = stamp(world, "children?path=%2Fx"), stamp(world, "groups")
-    world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
-    world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
+    world.cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("live", world.now, 2), world.now)
     after = stamp(world, "children?path=%2Fx"), stamp(world, "groups")
     assert all(new > old for old, new in zip(before, after, strict=True))
 
@@ -138,7 +138,7 @@ def test_status_counts_changes_a_second() -> None:
 def test_status_is_what_the_session_says_while_the_quorum_holds() -> None:
     world = SimulatedCluster().start_nodes(1)
     problem = Problem("lost", "The connection broke.")
-    world.cluster_state.on_session(SessionFacts("stale", world.now, 1, zxid=0x51, problem=problem), world.now)
+    world.cluster_state.on_session(SessionStatus("stale", world.now, 1, zxid=0x51, problem=problem), world.now)
     status = world.value("status")
     assert (status.state, status.zxid, status.problem, status.lab) == ("stale", "0x51", problem, True)
 
@@ -152,9 +152,9 @@ def test_status_says_that_changes_are_not_recorded_unless_there_is_something_wor
     world.cluster_state.recorded(full)
     assert world.value("status").problem == full and stamp(world, "status") > before
     worse = Problem("restored", "The ensemble has lost changes.")
-    world.cluster_state.on_session(SessionFacts("live", world.now, 1, problem=worse), world.now)
+    world.cluster_state.on_session(SessionStatus("live", world.now, 1, problem=worse), world.now)
     assert world.value("status").problem == worse
-    world.cluster_state.on_session(SessionFacts("live", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("live", world.now, 1), world.now)
     world.cluster_state.recorded(None)
     assert world.value("status").problem is None
 
@@ -165,7 +165,7 @@ def test_no_quorum_needs_both_a_session_that_is_not_served_and_the_servers_word(
     assert world.value("status").state == "live"
     lost = world.now
     world.advance(500)
-    world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
     status = world.value("status")
     assert (status.state, status.since) == ("no-quorum", lost + 500)
     assert status.problem is not None
@@ -186,7 +186,7 @@ def test_before_the_first_connection_only_a_diagnosis_says_no_quorum(problem: Pr
     world = SimulatedCluster(lab=False, live=False)
     world.modes = {"1": "looking", "2": "", "3": ""}
     world.probe()
-    world.cluster_state.on_session(SessionFacts("connecting", world.now, problem=problem), world.now)
+    world.cluster_state.on_session(SessionStatus("connecting", world.now, problem=problem), world.now)
     world.advance(10_000)
     status = world.value("status")
     assert (status.state, status.problem is None) == (state, problem is None)
@@ -196,10 +196,10 @@ def test_a_connect_string_that_names_one_follower_loses_no_quorum() -> None:
     world = SimulatedCluster(lab=False, live=False)
     world.modes = {"1": "follower"}
     world.probe()
-    world.cluster_state.on_session(SessionFacts("live", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("live", world.now, 1), world.now)
     world.advance(10_000)
     assert world.ensemble.quorum.has_quorum
-    world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
     world.advance(5_000)
     assert world.value("status").state == "stale"
     assert not any("quorum" in sentence for sentence in world.summary[1:])
@@ -207,7 +207,7 @@ def test_a_connect_string_that_names_one_follower_loses_no_quorum() -> None:
 
 def test_servers_that_were_not_asked_lately_prove_nothing() -> None:
     world = SimulatedCluster().start_nodes(1)
-    world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
     world.now += 60_000
     world.cluster_state.tick(world.now)
     assert world.value("status").state == "stale"
@@ -228,24 +228,24 @@ def test_servers_that_were_not_asked_lately_prove_nothing() -> None:
     ],
 )
 def test_durations(ms: float, words: str) -> None:
-    assert duration(ms) == words
+    assert format_duration(ms) == words
 
 
 def test_ordinals_and_counts() -> None:
     numbers = (1, 2, 3, 4, 11, 12, 13, 21, 112)
-    assert [ordinal(n) for n in numbers] == ["1st", "2nd", "3rd", "4th", "11th", "12th", "13th", "21st", "112th"]
-    assert (count(1, "server"), count(12_345, "child", "children")) == ("1 server", "12,345 children")
+    assert [format_ordinal(n) for n in numbers] == ["1st", "2nd", "3rd", "4th", "11th", "12th", "13th", "21st", "112th"]
+    assert (format_count(1, "server"), format_count(12_345, "child", "children")) == ("1 server", "12,345 children")
 
 
 def test_names_from_outside_are_made_fit() -> None:
-    assert clean("<b>ok</b>") == "<b>ok</b>"
-    assert clean("a\u202eb\nc\x00") == "a\\u202eb\\x0ac\\x00"
-    assert clean("x" * 100 + "y") == "x" * 39 + "…" + "x" * 39 + "y"
-    assert len(clean("\u202e" * 80)) == 80
-    assert clean("größe") == "größe"
-    assert short_name("_c_c9c0fe03-1e4d-4f2b-9d3c-0a3b5f1d2e4f-latch-0000000003") == "…latch-0000000003"
-    assert short_name("0123456789abcdef0123456789abcdef__lock__0000000003") == "…__lock__0000000003"
-    assert short_name("c_0000000003") == "c_0000000003"
+    assert sanitize_name("<b>ok</b>") == "<b>ok</b>"
+    assert sanitize_name("a\u202eb\nc\x00") == "a\\u202eb\\x0ac\\x00"
+    assert sanitize_name("x" * 100 + "y") == "x" * 39 + "…" + "x" * 39 + "y"
+    assert len(sanitize_name("\u202e" * 80)) == 80
+    assert sanitize_name("größe") == "größe"
+    assert shorten_name("_c_c9c0fe03-1e4d-4f2b-9d3c-0a3b5f1d2e4f-latch-0000000003") == "…latch-0000000003"
+    assert shorten_name("0123456789abcdef0123456789abcdef__lock__0000000003") == "…__lock__0000000003"
+    assert shorten_name("c_0000000003") == "c_0000000003"
 
 
 def test_changes_have_the_authors_that_the_leader_told() -> None:
@@ -253,7 +253,7 @@ def test_changes_have_the_authors_that_the_leader_told() -> None:
     world = SimulatedCluster()
     world.put("/a", b"1")
     world.put("/a", b"2")
-    written = signed(world.value("changes").changes["2"].zxid)
+    written = parse_hex(world.value("changes").changes["2"].zxid)
     world.log.append(Entry("deleted", "/a", world.now, written + 5, sure=False))
 
     def told() -> list[tuple[str, bool, str]]:
@@ -266,16 +266,16 @@ def test_changes_have_the_authors_that_the_leader_told() -> None:
 
     hear(written, "data", 0x100000000000001)
     hear(written + 2, "deleted", 0x200000000000002)
-    unsure = (hexadecimal(written + 5), False, "")
-    assert told() == [(hexadecimal(written), True, "0x100000000000001"), unsure], "there may be a later one"
+    unsure = (format_hex(written + 5), False, "")
+    assert told() == [(format_hex(written), True, "0x100000000000001"), unsure], "there may be a later one"
     hear(written + 6, "data", 3)
-    assert told()[1] == (hexadecimal(written + 2), True, "0x200000000000002")
+    assert told()[1] == (format_hex(written + 2), True, "0x200000000000002")
     world.log.append(Entry("deleted", "/a", world.now, written + 7))
     hear(written + 7, "deleted", 0)
-    assert told()[2] == (hexadecimal(written + 7), True, ""), "a server did it, as its TTL was over"
-    world.cluster_state.on_transactions([Missed(written + 7, written + 20)], "/app", world.now)
+    assert told()[2] == (format_hex(written + 7), True, ""), "a server did it, as its TTL was over"
+    world.cluster_state.on_transactions([TransactionGap(written + 7, written + 20)], "/app", world.now)
     world.log.append(Entry("deleted", "/a", world.now, written + 15, sure=False))
-    assert told()[3] == (hexadecimal(written + 15), False, ""), "this one was missed, and is none of those before"
+    assert told()[3] == (format_hex(written + 15), False, ""), "this one was missed, and is none of those before"
 
 
 def test_znodes_tell_when_they_were_set_before_anybody_watched() -> None:
@@ -298,7 +298,7 @@ def test_precise_diagnosis_is_not_replaced_by_failed_probes() -> None:
     world = SimulatedCluster(lab=False)
     world.probe()
     expired = Problem("certificate-expired", "The certificate has expired.")
-    world.cluster_state.on_session(SessionFacts("stale", world.now, 1, problem=expired), world.now)
+    world.cluster_state.on_session(SessionStatus("stale", world.now, 1, problem=expired), world.now)
     world.probe(s1="", s2="", s3="")
     assert world.advance(10_000).value("status").problem == expired
 

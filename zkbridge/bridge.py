@@ -34,14 +34,22 @@ from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.mirror.mirror import Mirror
 from zkbridge.mirror.tree import Tree
 from zkbridge.mirror.unlisted import Revocation
-from zkbridge.model.connect_string import Hosts
-from zkbridge.model.dynamic_config import read
-from zkbridge.model.hidden import NOTHING, Hidden
-from zkbridge.model.members import on_admin_port
-from zkbridge.model.observations import Details, ListedWatches, Member, Probe, SessionFacts, hexadecimal, signed
-from zkbridge.model.process_log import Record
-from zkbridge.model.seen_clients import SeenClient
-from zkbridge.model.transactions import Missed, Transaction
+from zkbridge.model.connect_string import ConnectString
+from zkbridge.model.dynamic_config import parse_config
+from zkbridge.model.hidden import NO_FILTER, PathFilter
+from zkbridge.model.members import with_admin_port
+from zkbridge.model.observations import (
+    ListedWatches,
+    Member,
+    Probe,
+    ServerMetricsReport,
+    SessionStatus,
+    format_hex,
+    parse_hex,
+)
+from zkbridge.model.process_log import ProcessRecord
+from zkbridge.model.seen_clients import ClientTrace
+from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.model.visibility import Visibility
 from zkbridge.protocol.base import CommandError, Ms, Problem, Sources
 from zkbridge.protocol.classroom import Classroom
@@ -152,14 +160,14 @@ class Bridge:
 
     def __init__(
         self,
-        hosts: Hosts,
+        hosts: ConnectString,
         socket: Path,
         name: str,
         lab: LabDescription | None,
         preview: int = DEFAULT_PREVIEW_BYTES,
         tls: TlsContext | None = None,
         identity: Identity | None = None,
-        hidden: Hidden = NOTHING,
+        hidden: PathFilter = NO_FILTER,
         admin_port: int = 0,
         monitoring: Monitoring | None = None,
         allowed: bool = False,
@@ -223,7 +231,7 @@ class Bridge:
         """Whether the leader is asked for what happened between two runs. A lab's bridge may read everything."""
         self._sought = asyncio.Event()
         monitoring = monitoring or Monitoring(name)
-        facts = hidden.lab(self._lab.facts) if self._lab is not None else None
+        facts = hidden.filter_lab_info(self._lab.facts) if self._lab is not None else None
         self._cluster_state = ClusterState(
             self._tree,
             self._log,
@@ -464,7 +472,7 @@ class Bridge:
     async def _hearing_leader(self, learner: Learner) -> None:
         """Hear the leader. It first tells what happened since an earlier run."""
         if self._resumes and (earlier := await self._recorder.earlier()).place:
-            absolute = self._session.hosts.absolute
+            absolute = self._session.hosts.to_absolute
             learner.resume(earlier.place, {absolute(path): owner for path, owner in earlier.owners.items()})
         await learner.run()
 
@@ -484,7 +492,7 @@ class Bridge:
                 for row in (await self._recorder.read(Read(path, kind="deleted", latest=True, limit=1))).rows:
                     if row.number < FOUND:  # it was heard, and not found later
                         with self._safely():
-                            self._cluster_state.recalled(path, row.ms, hexadecimal(row.zxid))
+                            self._cluster_state.recalled(path, row.ms, format_hex(row.zxid))
         self._server.wake()
         await asyncio.Event().wait()
 
@@ -517,20 +525,20 @@ class Bridge:
 
     def _shown_of_clients(self, path: str) -> str | None:
         """A path as pages have it; None if they do not have it."""
-        found = self._session.hosts.relative(path)
+        found = self._session.hosts.to_relative(path)
         return None if found is None or self._hidden.hides(found) else found
 
     async def _cut_off(self, session: str) -> None:
         """Break the connection of a client that connects through Zooscope."""
         if self._lens is not None:
-            await feed.order(self._lens.socket, feed.Order(cut_off=signed(session)))
+            await feed.order(self._lens.socket, feed.Order(cut_off=parse_hex(session)))
 
     async def _reading_nodes(self, seen: Path) -> None:
         """Learn from the relay what the lab's nodes ask."""
 
-        def take(client: SeenClient) -> None:
+        def take(client: ClientTrace) -> None:
             with self._safely():
-                self._cluster_state.on_node(client.shown(self._shown_of_clients))
+                self._cluster_state.on_node(client.map_paths(self._shown_of_clients))
             self._server.wake()
 
         await feed.follow(seen, feed.Order, take)
@@ -540,11 +548,11 @@ class Bridge:
 
         def begin() -> feed.Order:
             self._cluster_state.on_lens(lens.address + self._session.hosts.chroot)
-            return feed.Order(self._session.hosts.spelled)
+            return feed.Order(self._session.hosts.normalized)
 
-        def take(client: SeenClient) -> None:
+        def take(client: ClientTrace) -> None:
             with self._safely():
-                self._cluster_state.on_client(client.shown(self._shown_of_clients))
+                self._cluster_state.on_client(client.map_paths(self._shown_of_clients))
             self._server.wake()
 
         await feed.follow(lens.socket, begin, take)
@@ -583,21 +591,21 @@ class Bridge:
         self._sought.set()
         self._server.wake()
 
-    def _on_session(self, facts: SessionFacts) -> None:
+    def _on_session(self, facts: SessionStatus) -> None:
         if self._stop.is_set():  # Zooscope ends its own session then, and no alert may fire because of that
             return
         with self._safely():
             self._cluster_state.on_session(facts, clock())
         if self._tree.readings and not self._has_read_tree:
             self._has_read_tree = True
-            self._recording.on_protected(self._tree.locked)  # ACLs may have changed since the last run.
+            self._recording.on_protected(self._tree.unreadable)  # ACLs may have changed since the last run.
         self._sought.set()
         self._server.wake()
         self._log_state(facts)
 
     def _on_probes(self, probes: tuple[Probe, ...]) -> None:
         with self._safely():
-            self._cluster_state.on_probes(self._hidden.probes(probes), clock())
+            self._cluster_state.on_probes(self._hidden.filter_probes(probes), clock())
         self._server.wake()
 
     def _on_recorder(self, what: str, problem: Problem | None) -> None:
@@ -614,7 +622,7 @@ class Bridge:
             self._cluster_state.on_pulse(agrees, clock())
         self._server.wake()
 
-    def _on_heard(self, heard: Sequence[Transaction | Missed]) -> None:
+    def _on_heard(self, heard: Sequence[Transaction | TransactionGap]) -> None:
         """The leader told these. Whoever wants to know of transactions gets them here."""
         seen = [self._filter.heard(one) for one in heard]
         with self._safely():
@@ -641,11 +649,11 @@ class Bridge:
         self._cluster_state.on_class(value)
         self._server.wake()
 
-    def _on_details(self, details: Details) -> None:
+    def _on_details(self, details: ServerMetricsReport) -> None:
         if details.observers and self._leader_tells():
             details = msgspec.structs.replace(details, observers=details.observers - 1)
         with self._safely():
-            self._cluster_state.on_details(self._hidden.details(details), clock())
+            self._cluster_state.on_details(self._hidden.filter_details(details), clock())
         self._server.wake()
 
     def _on_watches(self, told: Round) -> None:
@@ -654,15 +662,15 @@ class Bridge:
             self._cluster_state.on_watches(ListedWatches(told.at, told.zxid, lists, self._session.hosts.chroot))
         self._server.wake()
 
-    def _log_state(self, facts: SessionFacts) -> None:
+    def _log_state(self, facts: SessionStatus) -> None:
         """One line for each problem and one for its end, however often and in whatever order servers are tried."""
         if facts.problem is not None and (self._problem is None or facts.problem.code != self._problem.code):
             logger.warning("%s %s", facts.problem.message, facts.problem.hint)
         self._problem = facts.problem
         if facts.state not in (self._state, "catching-up"):  # which comes and goes
             self._state = facts.state
-            if facts.served:
-                where = f"{facts.server}, session {hexadecimal(facts.session)}, epoch {facts.epoch}"
+            if facts.is_serving:
+                where = f"{facts.server}, session {format_hex(facts.session)}, epoch {facts.epoch}"
                 logger.info("%s on %s: %d znodes", facts.state, where, len(self._tree))
 
     # what the rooms ask
@@ -686,7 +694,7 @@ class Bridge:
     def _members(self) -> tuple[Member, ...]:
         """The ensemble's members; of a lab's, the ports of AdminServer are known too."""
         if self._lab is None:
-            return on_admin_port(self._discovery.members, self._admin_port)
+            return with_admin_port(self._discovery.members, self._admin_port)
         return self._lab.annotate_members(self._discovery.members)
 
     def _quorum_port(self) -> Leader:
@@ -702,7 +710,7 @@ class Bridge:
             )
         if leader is None:
             raise Refusal("no-leader", "The leader is unknown, so Zooscope cannot stream transactions from it.")
-        spec = read(self._mirror.config or "").specs.get(leader.id)
+        spec = parse_config(self._mirror.config or "").specs.get(leader.id)
         if spec is None:
             raise Refusal(
                 "learner-unreachable",
@@ -716,11 +724,11 @@ class Bridge:
         """Keep every session of the bridge away from other installations, and report them."""
         usable = self._discovery.usable_addresses
         if usable != self._session.hosts.servers:
-            self._on_hosts(Hosts(usable))
+            self._on_hosts(ConnectString(usable))
         with self._safely():
             self._cluster_state.on_foreign_addresses(self._discovery.foreign_addresses)
 
-    def _note(self, record: Record) -> None:
+    def _note(self, record: ProcessRecord) -> None:
         """Show what is about to be done; of a lab, append it to the records before."""
         if self._lab is not None:
             self._write(record)
@@ -728,11 +736,11 @@ class Bridge:
             with self._safely():
                 self._cluster_state.on_record(record, clock())
 
-    def _on_hosts(self, hosts: Hosts) -> None:
+    def _on_hosts(self, hosts: ConnectString) -> None:
         """Use these addresses for all future connections."""
         self._session.hosts = msgspec.structs.replace(self._session.hosts, servers=hosts.servers)
         if self._lens is not None:
-            ordering = asyncio.create_task(feed.order(self._lens.socket, feed.Order(self._session.hosts.spelled)))
+            ordering = asyncio.create_task(feed.order(self._lens.socket, feed.Order(self._session.hosts.normalized)))
             self._ordering.add(ordering)
             ordering.add_done_callback(self._ordering.discard)
 
@@ -744,9 +752,9 @@ class Bridge:
     def _say(self, who: str, step: str) -> None:
         """Tell in the lab's records how far a server has come. What cannot be written is no reason to stop."""
         with contextlib.suppress(OSError):
-            self._write(Record(clock(), who, "shaped", action=step))
+            self._write(ProcessRecord(clock(), who, "shaped", action=step))
 
-    def _write(self, record: Record) -> None:
+    def _write(self, record: ProcessRecord) -> None:
         """Append to the lab's records, and show it at once."""
         assert self._lab is not None
         self._lab.write(record)

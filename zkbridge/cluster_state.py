@@ -28,23 +28,23 @@ from zkbridge.lab.faults_topic import LabTopicState
 from zkbridge.lab.workload.topic import WorkloadView
 from zkbridge.mirror.tree import LogReader, TreeReader
 from zkbridge.mirror.unlisted import Revocation
-from zkbridge.model.hidden import NOTHING
+from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.observations import (
-    Costs,
-    Details,
-    LabFacts,
+    LabInfo,
     ListedWatches,
     Member,
+    MirrorOverhead,
     Probe,
-    SessionFacts,
-    Usage,
-    hexadecimal,
-    signed,
-    spell_address,
+    ResourceUsage,
+    ServerMetricsReport,
+    SessionStatus,
+    format_address,
+    format_hex,
+    parse_hex,
 )
-from zkbridge.model.process_log import Record, is_node
-from zkbridge.model.seen_clients import SeenClient
-from zkbridge.model.transactions import Missed, Transaction
+from zkbridge.model.process_log import ProcessRecord, is_node
+from zkbridge.model.seen_clients import ClientTrace
+from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.model.visibility import Visibility, with_ancestors
 from zkbridge.model.znode import parent_of
 from zkbridge.overview.diagram_topic import DiagramTopic
@@ -83,7 +83,7 @@ class ClusterState:
         tree: TreeReader,
         log: LogReader,
         cluster: str,
-        lab: LabFacts | None,
+        lab: LabInfo | None,
         now: Ms,
         rules: Mapping[str, Rule] = DEFAULT_RULES,
         cpu_clock: Callable[[], float] | None = None,
@@ -93,15 +93,15 @@ class ClusterState:
     ) -> None:
         self._tree, self._log, self._cluster, self._lab = tree, log, cluster, lab
         self._chroot = chroot
-        self._facts = SessionFacts("connecting", now)
+        self._facts = SessionStatus("connecting", now)
         self._rates, self._meter = Rates(), Meter()
         self._stamps = Stamps()
         # Hidden and redacted znodes are filtered before they get here, which leaves the ACLs.
-        self._visibility = Visibility(NOTHING, tree)
+        self._visibility = Visibility(NO_FILTER, tree)
         self._authors = changes_view.Authors()
 
         def owned(session: Hex) -> Collection[Path]:
-            return tree.owners.get(signed(session), ())
+            return tree.owners.get(parse_hex(session), ())
 
         self._known = {lab.election: course.ELECTION, lab.registry: course.REGISTRY} if lab else {}
         self._finder = Finder(tree, self._known, cpu_clock=cpu_clock)
@@ -112,7 +112,7 @@ class ClusterState:
             ClientNames(owned),
             None if lab else self._finder.around,
         )
-        self._ensemble_state = EnsembleState(lab.tick if lab else 0, self._chronicle.processes)
+        self._ensemble_state = EnsembleState(lab.tick_ms if lab else 0, self._chronicle.processes)
         self._server_details = ServerDetails(self._ensemble_state, now)
         self.restart_plan = RestartPlan(lab=lab is not None)
         self._faults = LabTopicState(self._ensemble_state, self._chronicle.processes, lab)
@@ -207,13 +207,13 @@ class ClusterState:
         self._stamps.touch("status", "changes", "groups", "diagram", "summary", "timeline", "tracing", "alerts")
         self._settle(now)
 
-    def on_session(self, facts: SessionFacts, now: Ms) -> None:
+    def on_session(self, facts: SessionStatus, now: Ms) -> None:
         """The state of the bridge's own session, its zxid, or its progress has changed."""
         before, self._facts = self._facts, facts
         self._opening.problem = facts.problem.message if facts.problem is not None else ""
         if facts.epoch or (facts.problem is not None and facts.problem.code == "no-quorum"):
             self._answered(facts.since)
-        served, was_served = facts.served, before.served
+        served, was_served = facts.is_serving, before.is_serving
         first = served and self._opening.live_since is None
         if served and (not was_served or before.epoch != facts.epoch):
             self._reread(now, first=first)
@@ -227,10 +227,10 @@ class ClusterState:
             self._ensemble_state.vouched = vouched
             self._roles(self._ensemble_state.age(now), now)
             self._stamps.touch("ensemble", "servers")
-        if facts.transactions != before.transactions:
+        if facts.uses_transaction_stream != before.uses_transaction_stream:
             self._stamps.touch_all_paths()  # the kinds of all znodes are known now
         self.session_topics.on_session(facts)
-        self.session_topics.churn.set_streaming(facts.transactions and facts.served, now)
+        self.session_topics.churn.set_streaming(facts.uses_transaction_stream and facts.is_serving, now)
         self._stamps.touch("status", "timeline")
         self._settle(now)
 
@@ -278,7 +278,7 @@ class ClusterState:
         """Return the znodes whose data or child names the groups and the sessions currently show."""
         paths = {*self.used, *self._finder.member_parents, *(group.path for group in self._finder.all())}
         # Nothing is shown of an unreadable znode. Listing it would restrict the recording after every restart.
-        return {path for path in paths if path not in self._tree.locked}
+        return {path for path in paths if path not in self._tree.unreadable}
 
     def wanted(self, now: Ms, most: int) -> list[str]:
         """Up to this many znodes whose whole data a system needs. Call `on_data` for each one that was read."""
@@ -297,7 +297,7 @@ class ClusterState:
         self._stamps.touch("ensemble", "servers", "status")
         self._settle(now)
 
-    def on_details(self, details: Details, now: Ms) -> None:
+    def on_details(self, details: ServerMetricsReport, now: Ms) -> None:
         """What one server reports besides ``srvr``."""
         self._server_details.take(details)
         self.session_topics.churn.add_counters(details)
@@ -306,7 +306,7 @@ class ClusterState:
 
     def on_foreign_addresses(self, addresses: Sequence[tuple[str, int]]) -> None:
         """Record which addresses of the connect string lead to other installations."""
-        foreign = [spell_address(*address) for address in addresses]
+        foreign = [format_address(*address) for address in addresses]
         if foreign != self._ensemble_state.foreign:
             self._ensemble_state.foreign = foreign
             self._stamps.touch("ensemble", "servers", "status")
@@ -321,7 +321,7 @@ class ClusterState:
         """Whether the stage shows somebody who does not report its own watches."""
         return self._stages.needs_watch_lists
 
-    def on_transactions(self, heard: Sequence[Transaction | Missed], chroot: Path, now: Ms) -> None:
+    def on_transactions(self, heard: Sequence[Transaction | TransactionGap], chroot: Path, now: Ms) -> None:
         """The leader told these. Their paths have the ``chroot``."""
         self._authors.take(heard, chroot)
         self._chronicle.losses.add_transactions(heard)
@@ -338,22 +338,22 @@ class ClusterState:
         self._lens.begin(address)
         self._stamps.touch("tracing")
 
-    def on_client(self, client: SeenClient) -> None:
+    def on_client(self, client: ClientTrace) -> None:
         """What a client does that connects there."""
         self._lens.take(client)
         self._stamps.touch("tracing", "diagram")
 
-    def on_node(self, client: SeenClient) -> None:
+    def on_node(self, client: ClientTrace) -> None:
         """The same of a node of the lab."""
         self._lens.take_node(client)
         self._stamps.touch("diagram")
 
-    def on_costs(self, costs: Costs, now: Ms) -> None:
+    def on_costs(self, costs: MirrorOverhead, now: Ms) -> None:
         """What the mirror has asked of the ensemble so far."""
         if self._meter.take(costs, now):
             self._stamps.touch("status")
 
-    def on_record(self, record: Record, now: Ms) -> None:
+    def on_record(self, record: ProcessRecord, now: Ms) -> None:
         """A record of the lab, in the order of the file. Older records only set the initial state."""
         self._chronicle.on_record(record)
         self.session_topics.changed()
@@ -362,7 +362,7 @@ class ClusterState:
         node = record.to if record.kind in ("fault", "healed") and is_node(record.to) else record.who
         if is_node(node):
             self._stages.on_record(msgspec.structs.replace(record, who=node))
-            for path in self._tree.owners.get(signed(self._chronicle.get_process(node).session), ()):
+            for path in self._tree.owners.get(parse_hex(self._chronicle.get_process(node).session), ()):
                 self._stamps.touch_path(path, 1)
         else:
             self._stamps.touch("ensemble", "servers")
@@ -392,7 +392,7 @@ class ClusterState:
         self.marks.on_class(value)
         self._stamps.touch("classroom", *(["diagram"] if self._stages.on_classroom(value) else []))
 
-    def on_usage(self, usage: Usage) -> None:
+    def on_usage(self, usage: ResourceUsage) -> None:
         """What the lab's processes need of the machine."""
         self._faults.set_usage(usage)
         self._stamps.touch("lab")
@@ -429,7 +429,7 @@ class ClusterState:
         if second != self._second:
             self._second = second
             self._watch(now)
-            if self._rates.last(now) or self._facts.read:
+            if self._rates.last(now) or self._facts.znodes_read:
                 self._stamps.touch("status")
         self._settle(now)
         self._story.refresh(now)
@@ -495,7 +495,7 @@ class ClusterState:
     def client(self, session: int) -> tuple[str, str]:
         """The address of a session's client, and the person who asked for its end; each is '' if it is not known."""
         known = self._sessions.sessions.get(session)
-        return known.client if known is not None else "", self._chronicle.expiry_requested_by(hexadecimal(session))
+        return known.client if known is not None else "", self._chronicle.expiry_requested_by(format_hex(session))
 
     def kept(self, problem: Problem | None) -> None:
         """Why plots cannot be kept on disk; None if they are."""
@@ -564,7 +564,7 @@ class ClusterState:
         while nearest != "/" and self._tree.get(nearest) is None:
             nearest = parent_of(nearest)
         znode = self._tree.get(nearest)
-        return None if znode is not None and znode.locked else self._finder.count(path)
+        return None if znode is not None and znode.is_unreadable else self._finder.count(path)
 
     def _called(self, session: int) -> str:
         """'' where nothing names it."""

@@ -23,7 +23,7 @@ from zkbridge.lab import java
 from zkbridge.launcher import options, run_dir, site
 from zkbridge.launcher.terminal import Terminal
 from zkbridge.model import connect_string
-from zkbridge.model.observations import spell_address
+from zkbridge.model.observations import format_address
 from zkbridge.protocol.alert_rules import DEFAULT_RULES
 from zkbridge.protocol.clusters import (
     DEFAULT_HISTORY_SIZE_MB,
@@ -89,7 +89,7 @@ class SiteCommand(ZooscopeCommand):
         except (
             ConfigError,
             run_dir.BadHome,
-            connect_string.BadHosts,
+            connect_string.ConnectStringError,
             options.BadOption,
             java.JavaMissing,
             site.Failed,
@@ -186,10 +186,10 @@ def one(
     allow_changes: bool = False,
     **_: Any,
 ) -> Cluster:
-    """The cluster from the options and the environment. Raise `ConfigError`, `BadHosts` or `BadOption`."""
-    where = connect_string.parse(zookeeper)
+    """The cluster from the options and the environment. Raise `ConfigError`, `ConnectStringError` or `BadOption`."""
+    where = connect_string.parse_connect_string(zookeeper)
     kept = options.parse_integer("--preview-bytes", preview_bytes, PREVIEW_BYTES_RANGE) if preview_bytes else None
-    title = (name or os.environ.get("ZOOSCOPE_NAME", "").strip() or spell_address(*where.servers[0]))[:60]
+    title = (name or os.environ.get("ZOOSCOPE_NAME", "").strip() or format_address(*where.servers[0]))[:60]
     found = replace(from_variables(os.environ, title, str(Path.cwd())), zookeeper=zookeeper)
     if kept is not None:
         found = replace(found, preview_bytes=kept)
@@ -229,7 +229,7 @@ def reject_cluster_options(given: Mapping[str, Any], beside: str) -> None:
 
 def chosen(*, config: str, zookeeper: str, **others: Any) -> tuple[Cluster, ...]:
     """The clusters from the file, or the one from the options and the environment. All their settings have been
-    checked. Raise `ConfigError`, `BadHosts` or `BadOption`."""
+    checked. Raise `ConfigError`, `ConnectStringError` or `BadOption`."""
     file = config or ("" if zookeeper else os.environ.get("ZOOSCOPE_CONFIG", "").strip())
     if file:
         reject_cluster_options({"zookeeper": zookeeper, **others}, "--config")
@@ -271,7 +271,7 @@ def kept(cluster: Cluster, alerts: str) -> Kept:
 
 def _own(cluster: Cluster, alerts: str) -> Path:
     """Zooscope's own folder for a cluster."""
-    return book_of(alerts, cluster.name, connect_string.parse(cluster.zookeeper).spelled)
+    return book_of(alerts, cluster.name, connect_string.parse_connect_string(cluster.zookeeper).normalized)
 
 
 def _addresses(wanted: Notifications) -> tuple[apprise.Address, ...]:
@@ -295,7 +295,7 @@ def attempt(cluster: Cluster) -> None:
 def examine(cluster: Cluster, file: str) -> None:
     """Raise `ConfigError` if a setting of a cluster cannot be used. ``file``: where the settings are."""
     try:
-        connect_string.parse(cluster.zookeeper)
+        connect_string.parse_connect_string(cluster.zookeeper)
         if cluster.tls is not None:
             TlsContext(cluster.tls)
         Identity(cluster).check()
@@ -308,7 +308,7 @@ def examine(cluster: Cluster, file: str) -> None:
                 raise BadSetting(f"notifications.{key}", str(bad)) from None
         attempt(cluster)
         clusters.resolve_redis_url(cluster, file)
-    except connect_string.BadHosts as bad:
+    except connect_string.ConnectStringError as bad:
         if not file:
             raise
         raise ConfigError(f"{format_location(file, cluster.name, 'zookeeper')}: {bad}") from None

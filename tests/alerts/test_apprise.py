@@ -17,7 +17,7 @@ from zkbridge.alerts.notifier import Monitoring, MonitoringService
 from zkbridge.cluster_state import ClusterState
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.hidden import NOTHING
+from zkbridge.model.hidden import NO_FILTER
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.alerts import Delivery
 
@@ -67,7 +67,7 @@ async def test_a_test_message_goes_to_each_address_of_a_name() -> None:
     nobody, there = "json://127.0.0.1:1/", f"json://127.0.0.1:{receiver.port}/"
     monitoring = Monitoring("zoo", {}, notices=(Address("ops", nobody), Address("", there), Address("ops", there)))
     cluster_state = ClusterState(Tree(), ChangeLog(), "x", None, 0.0, {})
-    service = MonitoringService(monitoring, cluster_state, NOTHING, lambda: 0.0)
+    service = MonitoringService(monitoring, cluster_state, NO_FILTER, lambda: 0.0)
     assert service.receivers == ["ops"]
     assert await service.test("stale", Rule("stale"), "bob") == {"ops": "delivery failed", "URL 2": ""}
     assert len(receiver.taken) == 2

@@ -17,8 +17,8 @@ from zkbridge.alerts.store import AlertFile, book_of
 from zkbridge.cluster_state import ClusterState
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.hidden import NOTHING, Hidden
-from zkbridge.model.observations import SessionFacts
+from zkbridge.model.hidden import NO_FILTER, PathFilter
+from zkbridge.model.observations import SessionStatus
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.alerts import Alert
 from zkbridge.protocol.topics import parse_topic
@@ -29,7 +29,9 @@ RULES = {"stale": Rule("stale", for_seconds=0, clear_for=0)}
 class Life:
     """One life of a bridge's monitoring; nobody runs its webhook, so that what is posted waits."""
 
-    def __init__(self, folder: Path, hidden: Hidden = NOTHING, now: float = 1_000_000.0, history: bool = True) -> None:
+    def __init__(
+        self, folder: Path, hidden: PathFilter = NO_FILTER, now: float = 1_000_000.0, history: bool = True
+    ) -> None:
         self.now = now
         self.cluster_state = ClusterState(Tree(), ChangeLog(), "x", None, self.now, RULES)
         kept = {"history": str(folder)} if history else {"book": str(folder / "book")}
@@ -38,7 +40,7 @@ class Life:
         self.service.open()
 
     async def session(self, state: Any) -> None:
-        self.cluster_state.on_session(SessionFacts(state, self.now, 1), self.now)
+        self.cluster_state.on_session(SessionStatus(state, self.now, 1), self.now)
         self.now += 1_500
         self.cluster_state.tick(self.now)
         await self.service.step()
@@ -103,7 +105,7 @@ def test_the_alerts_of_another_cluster_are_not_taken_for_ones_own() -> None:
 
 async def test_plots_of_a_time_in_which_nothing_was_hidden_are_not_shown(tmp_path: Path) -> None:
     now = 1_000_000.0
-    for hidden in (NOTHING, Hidden(["/secret"]), NOTHING):
+    for hidden in (NO_FILTER, PathFilter(["/secret"]), NO_FILTER):
         life = Life(tmp_path, hidden, now)
         assert bool(life.cluster_state.alert_monitor.plots.value("10m").rows) == (now > 1_000_000.0 and not hidden)
         for _ in range(5):
@@ -122,7 +124,7 @@ async def test_a_bridge_that_ends_in_order_leaves_neither_what_was_taken_nor_les
     await first.session("stale")
     assert first.service._webhook is not None
     first.service._webhook._waiting.clear()  # as when it was taken since the last look
-    first.cluster_state.on_session(SessionFacts("live", first.now, 1), first.now)
+    first.cluster_state.on_session(SessionStatus("live", first.now, 1), first.now)
     first.now += 1_500
     first.cluster_state.tick(first.now)
     first.end()
@@ -223,7 +225,7 @@ async def test_stored_alerts_about_a_newly_hidden_path_are_dropped(tmp_path: Pat
     assert first.waiting == ["firing"]
     assert "/secret" in file.read_text()
 
-    second = Life(tmp_path, Hidden(["/secret"]))
+    second = Life(tmp_path, PathFilter(["/secret"]))
     await second.session("live")
     second.end()
     assert "/secret" not in file.read_text()

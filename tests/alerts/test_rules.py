@@ -9,7 +9,7 @@ import msgspec
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.alerts.topic import AlertEvent
 from zkbridge.cluster_state import ClusterState
-from zkbridge.model.observations import Details, Member, Probe, SessionFacts, Tally
+from zkbridge.model.observations import Member, MetricSummary, Probe, ServerMetricsReport, SessionStatus
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.alerts import Alerts
 from zkbridge.protocol.base import Problem
@@ -23,7 +23,7 @@ class Watched(SimulatedCluster):
         super().__init__(**options)
         self.cluster_state = ClusterState(self.tree, self.log, "demo", self.lab, self.now, rules)
         if options.get("live", True):
-            self.cluster_state.on_session(SessionFacts("live", self.now, 1), self.now)
+            self.cluster_state.on_session(SessionStatus("live", self.now, 1), self.now)
 
     @property
     def alerts(self) -> Alerts:
@@ -64,7 +64,7 @@ class Watched(SimulatedCluster):
 def test_no_quorum_with_when_it_began_and_its_end() -> None:
     world = Watched({"quorum": Rule("no-quorum", "critical", for_seconds=3, clear_for=2)}).start_nodes(0)
     world.probe(s1="", s3="")
-    world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
     began = world.now
     world.advance(2_000)
     assert world.said == [] and world.alerts.rules["quorum"].state == "pending"
@@ -135,7 +135,7 @@ def test_latency_that_no_server_tells_is_not_known() -> None:
     world.seconds(2, latency=80.5)
     assert world.said == [], "whether the servers tell of later requests is not known yet"
     for ident in ("1", "2", "3"):
-        world.cluster_state.on_details(Details(ident, world.now), world.now)
+        world.cluster_state.on_details(ServerMetricsReport(ident, world.now), world.now)
     world.seconds(2, latency=80.5)
     assert "Server 1 has a latency of 80.5 ms on average since its role last changed, more than 50 ms." in world.said
     world.seconds(3)
@@ -153,7 +153,9 @@ def test_latency_of_late_goes_before_the_average_since_the_server_began() -> Non
         nonlocal count, total
         count, total = count + requests, total + requests * each
         world.seconds(5, latency=0.4, outstanding=outstanding)
-        world.cluster_state.on_details(Details("1", world.now, "mntr", requests=Tally(count, total)), world.now)
+        world.cluster_state.on_details(
+            ServerMetricsReport("1", world.now, "mntr", requests=MetricSummary(count, total)), world.now
+        )
         world.seconds(1, latency=0.4, outstanding=outstanding)
 
     asked(100, 0.4)
@@ -187,7 +189,7 @@ def test_members_of_a_group() -> None:
     world.delete("/workers/b")
     world.advance(1_500)
     assert world.said == ["/workers has 1 member, fewer than 2."]
-    world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
     world.advance(2_000)
     (alert,) = world.alerts.firing.values()
     assert alert.unknown and world.alerts.rules["workers"].state == "firing"
@@ -195,17 +197,17 @@ def test_members_of_a_group() -> None:
 
 def test_the_bridges_own_connection() -> None:
     world = Watched({"stale": Rule("stale", for_seconds=2, clear_for=0)})
-    world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
     world.advance(4_000)
     assert world.said == ["Zooscope has lost its connection to the ensemble, so its data is stale."]
-    world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
+    world.cluster_state.on_session(SessionStatus("live", world.now, 2), world.now)
     world.advance(1_500)
     assert world.said == []
     fresh = Watched({"stale": Rule("stale", for_seconds=2, clear_for=0)}, live=False)
     fresh.advance(5_000)
     assert fresh.said == [] and fresh.alerts.rules["stale"].state == "unknown"
     fresh.cluster_state.on_session(
-        SessionFacts("connecting", fresh.now, problem=Problem("x", "No such host.")), fresh.now
+        SessionStatus("connecting", fresh.now, problem=Problem("x", "No such host.")), fresh.now
     )
     fresh.advance(4_000)
     assert fresh.said == ["Zooscope has not connected to the ensemble yet."]

@@ -13,9 +13,9 @@ from zkbridge.alerts.sender_election import Election
 from zkbridge.cluster_state import ClusterState
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.connect_string import parse
-from zkbridge.model.hidden import NOTHING
-from zkbridge.model.observations import SessionFacts
+from zkbridge.model.connect_string import parse_connect_string
+from zkbridge.model.hidden import NO_FILTER
+from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.topics import parse_topic as parse_topic
@@ -77,11 +77,11 @@ class Bridge:
         self.cluster_state = ClusterState(Tree(), ChangeLog(), "x", None, now, RULES)
         monitoring = Monitoring("zoo", RULES, webhook="http://127.0.0.1:1/")
         self.election = Elected(ensemble, self)
-        self.service = MonitoringService(monitoring, self.cluster_state, NOTHING, lambda: self.now, self.election)
+        self.service = MonitoringService(monitoring, self.cluster_state, NO_FILTER, lambda: self.now, self.election)
 
     async def sees(self, *states: Any) -> None:
         for state in states:
-            self.cluster_state.on_session(SessionFacts(state, self.now, 1), self.now)
+            self.cluster_state.on_session(SessionStatus(state, self.now, 1), self.now)
             self.now += 1_500
             self.cluster_state.tick(self.now)
             await self.service.step()
@@ -181,7 +181,7 @@ class Clocked(Session):
 
     def __init__(self) -> None:
         self.now = 1_000_000.0
-        super().__init__(parse("host"), lambda: self.now)
+        super().__init__(parse_connect_string("host"), lambda: self.now)
         self.id, self.up, self.last = 7, True, self.now
 
     @property

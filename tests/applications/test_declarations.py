@@ -23,7 +23,7 @@ from zkbridge.applications import registry as known
 from zkbridge.applications.declarations import Place, State, System
 from zkbridge.applications.detector import MOST_COUNTED, REMEMBER, Finder
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.observations import hexadecimal
+from zkbridge.model.observations import format_hex
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.znodes import Change
@@ -382,7 +382,7 @@ CASES = [
             "/flink/prod/execution-plans/1f": (0, b""),
         },
         ("*jm1:8081", ""),
-        f"jm1:8081 is the leading JobManager, session {hexadecimal(B)} is next in line. 1 job.",
+        f"jm1:8081 is the leading JobManager, session {format_hex(B)} is next in line. 1 job.",
         {"/flink/prod/leader/rest_server/connection_info": (B, java("http://jm2:8081"))},
         "jm2:8081 is the leading JobManager. 1 job.",
     ),
@@ -395,9 +395,9 @@ CASES = [
             "/spark/master_status/worker_worker-20261223101112-10.0.0.7-7078": (0, b""),
         },
         ("*", ""),
-        f"Session {hexadecimal(A)} is the leading master, session {hexadecimal(B)} is next in line. 1 worker.",
+        f"Session {format_hex(A)} is the leading master, session {format_hex(B)} is next in line. 1 worker.",
         {},
-        f"Session {hexadecimal(B)} is the leading master. 1 worker.",
+        f"Session {format_hex(B)} is the leading master. 1 worker.",
     ),
     Case(
         "NiFi",
@@ -470,10 +470,10 @@ def test_who_takes_part_who_leads_and_what_is_said_of_it(case: Case) -> None:
     finder.refresh(1.0)
     group = finder.get(case.path)
     assert group is not None and group.message == case.then
-    assert hexadecimal(A) not in {one.session for one in group.members}
+    assert format_hex(A) not in {one.session for one in group.members}
     if group.kind == "election":
         leader = next(one for one in group.members if one.path == group.leader)
-        assert leader.session == group.leader_session == hexadecimal(B)
+        assert leader.session == group.leader_session == format_hex(B)
     assert group == find(tree).get(case.path), "a restart changes nothing"
 
 

@@ -13,8 +13,8 @@ from tests.applications.test_declarations import CASES, A, B, C, Case
 from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, SimulatedCluster, make_session_seen
 from zkbridge.applications import detector
 from zkbridge.mirror.change_log import Entry
-from zkbridge.model.observations import Member, Probe, SessionFacts, SessionSeen, hexadecimal
-from zkbridge.model.text import begins
+from zkbridge.model.observations import ClientConnection, Member, Probe, SessionStatus, format_hex
+from zkbridge.model.text import capitalize_name
 from zkbridge.model.znode import Znode
 from zkbridge.overview import timeline
 from zkbridge.protocol.groups import Group
@@ -26,7 +26,7 @@ def lay(*cases: Case) -> SimulatedCluster:
     for case in cases:
         for path, (owner, data) in case.before.items():
             world.put(path, data, owner, notify=False)
-    world.cluster_state.on_session(SessionFacts("live", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("live", world.now, 1), world.now)
     return world.advance(20_000)
 
 
@@ -44,7 +44,7 @@ def group(world: SimulatedCluster, case: Case) -> Group:
     return found
 
 
-def hear(world: SimulatedCluster, *sessions: SessionSeen) -> None:
+def hear(world: SimulatedCluster, *sessions: ClientConnection) -> None:
     """The only server tells which sessions it has."""
     one = Probe(Member("1", "127.0.0.1", 2181), world.now, "standalone", sessions=sessions)
     world.cluster_state.on_probes((one,), world.now)
@@ -66,7 +66,7 @@ def test_a_failover_is_told_in_the_words_of_the_system(case: Case) -> None:
     if later:
         end += " The election took 1.2 s. If the previous leader crashed, detection took additional time,"
         end += " which is unknown and not included."
-    before = begins(before)
+    before = capitalize_name(before)
     assert world.summary[1:] in ([f"{before}'s session ended {end}"], [f"{before} left {known.name} {end}"])
 
 
@@ -187,7 +187,7 @@ def test_of_a_large_system_not_each_change_is_read() -> None:
     world = lay(patroni)
     for number in range(900):
         world.put(f"{patroni.path}/members/m{number}", b"{}", owner=100 + number, notify=False)
-    world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
+    world.cluster_state.on_session(SessionStatus("live", world.now, 2), world.now)
 
     def write(times: int) -> None:
         for number in range(times):
@@ -274,7 +274,7 @@ def test_what_may_not_be_read_any_more_is_said_nowhere() -> None:
     assert line[1] in world.cluster_state.used
     znode = world.tree.get(line[1])
     assert znode is not None
-    world.tree.apply({line[1]: msgspec.structs.replace(znode, data=b"", locked=True)})
+    world.tree.apply({line[1]: msgspec.structs.replace(znode, data=b"", is_unreadable=True)})
     world.notify_changes([Entry("acl", line[1], world.now)])
     assert not [topic for topic in shown if "secret-8" in str(world.value(topic))]
     assert "session 0x8" in world.headline
@@ -286,7 +286,7 @@ def test_sentences_go_no_further_than_the_right_to_read_what_they_are_made_of() 
     world.put(config, b'{"pause": true}')
     assert group(world, patroni).problems == ["Patroni is paused: it will not fail over."]
     assert config in world.cluster_state.used
-    world.tree.apply({config: Znode(locked=True)})
+    world.tree.apply({config: Znode(is_unreadable=True)})
     world.notify_changes([Entry("acl", config, world.now)])
     assert group(world, patroni).problems == []
     assert group(world, patroni).state == "unknown"
@@ -303,7 +303,7 @@ def test_after_a_restart_those_are_missed_whom_the_tree_names(case: Case) -> Non
     parents = {path.rpartition("/")[0]: (0, b"") for path, (owner, _) in case.before.items() if owner == session}
     found = group(lay(case._replace(before=parents | there)), case)
     assert [(one.name, one.since) for one in found.missing] == [(name, None)]
-    assert found.state == "attention" and f"{begins(name)} is missing." in found.problems
+    assert found.state == "attention" and f"{capitalize_name(name)} is missing." in found.problems
 
 
 def test_a_replica_is_missed_whose_slot_patroni_keeps() -> None:
@@ -318,8 +318,8 @@ def test_who_writes_no_name_is_called_by_the_host_that_servers_list() -> None:
     (spark,) = (case for case in CASES if case.title == "Spark")
     world = lay(spark)
     sessions = [
-        SessionSeen(A, "10.0.0.7:50122", SESSION_TIMEOUT_MS),
-        SessionSeen(B, "10.0.0.8:50122", SESSION_TIMEOUT_MS),
+        ClientConnection(A, "10.0.0.7:50122", SESSION_TIMEOUT_MS),
+        ClientConnection(B, "10.0.0.8:50122", SESSION_TIMEOUT_MS),
     ]
     hear(world, *sessions)
     world.advance(200)
@@ -327,10 +327,10 @@ def test_who_writes_no_name_is_called_by_the_host_that_servers_list() -> None:
     assert [one.name for one in world.value("sessions").sessions.values()] == ["10.0.0.7", "10.0.0.8"]
     line = f"{spark.path}/leader_election/_c_c9c0fe03-1e4d-4f2b-9d3c-0a3b5f1d2e4f-latch-0000000003"
     world.put(line, owner=C)
-    hear(world, *sessions, SessionSeen(C, "10.0.0.8:50123", SESSION_TIMEOUT_MS))
+    hear(world, *sessions, ClientConnection(C, "10.0.0.8:50123", SESSION_TIMEOUT_MS))
     world.advance(200)
     names = [one.display_name for one in group(world, spark).members]
-    assert names == ["10.0.0.7", "10.0.0.8", f"session {hexadecimal(C)}"]
+    assert names == ["10.0.0.7", "10.0.0.8", f"session {format_hex(C)}"]
     world.delete(*sorted(world.tree.owners[A]))
     world.advance(10_000)
     assert world.headline.endswith("10.0.0.7 left spark (2), and 10.0.0.8 became the leading master of spark (3).")

@@ -8,7 +8,7 @@ import pytest
 
 from tests.applications.test_declarations import CASES, A, Case, json_of
 from tests.support.simulated_cluster import SimulatedCluster, make_session_seen
-from zkbridge.model.observations import Member, Probe, SessionFacts
+from zkbridge.model.observations import Member, Probe, SessionStatus
 from zkbridge.protocol.groups import Group
 
 FIXED_NAMES = {"leader", "LEADER", "controller", "master", "ActiveStandbyElectorLock"}
@@ -27,7 +27,7 @@ def start_world(case: Case) -> SimulatedCluster:
             world.put(path, data, owner, notify=False)
         elif world.tree.get(parent := path.rpartition("/")[0]) is None:
             world.put(parent, b"", 0, notify=False)
-    world.cluster_state.on_session(SessionFacts("live", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("live", world.now, 1), world.now)
     return world
 
 

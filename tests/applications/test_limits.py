@@ -288,7 +288,7 @@ def test_unreadable_znode_makes_the_status_unknown_rather_than_healthy_or_broken
     )
     finder = find(tree)
     assert get_group(finder, path[:2]).state == "ok"
-    removed = tree.apply({f"{path}/{name}": None for name in tree.names(path)} | {path: Znode(locked=True)})
+    removed = tree.apply({f"{path}/{name}": None for name in tree.names(path)} | {path: Znode(is_unreadable=True)})
     finder.note(Change(1, 0.0, "acl" if change.new else "deleted", change.path) for change in removed)
     finder.refresh(0.0)
     for group in (get_group(finder, path[:2]), get_group(find(tree), path[:2])):

@@ -53,7 +53,7 @@ async def rates(m: Mirroring, meanwhile: Awaitable[object]) -> tuple[float, floa
     before, began = m.mirror.costs, time.monotonic()
     await meanwhile
     after, took = m.mirror.costs, time.monotonic() - began
-    return (after.requests - before.requests) / took, (after.received - before.received) / took
+    return (after.requests - before.requests) / took, (after.received_bytes - before.received_bytes) / took
 
 
 def rounds() -> Rounds:

@@ -14,7 +14,7 @@ from kazoo.recipe.cache import TreeCache, TreeEvent
 
 from tests.support.mirroring import mirroring
 from zkbridge.applications.detector import Finder
-from zkbridge.model.connect_string import parse
+from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.observations import WatchEvent
 from zkbridge.zookeeper.requests import MultiRead
 from zkbridge.zookeeper.session import Session
@@ -84,7 +84,7 @@ class Bare:
 
 
 async def bare(hosts: str) -> None:
-    session = Session(parse(hosts), lambda: time.time() * 1000, timeout=20.0)
+    session = Session(parse_connect_string(hosts), lambda: time.time() * 1000, timeout=20.0)
     session.listener = reader = Bare(session)
     began = time.monotonic()
     running = asyncio.create_task(session.run())

@@ -13,7 +13,7 @@ from tests.benchmarks.running import Rounds, main
 from zkbridge.cluster_state import ClusterState
 from zkbridge.mirror.change_log import ChangeKind, ChangeLog, Entry
 from zkbridge.mirror.tree import FreshTree, Tree
-from zkbridge.model.observations import SessionFacts
+from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode, name_of, pack
 from zkbridge.runtime.subscriptions import INTERVAL, HubSubscriptions, Values
 from zkbridge.znodes.children_topic import ORDERS
@@ -42,7 +42,7 @@ class Board:
         top = {"wide": pack(Znode(num_children=CHILDREN))}
         self.cluster_state = ClusterState(self.tree, self.log, "bench", None, self.now)
         self.tree.adopt(FreshTree(pack(Znode(num_children=1)), {"/": top, "/wide": children}, set()), 1, CHILDREN)
-        self.cluster_state.on_session(SessionFacts("live", self.now, 1, CHILDREN), self.now)
+        self.cluster_state.on_session(SessionStatus("live", self.now, 1, CHILDREN), self.now)
         self.zxid = CHILDREN
         self.subscriptions = HubSubscriptions(Values(self.cluster_state))
         self.subscriptions.subscribe(f"children?path=%2Fwide&offset={CHILDREN // 2 - 100}&order={order}")

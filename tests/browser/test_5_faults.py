@@ -17,7 +17,7 @@ from tests.browser.page import Page, Response
 from tests.browser.test_3_servers import in_role, roles
 from tests.support.ensemble import SCALE, wait_for
 from zkbridge.launcher.process_log import Tail
-from zkbridge.model.process_log import Record
+from zkbridge.model.process_log import ProcessRecord
 
 pytestmark = pytest.mark.timeout(180 * SCALE)
 
@@ -53,12 +53,12 @@ class Lab:
     def __init__(self, page: Page, demo: Demo) -> None:
         self.page, self.demo = page, demo
         self._tail = Tail(demo.lab.records)
-        self._records: list[Record] = []
+        self._records: list[ProcessRecord] = []
 
     def topic(self, name: str) -> Any:
         return self.page.tab.evaluate(TOPIC, [self.page.base_url, name])
 
-    def records(self, who: str, kind: str, since: float) -> list[Record]:
+    def records(self, who: str, kind: str, since: float) -> list[ProcessRecord]:
         while new := self._tail.read_new():
             self._records += new
         return [record for record in self._records if record.who == who and record.kind == kind and record.at >= since]

@@ -8,7 +8,7 @@ import msgspec
 import pytest
 
 from tests.support.simulated_cluster import SimulatedCluster
-from zkbridge.model.observations import Details, Member, Probe, SessionFacts, Tally
+from zkbridge.model.observations import Member, MetricSummary, Probe, ServerMetricsReport, SessionStatus
 from zkbridge.protocol.charts import Charts
 from zkbridge.protocol.frames import Delta
 from zkbridge.protocol.patch import create_patch
@@ -20,7 +20,7 @@ class Measured(SimulatedCluster):
 
     def __init__(self, servers: int, tells: bool = True) -> None:
         super().__init__()
-        self.tells, self.requests = tells, Tally(0, 0.0)
+        self.tells, self.requests = tells, MetricSummary(0, 0.0)
         self.servers = [str(number) for number in range(1, servers + 1)]
         self.down: set[str] = set()
         self.random = random.Random(7)  # noqa: S311 - figures of a test
@@ -46,10 +46,10 @@ class Measured(SimulatedCluster):
                     outstanding=0,
                 )
             )
-        self.requests = Tally(self.requests.count + 10, self.requests.total + 4 + self.random.random())
+        self.requests = MetricSummary(self.requests.count + 10, self.requests.total_ms + 4 + self.random.random())
         for ident in self.servers:
             told = self.requests if self.tells else None
-            self.cluster_state.on_details(Details(ident, self.now, requests=told), self.now)
+            self.cluster_state.on_details(ServerMetricsReport(ident, self.now, requests=told), self.now)
         self.cluster_state.on_probes(tuple(probes), self.now)
         self.cluster_state.tick(self.now)
 
@@ -95,7 +95,7 @@ def test_a_server_that_is_down_and_a_connection_that_is_lost_are_gaps() -> None:
     for _ in range(3):
         world.second()
     world.down = {"1"}
-    world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
     for _ in range(3):
         world.second()
     cells = world.cells()

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.support.simulated_cluster import SimulatedCluster
-from zkbridge.model.observations import Member, Probe, SessionFacts
+from zkbridge.model.observations import Member, Probe, SessionStatus
 from zkbridge.protocol.alerts import Alerts
 from zkbridge.protocol.charts import Charts
 from zkbridge.protocol.ensemble import Ensemble, Servers
@@ -32,7 +32,7 @@ class Foreign(SimulatedCluster):
                     mode := modes.get(f"s{ident}", ""),  # type: ignore[arg-type]
                     reason="" if mode else "no response within 1 s" if self.late else "connection refused",
                     zxid=(epoch << 32) + 7 if mode else None,
-                    late=self.late and not mode,
+                    timed_out=self.late and not mode,
                 )
                 for ident, one in self.members.items()
             ),
@@ -46,7 +46,7 @@ class Foreign(SimulatedCluster):
             self.cluster_state.tick(self.now)
 
     def session(self, state: str) -> None:
-        self.cluster_state.on_session(SessionFacts(state, self.now, 1), self.now)  # type: ignore[arg-type]
+        self.cluster_state.on_session(SessionStatus(state, self.now, 1), self.now)  # type: ignore[arg-type]
 
     @property
     def ensemble(self) -> Ensemble:
@@ -81,7 +81,7 @@ UP = {"s1": "follower", "s2": "leader", "s3": "follower"}
 
 def test_servers_that_are_nowhere_are_neither_up_nor_down_and_alarm_nobody() -> None:
     world = Foreign()
-    world.members = {ident: Member(ident, "127.0.0.1", 0, where="nowhere") for ident in PORTS}
+    world.members = {ident: Member(ident, "127.0.0.1", 0, address_certainty="nowhere") for ident in PORTS}
     world.seconds(20)
     assert {one.role for one in world.ensemble.servers.values()} == {"unknown"}
     assert {one.address for one in world.ensemble.servers.values()} == {""}
@@ -95,7 +95,7 @@ def test_servers_that_are_nowhere_are_neither_up_nor_down_and_alarm_nobody() -> 
 
 def test_an_address_that_is_a_guess_is_called_one_and_its_silence_says_nothing() -> None:
     world = Foreign()
-    world.members["3"] = Member("3", "zoo3", 2181, where="guess")
+    world.members["3"] = Member("3", "zoo3", 2181, address_certainty="guess")
     world.seconds(20, s1="follower", s2="leader")
     third = world.ensemble.servers["3"]
     assert (third.role, third.address, third.guessed) == ("unknown", "zoo3:2181", True)
@@ -122,7 +122,7 @@ def test_without_a_session_it_is_said_of_how_many_servers_nothing_is_known() -> 
     world = Foreign()
     world.seconds(2, **UP)
     world.session("stale")
-    world.members |= {ident: Member(ident, "127.0.0.1", 0, where="nowhere") for ident in "12"}
+    world.members |= {ident: Member(ident, "127.0.0.1", 0, address_certainty="nowhere") for ident in "12"}
     world.seconds(10, s3="looking")
     assert world.ensemble.quorum.message == "needs 2 of 3, has 1 confirmed and 2 servers unreachable"
     assert world.value("status").state == "stale" and not any("quorum" in words for words in world.alarms)
@@ -131,7 +131,7 @@ def test_without_a_session_it_is_said_of_how_many_servers_nothing_is_known() -> 
 def before_the_configuration(world: Foreign) -> None:
     named = world.members
     world.members = {
-        ident: Member(f"127.0.0.1:{port}", "127.0.0.1", port, named=False) for ident, port in PORTS.items()
+        ident: Member(f"127.0.0.1:{port}", "127.0.0.1", port, has_final_id=False) for ident, port in PORTS.items()
     }
     world.seconds(1, **UP)
     world.members = named
@@ -237,7 +237,7 @@ def test_all_servers_that_do_not_answer_are_named_when_the_quorum_is_lost() -> N
 def test_an_observer_that_serves_shows_that_there_is_a_leader(up: tuple[str, ...]) -> None:
     """The connect string names only observers, and the configuration cannot be read: each counts as a voter."""
     world = Foreign()
-    world.members = {ident: Member(ident, "127.0.0.1", port, named=False) for ident, port in PORTS.items()}
+    world.members = {ident: Member(ident, "127.0.0.1", port, has_final_id=False) for ident, port in PORTS.items()}
     world.session("stale")
     world.seconds(20, **dict.fromkeys(up, "observer"))
     assert world.ensemble.quorum.has_quorum
@@ -317,10 +317,10 @@ def test_a_slow_leader_leads_on_until_nothing_was_agreed_on_for_long() -> None:
 
 def test_a_lab_knows_that_servers_serve_nobody_while_they_are_paused() -> None:
     world = SimulatedCluster().start_nodes(1)
-    world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
     for server in "12":
         world.report(f"server-{server}", "spawned", pid=int(server))
         world.report(f"server-{server}", "asked", action="server.pause", by="ada")
-    late = [Probe(Member(ident, "127.0.0.1", 2181), world.now, late=True) for ident in "12"]
+    late = [Probe(Member(ident, "127.0.0.1", 2181), world.now, timed_out=True) for ident in "12"]
     world.cluster_state.on_probes((*late, Probe(Member("3", "127.0.0.1", 2183), world.now, "follower")), world.now)
     assert world.ensemble.quorum.message == "needs 2 of 3, has 1" and not world.ensemble.quorum.uncertain

@@ -15,7 +15,7 @@ from zkbridge.znodes.stat_descriptions import OVERFLOWED, explain
 @pytest.mark.parametrize("path", ["/app", "/app/workers"])
 def test_members_rule_has_no_data_for_an_unreadable_group(path: str) -> None:
     world = Watched({"workers": Rule("members", for_seconds=0, path=path, below=3)})
-    world.tree.apply({"/app": Znode(locked=True)})
+    world.tree.apply({"/app": Znode(is_unreadable=True)})
     world.advance(2_000)
     assert world.alerts.rules["workers"].state == "unknown"
 
@@ -24,7 +24,7 @@ def test_session_on_an_unreachable_server_is_not_reported_as_disconnected() -> N
     world = SimulatedCluster(lab=False)
     world.put("/app/worker", owner=7)
     reachable = Probe(Member("1", "a", 2181), world.now, "leader", zxid=1 << 32, sessions=())
-    unreachable = Probe(Member("2", "b", 2181, where="guess"), world.now, late=True)
+    unreachable = Probe(Member("2", "b", 2181, address_certainty="guess"), world.now, timed_out=True)
     world.cluster_state.on_probes((reachable, unreachable), world.now)
     sessions = world.value("sessions")
     assert not sessions.connections

@@ -9,7 +9,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from zkbridge.ensemble.reconfig import InvalidChangeError, JoiningServer, MembershipChange, plan_change, preview_change
-from zkbridge.model.dynamic_config import Configuration, read, spell, told, tolerance, with_role
+from zkbridge.model.dynamic_config import (
+    DynamicConfig,
+    fault_tolerance,
+    format_quorum_change,
+    format_server_spec,
+    parse_config,
+    with_role,
+)
 from zkbridge.protocol.ensemble import Ensemble, Quorum, Reconfigure, Server, ServerSpec
 
 IN_SYNC = JoiningServer("follower", 7 << 32 | 5)
@@ -20,10 +27,10 @@ def spec(number: int, role: Any = "participant", **fields: Any) -> ServerSpec:
     return ServerSpec(str(number), "10.0.0.1", role=role, **ports)
 
 
-def configuration(*roles: str, more: str = "") -> Configuration:
+def configuration(*roles: str, more: str = "") -> DynamicConfig:
     """Servers 1, 2 … of these roles."""
-    lines = [f"server.{n}={spell(spec(n, role))}" for n, role in enumerate(roles, 1)]
-    return read("\n".join([*lines, more, "version=100000000"]))
+    lines = [f"server.{n}={format_server_spec(spec(n, role))}" for n, role in enumerate(roles, 1)]
+    return parse_config("\n".join([*lines, more, "version=100000000"]))
 
 
 def ensemble(**roles: Any) -> Ensemble:
@@ -40,7 +47,7 @@ THREE = configuration(*["participant"] * 3)
 UP = ensemble(s1="following", s2="leading", s3="following")
 
 
-def refused(now: Configuration, **wanted: Any) -> tuple[str, str]:
+def refused(now: DynamicConfig, **wanted: Any) -> tuple[str, str]:
     with pytest.raises(InvalidChangeError) as impossible:
         plan_change(now, Reconfigure(**wanted))
     assert impossible.value.problem.hint
@@ -48,17 +55,19 @@ def refused(now: Configuration, **wanted: Any) -> tuple[str, str]:
 
 
 def test_a_configuration_is_read_as_zookeeper_writes_it() -> None:
-    found = read(
+    found = parse_config(
         "server.1=zk-1.example:2888:3888:participant;0.0.0.0:2181\n"
         "server.2=[::1]:2888:3888:observer;[::1]:2182\nserver.10=a:1:2:participant|b:3:4:participant;2183\n"
         "server.11=old:2888:3888\nserver.x=no\nversion=10000002a"
     )
-    assert found.hex == "0x10000002a" and list(found.specs) == ["1", "2", "10", "11"] and not found.grouped
+    assert (
+        found.version_hex == "0x10000002a" and list(found.specs) == ["1", "2", "10", "11"] and not found.is_hierarchical
+    )
     assert found.specs["1"] == ServerSpec("1", "zk-1.example", 2888, 3888, 2181, client_host="0.0.0.0")
     assert found.specs["2"] == ServerSpec("2", "::1", 2888, 3888, 2182, "observer", "::1")
     assert found.specs["10"].host == "a" and found.specs["11"].client == 0
     assert found.voters == ["1", "10", "11"]
-    assert spell(found.specs["2"]) == "[::1]:2888:3888:observer;[::1]:2182"
+    assert format_server_spec(found.specs["2"]) == "[::1]:2888:3888:observer;[::1]:2182"
     assert with_role(found.texts["10"], "observer") == "a:1:2:observer|b:3:4:observer;2183"
     assert with_role(found.texts["11"], "participant") == "old:2888:3888:participant"
 
@@ -76,17 +85,17 @@ def test_a_configuration_is_read_as_zookeeper_writes_it() -> None:
     ],
 )
 def test_what_numbers_mean(before: int, after: int, words: str) -> None:
-    assert told(before, after) == words
+    assert format_quorum_change(before, after) == words
 
 
 @given(st.integers(1, 60))
 def test_an_even_number_tolerates_what_the_odd_one_below_does(voters: int) -> None:
-    assert voters - tolerance(voters) >= voters // 2 + 1 > voters - tolerance(voters) - 1
-    assert tolerance(voters) == tolerance(voters - 1) or voters % 2
+    assert voters - fault_tolerance(voters) >= voters // 2 + 1 > voters - fault_tolerance(voters) - 1
+    assert fault_tolerance(voters) == fault_tolerance(voters - 1) or voters % 2
 
 
 def test_what_the_request_has() -> None:
-    found = plan_change(THREE, Reconfigure(THREE.hex, add=[spec(4)], remove=["2"], roles={"3": "observer"}))
+    found = plan_change(THREE, Reconfigure(THREE.version_hex, add=[spec(4)], remove=["2"], roles={"3": "observer"}))
     assert found.joining == (
         "server.3=10.0.0.1:3003:4003:observer;2003",
         "server.4=10.0.0.1:3004:4004:participant;2004",
@@ -127,8 +136,8 @@ def test_what_cannot_be_is_refused_in_words(wanted: dict[str, Any], code: str, w
 def test_ensembles_that_do_not_take_it() -> None:
     grouped = configuration(*["participant"] * 3, more="group.1=1:2:3\nweight.1=1")
     assert refused(grouped, remove=["1"])[0] == "unsupported"
-    assert "standalone mode" in refused(read(""), remove=["1"])[1]
-    assert "client port" in refused(read("server.1=a:1:2\nserver.2=b:1:2"), roles={"1": "observer"})[1]
+    assert "standalone mode" in refused(parse_config(""), remove=["1"])[1]
+    assert "client port" in refused(parse_config("server.1=a:1:2\nserver.2=b:1:2"), roles={"1": "observer"})[1]
 
 
 def test_nothing_wanted_tells_how_things_are() -> None:
@@ -217,5 +226,5 @@ def test_no_quorum_is_ever_lost(kinds: list[str], data: st.DataObject) -> None:
 
 @given(st.text(max_size=300))
 def test_no_text_breaks_the_reading(text: str) -> None:
-    found = read(f"server.1={text}\n{text}")
+    found = parse_config(f"server.1={text}\n{text}")
     assert set(found.specs) <= set(found.texts)

@@ -9,8 +9,8 @@ from contextlib import AsyncExitStack
 from tests.zookeeper.fakes import SRVR, Handler, saying, serving, silent
 from zkbridge.ensemble.reconfig import FAILED_PROBE_DELAY_SECONDS, ReconfigCommands
 from zkbridge.launcher.readiness import free_ports
-from zkbridge.model.connect_string import parse
-from zkbridge.model.dynamic_config import Configuration, read
+from zkbridge.model.connect_string import parse_connect_string
+from zkbridge.model.dynamic_config import DynamicConfig, parse_config
 from zkbridge.protocol.ensemble import Ensemble, Quorum, Reconfigure, ServerSpec
 from zkbridge.protocol.status import Status
 from zkbridge.zookeeper.command_client import CommandClient
@@ -21,11 +21,13 @@ class Members(ReconfigCommands):
     """Of one server, with what this one says of itself left out."""
 
     def __init__(self) -> None:
-        asker = CommandClient(Session(parse("host"), lambda: 0.0), lambda: Status("live", 0, "tested", 1), lambda: 0.0)
+        asker = CommandClient(
+            Session(parse_connect_string("host"), lambda: 0.0), lambda: Status("live", 0, "tested", 1), lambda: 0.0
+        )
         super().__init__(asker, lambda: Ensemble({}, Quorum(0, 0, 0, 0, False, ""), ""))
 
-    async def read_configuration(self) -> Configuration:
-        return read("server.1=10.0.0.1:1:2:participant;3\nversion=100000000")
+    async def read_configuration(self) -> DynamicConfig:
+        return parse_config("server.1=10.0.0.1:1:2:participant;3\nversion=100000000")
 
     async def told(self, port: int) -> tuple[str, float]:
         """What is said of whatever is at the port, without its number; and after how long."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from tests.ensemble.test_inferred_quorum import UP, Foreign
-from zkbridge.model.observations import Details, Member, Probe
+from zkbridge.model.observations import Member, Probe, ServerMetricsReport
 from zkbridge.protocol.alerts import Alert
 
 
@@ -14,7 +14,9 @@ def roles(world: Foreign) -> list[str]:
 def run_with_leader_report(world: Foreign, seconds: int, synced_followers: int, **modes: str) -> None:
     for _ in range(seconds):
         world.seconds(1, **modes)
-        world.cluster_state.on_details(Details("2", world.now, "mntr", followers=synced_followers), world.now)
+        world.cluster_state.on_details(
+            ServerMetricsReport("2", world.now, "mntr", followers=synced_followers), world.now
+        )
 
 
 def test_server_that_was_never_reached_is_unknown_and_raises_no_alert() -> None:
@@ -53,7 +55,7 @@ def test_server_that_resets_connections_is_not_down_but_alerts_if_it_lasts() -> 
         assert second > 29 or world.alarms == []
         world.now += 1_000
         others = [Probe(world.members["1"], world.now, "follower"), Probe(world.members["2"], world.now, "leader")]
-        limited = Probe(world.members["3"], world.now, reason="it resets connections", at_limit=True)
+        limited = Probe(world.members["3"], world.now, reason="it resets connections", at_connection_limit=True)
         world.cluster_state.on_probes((*others, limited), world.now)
         world.cluster_state.tick(world.now)
     assert roles(world)[2] == "unknown"
@@ -119,7 +121,7 @@ def test_unreachable_leader_is_not_assumed_to_lead_a_later_epoch() -> None:
 
 def test_standalone_servers_are_not_counted_as_a_quorum_before_the_configuration_is_read() -> None:
     world = Foreign()
-    world.members = {server: Member(f"h{server}:2181", f"h{server}", 2181, named=False) for server in "123"}
+    world.members = {server: Member(f"h{server}:2181", f"h{server}", 2181, has_final_id=False) for server in "123"}
     world.seconds(1, s1="standalone", s2="standalone", s3="standalone")
     assert world.ensemble.quorum.uncertain
     assert "can lose" not in world.told()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.ensemble.state import EnsembleState
-from zkbridge.model.observations import Details, Member, Probe, SessionFacts, Tally
+from zkbridge.model.observations import Member, MetricSummary, Probe, ServerMetricsReport, SessionStatus
 from zkbridge.protocol.ensemble import MissingMetrics, Servers
 
 
@@ -24,7 +24,7 @@ def test_what_a_server_told_stands_beside_its_answer_to_srvr() -> None:
     world.probe()
     lack = MissingMetrics("AdminServer", "its port is not known", "admin_port")
     world.cluster_state.on_details(
-        Details(
+        ServerMetricsReport(
             "2",
             world.now,
             "mntr",
@@ -38,7 +38,7 @@ def test_what_a_server_told_stands_beside_its_answer_to_srvr() -> None:
             0,
             snapshot_zxid=0x300000001,
             snapshot_at=world.now - 5_000,
-            lacks=(lack,),
+            missing_metrics=(lack,),
         ),
         world.now,
     )
@@ -57,7 +57,7 @@ def test_when_it_began_to_serve_does_not_tremble() -> None:
     world.probe()
     for trembling in (0, 40, -70, 900):
         world.cluster_state.on_details(
-            Details("2", world.now, "mntr", serving=world.now - 60_000 + trembling), world.now
+            ServerMetricsReport("2", world.now, "mntr", serving_since=world.now - 60_000 + trembling), world.now
         )
     assert servers(world).details["2"].serving == world.now - 60_000
 
@@ -65,7 +65,7 @@ def test_when_it_began_to_serve_does_not_tremble() -> None:
 def test_the_past_of_a_server_that_is_down_is_not_shown() -> None:
     world = SimulatedCluster()
     world.probe()
-    world.cluster_state.on_details(Details("2", world.now, "mntr", 7), world.now)
+    world.cluster_state.on_details(ServerMetricsReport("2", world.now, "mntr", 7), world.now)
     world.probe(s2="")
     assert servers(world).details.keys() == {"1", "3"}
     world.probe(s2="follower")
@@ -77,21 +77,22 @@ def test_an_election_is_told_with_the_moment_of_the_kill() -> None:
     world = SimulatedCluster()
     world.probe()
     world.cluster_state.on_details(
-        Details("3", world.now, "mntr", elections=Tally(1, 300.0), outages=Tally(0, 0.0)), world.now
+        ServerMetricsReport("3", world.now, "mntr", elections=MetricSummary(1, 300.0), outages=MetricSummary(0, 0.0)),
+        world.now,
     )
     world.advance(400)
     world.report("server-2", "spawned", pid=9)
     world.report("server-2", "exited", signal=9)
     killed = world.now
     world.advance(600)
-    world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
     world.probe(s2="", s3="looking", s1="looking")
     assert servers(world).leaderless_since == world.now
     world.now += 500
     world.probe(6, s3="leader", s1="follower")
     elected = world.now
-    votes, outages = Tally(2, 560.0), Tally(1, 700.0)
-    told = Details("3", world.now, "mntr", leading=killed + 900, elections=votes, outages=outages)
+    votes, outages = MetricSummary(2, 560.0), MetricSummary(1, 700.0)
+    told = ServerMetricsReport("3", world.now, "mntr", leading_since=killed + 900, elections=votes, outages=outages)
     world.cluster_state.on_details(told, world.now)
     found = servers(world)
     old, new = found.terms.values()
@@ -135,7 +136,7 @@ def test_the_status_says_no_quorum_by_the_groups() -> None:
     world.cluster_state.on_probes(grouped(world.now, s2="leader"), world.now)
     world.advance(500)
     world.cluster_state.on_probes(grouped(world.now, s2="looking", s3="looking", s4="looking", s1="", s5=""), world.now)
-    world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
     assert world.value("ensemble").quorum.has_quorum is False
     assert servers(world).quorum.headline == "3 of 5 up: no quorum"
 

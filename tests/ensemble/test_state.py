@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.model.observations import Member, Probe
-from zkbridge.model.quorum import Rule, quorum
+from zkbridge.model.quorum import QuorumRule, compute_quorum
 
 WORDS = [
     (1, 1, "needs 1 of 1, can lose none"),
@@ -29,7 +29,9 @@ WORDS = [
 
 @pytest.mark.parametrize(("voters", "up", "words"), WORDS)
 def test_the_arithmetic_in_words(voters: int, up: int, words: str) -> None:
-    assert quorum(Rule(map(str, range(voters))), list(map(str, range(up))), led=True).message == words
+    assert (
+        compute_quorum(QuorumRule(map(str, range(voters))), list(map(str, range(up))), has_leader=True).message == words
+    )
 
 
 @given(st.integers(2, 9), st.integers(0, 9), st.integers(0, 3), st.booleans())
@@ -80,7 +82,7 @@ def test_of_servers_that_never_answered_nothing_is_claimed() -> None:
 
 
 def test_enough_servers_without_a_leader_hold_nothing() -> None:
-    found = quorum(Rule("abc"), "abc", led=False)
+    found = compute_quorum(QuorumRule("abc"), "abc", has_leader=False)
     assert (found.has_quorum, found.message) == (False, "needs 2 of 3, but has no leader")
 
 

@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from tests.overview.test_summary import kill
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.events.sentence import format_plain
-from zkbridge.model.observations import SessionFacts
+from zkbridge.model.observations import SessionStatus
 
 
 def failover(order: random.Random) -> str:
@@ -88,7 +88,7 @@ def test_the_opening_is_not_open_once_zooscope_is_live() -> None:
     world = SimulatedCluster(live=False)
     world.probe()
     assert world.summary_entries[0].open
-    world.cluster_state.on_session(SessionFacts("live", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("live", world.now, 1), world.now)
     assert not world.summary_entries[0].open
     world.start_node("node-1")
     world.advance(12_000)
@@ -100,7 +100,7 @@ def test_the_opening_is_not_open_once_zooscope_is_live() -> None:
 def test_a_registry_of_persistent_services_opens_the_story() -> None:
     world = SimulatedCluster(lab=False, live=False)
     world.put("/base/db/one", b'{"name":"db","id":"one","address":"10.0.0.9","port":5432}', notify=False)
-    world.cluster_state.on_session(SessionFacts("live", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("live", world.now, 1), world.now)
     assert world.summary == ["1 member is in /base/db."]
     assert world.diagram.nodes == {}
     assert world.value("groups").groups["/base/db"].members[0].session == ""
@@ -115,7 +115,7 @@ def lost_servers(world: SimulatedCluster) -> list[str]:
         world.advance(300)
         world.probe(**modes)
         if server == "3":
-            world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
+            world.cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
         told.append(world.headline)
         world.advance(1700)
         told.append(world.headline)
@@ -247,7 +247,7 @@ def act(world: SimulatedCluster, step: str, who: str, number: int) -> None:
         case "probe":
             world.probe(**{f"s{min(number, 3)}": "" if step.endswith("down") else "follower"})
         case "stale" | "live":
-            world.cluster_state.on_session(SessionFacts(step, world.now, number), world.now)  # type: ignore[arg-type]
+            world.cluster_state.on_session(SessionStatus(step, world.now, number), world.now)  # type: ignore[arg-type]
         case "dismiss":
             world.cluster_state.dismiss(who, world.now)
         case _:

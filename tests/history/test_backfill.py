@@ -13,7 +13,7 @@ from zkbridge.history.backfill import fetch_values
 from zkbridge.history.change_store import BASELINE_RATIO, Store
 from zkbridge.history.messages import Compare, Listed, Read
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.hidden import NOTHING
+from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.znode import Znode, pack
 
 PREVIEW_BYTES = 1_024
@@ -44,7 +44,7 @@ class FakeServer:
 
     async def backfill(self, store: Store) -> None:
         while rows := store.read_pending().rows:
-            store.fill(await fetch_values(rows, Tree(), self, NOTHING))
+            store.fill(await fetch_values(rows, Tree(), self, NO_FILTER))
 
 
 def read_reasons(store: Store) -> dict[str, str]:
@@ -69,7 +69,7 @@ async def test_missing_values_have_their_reason(tmp_path: Path) -> None:
     server.compare(store, locked=["/locked"], redacted=["/redacted"])
     assert read_reasons(store)["changed"] == "pending"
     server.znodes["/changed"] = Znode(3, 9, data_length=1, data=b"x")
-    server.znodes["/protected"] = Znode(5, 5, locked=True)
+    server.znodes["/protected"] = Znode(5, 5, is_unreadable=True)
     del server.znodes["/deleted"]
     await server.backfill(store)
     assert read_reasons(store) == {

@@ -23,8 +23,8 @@ from zkbridge.history.change_store import FILE, Store
 from zkbridge.history.messages import Read, ReadSessions, ReadSubtree, Setup, packed
 from zkbridge.history.time_series_store import UnusableFolder
 from zkbridge.mirror.tree import FreshTree, Tree
-from zkbridge.model.hidden import Hidden
-from zkbridge.model.transactions import Missed, Transaction, Unusual, Write
+from zkbridge.model.hidden import PathFilter
+from zkbridge.model.transactions import AclState, Transaction, TransactionGap, Write
 from zkbridge.model.znode import TTL_OWNER, Znode, pack
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.editing import AclEntry
@@ -44,7 +44,7 @@ class Recorded:
         self.tree = Tree()
         children = {"a": pack(Znode(1, 1, ctime=1, mtime=1, data_length=3, data=b"old"))}
         self.tree.adopt(FreshTree(pack(Znode(ctime=1, mtime=1)), {"/": children}, set()), 1, 1)
-        kept, hidden = Kept(str(folder), 1 << 30), Hidden(redacted=["/secret"])
+        kept, hidden = Kept(str(folder), 1 << 30), PathFilter(redacted=["/secret"])
         names = {"0x7": "node-7"}
         self.leader_tells = False
         self.recorder = Recorder(
@@ -182,7 +182,7 @@ async def test_the_leader_tells_more_than_watches(tmp_path: Path) -> None:
     recorded.recorder.on_changes([Change(2, 5.0, "data", "/a", "0x4", version=2, writes=2)])
     assert await recorded.found() == [("", b"", ""), ("a", b"old", ""), ("b", b"b", ""), ("a", b"2", "")]
     recorded.leader_tells = True
-    heard([Missed(0, 2), write(3, b"1", 1), write(4, b"2", 2)], "/zoo", lambda acl: True)
+    heard([TransactionGap(0, 2), write(3, b"1", 1), write(4, b"2", 2)], "/zoo", lambda acl: True)
     recorded.recorder.on_changes([Change(2, 5.0, "data", "/a", "0x4", version=2, writes=2)])
     heard([write(5, b"3", 3)], "/zoo", lambda acl: True)
     acl = Write("acl", "/zoo/a", 1, acl=(AclEntry("digest", "ann:c2VjcmV0", "r"),))
@@ -207,7 +207,7 @@ async def test_what_the_leader_tells_later_leaves_no_gap(tmp_path: Path) -> None
 
     recorded = Recorded(tmp_path)
     recorded.leader_tells = True
-    recorded.recorder.on_transactions([Missed(0, 1)], "", lambda acl: True)
+    recorded.recorder.on_transactions([TransactionGap(0, 1)], "", lambda acl: True)
     await until(lambda: recorded.recorder._complete)
     recorded.now += 1_000
     write = Write("data", "/a", 1, b"new")
@@ -228,7 +228,7 @@ async def test_what_the_leader_tells_later_leaves_no_gap(tmp_path: Path) -> None
     recorded.now = 9_000.0
     earlier = await recorded.recorder.earlier()
     assert earlier.since == 5
-    recorded.recorder.on_transactions([Missed(2, 2)], "", lambda acl: True)
+    recorded.recorder.on_transactions([TransactionGap(2, 2)], "", lambda acl: True)
     assert await gaps() == 1
     await recorded.end()
 
@@ -236,7 +236,7 @@ async def test_what_the_leader_tells_later_leaves_no_gap(tmp_path: Path) -> None
 async def test_the_leader_tells_acls_and_ttls_of_before(tmp_path: Path) -> None:
     recorded = Recorded(tmp_path)
     acl = (AclEntry("ip", "127.0.0.1", "r"),)
-    missed = Missed(0, 2, unusual={"/zoo/a": Unusual(acl, 0)}, owners={"/zoo/a": TTL_OWNER | 5_000})
+    missed = TransactionGap(0, 2, custom_acls={"/zoo/a": AclState(acl, 0)}, owners={"/zoo/a": TTL_OWNER | 5_000})
     recorded.recorder.on_transactions([missed], "/zoo", lambda acl: True)
     await until(lambda: recorded.recorder._complete and recorded.recorder._ruled is None)
     _, znode = (await recorded.recorder.read_subtree(ReadSubtree("/", (9, 0)))).znodes

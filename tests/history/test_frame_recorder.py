@@ -16,8 +16,8 @@ from zkbridge.history import frame_recorder as module
 from zkbridge.history.change_recorder import Kept
 from zkbridge.history.frame_recorder import TOPICS, Recording
 from zkbridge.mirror.unlisted import Revocation
-from zkbridge.model.hidden import NOTHING
-from zkbridge.model.observations import SessionFacts
+from zkbridge.model.hidden import NO_FILTER
+from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import CommandError, Problem
 from zkbridge.protocol.recording import ReadOverview
@@ -34,7 +34,7 @@ class Recorded:
         self.recording = Recording(
             Kept(str(folder), 1 << 30),
             values,
-            NOTHING,
+            NO_FILTER,
             lambda: world.now,
             self.told.append,
             world.cluster_state.marks.take,
@@ -119,7 +119,7 @@ async def test_a_long_stretch_is_followed_by_another_without_a_gap(
 
 async def test_where_nothing_is_recorded_the_overview_says_so(tmp_path: Path) -> None:
     world = SimulatedCluster()
-    off = Recording(Kept(), Values(world.cluster_state), NOTHING, lambda: world.now, lambda problem: None, lab=True)
+    off = Recording(Kept(), Values(world.cluster_state), NO_FILTER, lambda: world.now, lambda problem: None, lab=True)
     assert not (await off.overview(ReadOverview())).enabled
     with pytest.raises(CommandError, match="Recording is disabled"):
         await off.read(world.now)
@@ -132,7 +132,7 @@ async def test_it_begins_when_the_tree_is_known(tmp_path: Path) -> None:
     await asyncio.sleep(0.2)
     assert not recorded.recording._begin
     live = recorded.world.now + 1_000
-    recorded.world.advance(1_000).cluster_state.on_session(SessionFacts("live", live, 1), live)
+    recorded.world.advance(1_000).cluster_state.on_session(SessionStatus("live", live, 1), live)
     async with asyncio.timeout(20 * SCALE):
         while not recorded.recording._begin:
             recorded.world.advance(10)
@@ -180,7 +180,7 @@ async def test_playback_and_live_topics_drop_names_from_a_protected_subtree(tmp_
     recorded.recording.on_protected(["/unrelated"])
     assert "secret-label" in repr(await recorded.frames(before))
 
-    world.tree.apply({"/locks": Znode(locked=True), member: None})
+    world.tree.apply({"/locks": Znode(is_unreadable=True), member: None})
     world.advance(1_000)
     world.cluster_state.on_protected(Revocation(["/locks"], [member]), world.now)
     recorded.recording.on_protected(["/locks"])
@@ -202,10 +202,10 @@ async def test_restart_keeps_the_recording_of_a_member_that_was_never_readable(t
     recorded = Recorded(tmp_path, world)
     world.put("/locks")
     member = world.create_sequential("/locks", "lock-", b"", 0x77)
-    world.tree.apply({member: Znode(owner=0x77, locked=True)})
+    world.tree.apply({member: Znode(owner=0x77, is_unreadable=True)})
     await recorded.pass_by(5_000)
     frames = await recorded.frames(world.now)
-    recorded.recording.on_protected(world.tree.locked)  # As the bridge does when it starts.
+    recorded.recording.on_protected(world.tree.unreadable)  # As the bridge does when it starts.
     assert await recorded.frames(world.now) == frames
 
 
@@ -231,7 +231,7 @@ async def test_application_alert_does_not_reveal_a_path_that_was_protected_later
             await recorded.pass_by(2_000)
         assert "secret-name" in repr(alerts.value().resolved)
 
-    pruned = [change.path for change in world.tree.apply({"/apps": Znode(locked=True), paths[1]: None})]
+    pruned = [change.path for change in world.tree.apply({"/apps": Znode(is_unreadable=True), paths[1]: None})]
     world.cluster_state.on_protected(Revocation(["/apps"], pruned), world.now)
     recorded.recording.on_protected(["/apps"])
     await recorded.pass_by(1_000)

@@ -14,7 +14,7 @@ from zkbridge.history.messages import END, PastDirectory, PastLog, ReadDirectory
 from zkbridge.history.point_in_time import MomentCommand
 from zkbridge.history.queries import Rights
 from zkbridge.mirror.tree import FreshTree, Tree
-from zkbridge.model.hidden import Hidden
+from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import Znode, name_of, pack, parent_of
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.topics import format_topic
@@ -44,7 +44,7 @@ class Past:
 
         tree = Tree()
         tree.adopt(FreshTree(pack(Znode()), {"/": {"locked": pack(Znode())}}, {"/locked"}), 1, 1)
-        rights = Rights(tree, Hidden(["/hidden"], ["/secret"]), look)
+        rights = Rights(tree, PathFilter(["/hidden"], ["/secret"]), look)
         self.calls = MomentCommand(Recorder(), rights, Lines, lambda session: "").calls  # type: ignore[arg-type]
 
     async def ask(self, topic: str, at: int, **parameters: str | int) -> Any:

@@ -10,7 +10,7 @@ import pytest
 from zkbridge.history.messages import END, Found, PastSubtree, PastZnode, Read, ReadSubtree, Row
 from zkbridge.history.queries import HistoryCommand, Rights
 from zkbridge.mirror.tree import FreshTree, Tree
-from zkbridge.model.hidden import Hidden
+from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import Znode, join, pack
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import UNKNOWN_ACL, AclEntry, SubtreeEntry
@@ -49,7 +49,7 @@ class History:
                 ]
                 return PastSubtree(znodes, wanted.before, False, closed or {})
 
-        hidden = Hidden(["/hidden"], ["/secret"])
+        hidden = PathFilter(["/hidden"], ["/secret"])
         self._command = HistoryCommand(Recorder(), Rights(tree, hidden, look))  # type: ignore[arg-type]
 
     async def subtree(self) -> dict[str, SubtreeEntry]:

@@ -15,7 +15,7 @@ from tests.history.test_point_in_time import Past, row
 from zkbridge.applications.detector import Lines
 from zkbridge.history.messages import END, PastSpan, ReadSpan, Row
 from zkbridge.history.tree_playback import CHANGES, PastTreeCommand
-from zkbridge.model.hidden import NOTHING
+from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.znode import Znode, join, pack
 from zkbridge.protocol.base import Sources
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry
@@ -63,7 +63,7 @@ class Shared(Past):
                     for one in wanted
                 ]
 
-        command = PastTreeCommand(Recorder(), Asker(), NOTHING, Lines, lambda _: "", lambda _: Sources())  # type: ignore[arg-type]
+        command = PastTreeCommand(Recorder(), Asker(), NO_FILTER, Lines, lambda _: "", lambda _: Sources())  # type: ignore[arg-type]
         self.tree = command.calls["recording.tree"]
 
     async def share(self, since: int, until: int) -> RecordedTree:

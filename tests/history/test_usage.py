@@ -8,7 +8,7 @@ from zkbridge.history import usage as module
 from zkbridge.history.messages import AddedUp, AddUp, Writes, Written
 from zkbridge.history.usage import RECORD, UsageCommand
 from zkbridge.mirror.tree import FreshTree, Tree
-from zkbridge.model.hidden import Hidden
+from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import Znode, pack
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.sessions import Session
@@ -38,13 +38,13 @@ def tree() -> Tree:
     return found
 
 
-def command(recorder: Recorder, hidden: Hidden = Hidden()) -> UsageCommand:  # noqa: B008
+def command(recorder: Recorder, hidden: PathFilter = PathFilter()) -> UsageCommand:  # noqa: B008
     known = {7: Session("0x7", "node-7", client="10.0.0.7:1")}
     return UsageCommand(recorder, tree(), hidden, lambda: 5_000_000.0, lambda sessions: known, "/chroot")  # type: ignore[arg-type]
 
 
 async def test_each_place_has_its_size_and_what_was_written(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("zkbridge.history.usage.SLICE", 700)
+    monkeypatch.setattr("zkbridge.history.usage.PATHS_PER_STEP", 700)
     recorder = Recorder(
         Written("/gone", 9, 0, 1, [Writes(7, "", 8), Writes(0, "", 1)]), Written("/jobs", 5, 5, 0, [], 700)
     )
@@ -80,7 +80,7 @@ async def test_many_who_ask_at_once_cost_one_reading() -> None:
 
 
 async def test_hidden_znodes_leave_no_trace() -> None:
-    usage = await command(Recorder(Written("/hidden/a", 9, 9, 0, [])), Hidden(["/hidden", "/jobs/x"])).read({})
+    usage = await command(Recorder(Written("/hidden/a", 9, 9, 0, [])), PathFilter(["/hidden", "/jobs/x"])).read({})
     places = {place.path: place for place in usage.subtrees}
     assert "/hidden/a" not in places
     assert places["/jobs"].children_created is None, "the number of changes of its children includes hidden ones"

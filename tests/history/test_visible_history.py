@@ -13,7 +13,7 @@ from zkbridge.history import messages
 from zkbridge.history.change_store import Store
 from zkbridge.history.point_in_time import grown
 from zkbridge.history.visible_history import VisibleHistory
-from zkbridge.model.hidden import NOTHING
+from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.visibility import Visibility
 from zkbridge.model.znode import Znode
 
@@ -46,7 +46,7 @@ def history(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
     ]
     znodes = {"/work": Znode(czxid=4)}
     if request.param == "protected":
-        znodes["/vault"] = Znode(czxid=2, locked=True)
+        znodes["/vault"] = Znode(czxid=2, is_unreadable=True)
     else:
         rows += [row(7, "deleted", "/vault"), row(8, "created", "/vault", readable=True)]
         rows.append(row(9, "deleted", "/vault/secret-name", number=messages.FOUND + 1))
@@ -58,7 +58,7 @@ def history(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
         return True
 
     recorder: Any = DirectRecorder(store)
-    yield VisibleHistory(recorder, tree, Visibility(NOTHING, tree), recheck, lambda session: "")
+    yield VisibleHistory(recorder, tree, Visibility(NO_FILTER, tree), recheck, lambda session: "")
     store.close()
 
 

@@ -10,7 +10,7 @@ import pytest
 
 from zkbridge.lab.bridge_commands import ASSUME_DOWN_MS, SIGNALS, LabCommands
 from zkbridge.lab.client import LabError
-from zkbridge.model.process_log import Record
+from zkbridge.model.process_log import ProcessRecord
 from zkbridge.protocol.base import Message, Ms, Problem
 from zkbridge.protocol.calls import ALLOWED, CHANGES, READS
 from zkbridge.protocol.editing import ZnodeContents
@@ -145,7 +145,7 @@ class Bench:
         self.cluster_state, self.lab, self.now = ClusterState(), Lab(self.trail), NOW
         self.with_lab(self.lab, self.trail.append)
 
-    def with_lab(self, lab: Lab | None, write: Callable[[Record], None]) -> None:
+    def with_lab(self, lab: Lab | None, write: Callable[[ProcessRecord], None]) -> None:
         commands = LabCommands(self.cluster_state, lab, write, lambda: self.now, Servers(self.trail))
         self.dispatcher = Dispatcher(commands, {}, {}, True)
 
@@ -195,12 +195,12 @@ async def test_a_bridge_that_may_change_nothing_refuses_whoever_asks() -> None:
 )
 async def test_signals_are_written_down_first(bench: Bench, method: str, ident: str, signal: str) -> None:
     assert await bench.call(method, id=ident) == Result(7, {})
-    assert bench.trail == [Record(NOW, ident, "asked", action=method, by="ann"), (ident, signal)]
+    assert bench.trail == [ProcessRecord(NOW, ident, "asked", action=method, by="ann"), (ident, signal)]
 
 
 async def test_adding_a_node_answers_its_id(bench: Bench) -> None:
     assert (await bench.call("node.add")).value == {"id": "node-6", "ids": ["node-6"]}
-    assert bench.trail == [Record(NOW, "lab", "asked", action="node.add", by="ann"), "add"]
+    assert bench.trail == [ProcessRecord(NOW, "lab", "asked", action="node.add", by="ann"), "add"]
 
 
 async def test_adding_a_node_of_a_variant(bench: Bench) -> None:
@@ -231,13 +231,16 @@ async def test_a_frozen_server_is_woken(bench: Bench) -> None:
     bench.cluster_state.servers[2] = server("3", "down", "paused")
     assert (await bench.refused("server.pause", id="3")).message == "Server 3 cannot be paused: it is paused."
     assert (await bench.call("server.resume", id="3")).problem is None
-    assert bench.trail == [Record(NOW, "server-3", "asked", action="server.resume", by="ann"), ("server-3", "CONT")]
+    assert bench.trail == [
+        ProcessRecord(NOW, "server-3", "asked", action="server.resume", by="ann"),
+        ("server-3", "CONT"),
+    ]
 
 
 async def test_links(bench: Bench) -> None:
     assert (await bench.call("link.cut", **{"from": "node-1", "to": "ensemble"})).value == {"fault": "f1"}
     assert bench.trail == [
-        Record(NOW, "lab", "asked", action="link.cut", by="ann", to="node-1 and ensemble"),
+        ProcessRecord(NOW, "lab", "asked", action="link.cut", by="ann", to="node-1 and ensemble"),
         ("cut", "node-1", "ensemble", True, None, "ann"),
     ]
     params = {"from": "server-1", "to": "server-2", "both": False, "seconds": 5, "latency": 200, "loss": 10}
@@ -346,12 +349,12 @@ async def test_a_server_is_not_killed_unasked_while_another_is_cut_off(bench: Be
 
 async def test_a_node_that_has_ended_is_started_again(bench: Bench) -> None:
     assert (await bench.call("node.start", id="node-2")).problem is None
-    assert bench.trail == [Record(NOW, "node-2", "asked", action="node.start", by="ann"), ("node-2", "start")]
+    assert bench.trail == [ProcessRecord(NOW, "node-2", "asked", action="node.start", by="ann"), ("node-2", "start")]
     assert "cannot be started" in (await bench.refused("node.start", id="node-1")).message
 
 
 async def test_servers_join_and_leave(bench: Bench) -> None:
-    asked = Record(NOW, "lab", "asked", action="server.add", by="ann")
+    asked = ProcessRecord(NOW, "lab", "asked", action="server.add", by="ann")
     assert (await bench.call("server.add", role="observer")).value == {"id": "4"}
     assert bench.trail == [asked, ("add", "observer")]
     assert (await bench.call("server.remove", id="3")).value == {"version": "0x6"}
@@ -367,7 +370,10 @@ async def test_a_server_that_is_wiped_counts_as_down_meanwhile(bench: Bench) -> 
     bench.cluster_state.servers[2] = server("3", "down", "killed")
     assert (await bench.refused("server.wipe", id="2")).code == "would-lose-quorum" and bench.trail == []
     assert (await bench.call("server.wipe", id="2", force=True)).value == {"serving": True}
-    assert bench.trail == [Record(NOW, "server-2", "asked", action="server.wipe", by="ann"), ("server-2", "wipe")]
+    assert bench.trail == [
+        ProcessRecord(NOW, "server-2", "asked", action="server.wipe", by="ann"),
+        ("server-2", "wipe"),
+    ]
     assert (await bench.refused("server.wipe", id="2", seconds=5)).code == "bad-request"
 
 
@@ -391,7 +397,7 @@ async def test_without_a_lab(bench: Bench) -> None:
 
 
 async def test_no_record_no_action(bench: Bench) -> None:
-    def full(record: Record) -> None:
+    def full(record: ProcessRecord) -> None:
         raise OSError(28, "No space left on device")
 
     bench.with_lab(bench.lab, full)

@@ -15,7 +15,7 @@ from zkbridge.lab.faults import ENSEMBLE, FaultInjector
 from zkbridge.lab.links import LinkState
 from zkbridge.lab.network import Network, RelayError
 from zkbridge.launcher.readiness import until
-from zkbridge.model.process_log import TIME_LIMIT, Record
+from zkbridge.model.process_log import TIME_LIMIT, ProcessRecord
 from zkbridge.protocol.base import CommandError
 
 CUT = LinkState(cut=True)
@@ -46,7 +46,7 @@ class FakeNetwork(Network):
 class Keeper:
     def __init__(self) -> None:
         self.running = {"server-1", "server-2", "server-3", "node-1", "node-2"}
-        self.said: list[Record] = []
+        self.said: list[ProcessRecord] = []
         self.signals: list[tuple[str, signal.Signals]] = []
         self.network = FakeNetwork()
         self.broken = 0
@@ -64,7 +64,7 @@ class Keeper:
         every = self.network.names if kind == "server" else sorted(self.running)
         return [name for name in every if name.startswith(f"{kind}-")]
 
-    def write(self, record: Record) -> None:
+    def write(self, record: ProcessRecord) -> None:
         self.said.append(record)
 
     async def start_server(self, name: str) -> str:

@@ -351,7 +351,7 @@ async def test_it_reads_along_what_a_node_asks_of_a_server(net: Net) -> None:
         one.send(data)
         await other.hears(data)
     seen = net.relay.clients.session(42, "").seen
-    assert seen.data == {"/c_1"}
+    assert seen.data_watches == {"/c_1"}
     server.writer.transport.abort()
     await client.hears_end()
-    assert seen.lost
+    assert seen.disconnected_at

@@ -11,7 +11,7 @@ from zkbridge.ensemble.reconfig import JoiningServer
 from zkbridge.lab import server_commands
 from zkbridge.lab.client import LabError
 from zkbridge.lab.server_commands import LabServerCommands
-from zkbridge.model.dynamic_config import Configuration, read
+from zkbridge.model.dynamic_config import DynamicConfig, parse_config
 from zkbridge.protocol.base import CommandError, Problem
 from zkbridge.protocol.ensemble import Ensemble, Preview, Quorum, Reconfigure, Reconfigured, ServerSpec
 
@@ -39,11 +39,11 @@ class World:
     def ensemble(self) -> Ensemble:
         return Ensemble({}, QUORUM, processes=self.processes)  # type: ignore[arg-type]
 
-    async def configuration(self) -> Configuration:
+    async def configuration(self) -> DynamicConfig:
         if self.cut_off:
             self.cut_off -= 1
             raise CommandError("not-live", "The bridge has no live connection.")
-        return read(self.config + "version=5\n")
+        return parse_config(self.config + "version=5\n")
 
     async def preview(self, wanted: Reconfigure) -> Preview:
         return Preview("0x5", [], [], QUORUM, QUORUM, "", {}, refused=self.refuses)

@@ -18,7 +18,7 @@ from zkbridge.lab.node import Storing, Token
 from zkbridge.lab.node_programs import NodeMaker
 from zkbridge.lab.variants import CHAIN, HERD
 from zkbridge.launcher.supervisor import Program
-from zkbridge.model.process_log import Record
+from zkbridge.model.process_log import ProcessRecord
 from zkbridge.protocol.base import CommandError
 
 
@@ -28,7 +28,7 @@ def write(token: int, by: str = "node-1", election: str = "/election") -> bytes:
 
 @given(st.lists(st.integers(1, 20), max_size=40))
 def test_no_write_is_taken_that_is_older_than_one_that_was(tokens: list[int]) -> None:
-    said: list[Record] = []
+    said: list[ProcessRecord] = []
     storage = Storage(said.append)
     highest = 0
     for token in tokens:
@@ -58,7 +58,7 @@ def test_each_election_has_a_value_of_its_own() -> None:
     "body", [b"", b"[]", b"{}", b"\xff", write(5).replace(b"0x5", b"five"), write(5)[:-1] + b',"x":1}']
 )
 def test_what_is_no_write_is_refused_and_changes_nothing(body: bytes) -> None:
-    said: list[Record] = []
+    said: list[ProcessRecord] = []
     storage = Storage(said.append)
     assert storage.write(body) == (400, {})
     assert storage.values == {} and said == []
@@ -119,7 +119,7 @@ def test_a_maker_of_nodes_knows_variants(tmp_path) -> None:  # type: ignore[no-u
 
 def test_one_that_is_started_anew_refuses_what_the_one_before_it_did() -> None:
     """Else a leader that was frozen meanwhile could write over what its successor wrote."""
-    said: list[Record] = []
+    said: list[ProcessRecord] = []
     first = Storage(said.append)
     for token, election in ((7, "/election"), (9, "/election"), (8, "/election"), (3, "/election_herd")):
         first.write(write(token, election=election))

@@ -8,7 +8,7 @@ from typing import Any
 
 import msgspec
 
-from zkbridge.model.connect_string import parse
+from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.znode import STAT, Znode, name_of, pack, parent_of
 from zkbridge.zookeeper.connection import LOST, Done
@@ -20,7 +20,7 @@ class Ensemble(Session):
     """A session with a tree that the test changes. Replies come when the test says so."""
 
     def __init__(self) -> None:
-        super().__init__(parse("host"), lambda: 1_000.0)
+        super().__init__(parse_connect_string("host"), lambda: 1_000.0)
         self.states: dict[str, Znode] = {"/": Znode()}
         self.closed: set[str] = set()
         """Znodes that the session may not read."""

@@ -15,14 +15,14 @@ from zkbridge.mirror.change_log import KEPT, ChangeLog
 from zkbridge.mirror.mirror import LATE, Mirror
 from zkbridge.mirror.reader import EACH, FAR, NEAR, window
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.observations import SessionFacts
-from zkbridge.model.transactions import Missed, Transaction, Write
+from zkbridge.model.observations import SessionStatus
+from zkbridge.model.transactions import Transaction, TransactionGap, Write
 from zkbridge.model.znode import Znode, pack
 from zkbridge.zookeeper.requests import MultiRead
 
 
-def mirrored() -> tuple[Ensemble, Tree, ChangeLog, list[SessionFacts]]:
-    session, tree, log, facts = Ensemble(), Tree(), ChangeLog(), list[SessionFacts]()
+def mirrored() -> tuple[Ensemble, Tree, ChangeLog, list[SessionStatus]]:
+    session, tree, log, facts = Ensemble(), Tree(), ChangeLog(), list[SessionStatus]()
     Mirror(session, tree, log, lambda: 1_000.0, on_session=facts.append)
     return session, tree, log, facts
 
@@ -74,14 +74,14 @@ async def test_a_deletion_during_the_walk_is_not_undone_by_it() -> None:
 
 async def test_what_a_server_shows_is_told_after_what_the_leader_told_before() -> None:
     """A server notes the zxid of its reply before it reads. If it pauses between, what it shows is much newer."""
-    session, tree, log, facts = Ensemble(), Tree(), ChangeLog(), list[SessionFacts]()
+    session, tree, log, facts = Ensemble(), Tree(), ChangeLog(), list[SessionStatus]()
     mirror = Mirror(session, tree, log, lambda: 1_000.0, on_session=facts.append, leader_tells=lambda: True)
     session.put("/a", Znode(czxid=2, mzxid=2))
     session.open()
     session.answer()
-    mirror.hear([Missed(0, session.seen)], session.seen)
+    mirror.hear([TransactionGap(0, session.seen)], session.seen)
     looking = asyncio.create_task(mirror.run())
-    while not facts[-1].transactions:
+    while not facts[-1].uses_transaction_stream:
         session.answer()
         await asyncio.sleep(0.01)
     looking.cancel()
@@ -123,7 +123,7 @@ async def test_replies_of_an_older_connection_are_dropped() -> None:
 
 
 async def test_what_a_restored_ensemble_has_lost_is_said_until_somebody_accepts_it() -> None:
-    session, tree, facts = Ensemble(), Tree(), list[SessionFacts]()
+    session, tree, facts = Ensemble(), Tree(), list[SessionStatus]()
     mirror = Mirror(session, tree, ChangeLog(), lambda: 1_000.0, on_session=facts.append)
     session.put("/a", Znode(czxid=2, mzxid=9, version=4))
     session.open()
@@ -158,8 +158,8 @@ async def test_of_a_znode_that_may_not_be_read_newer_servers_tell_only_that_it_e
     session.open()
     session.answer()
     assert (facts[-1].state, facts[-1].problem) == ("live", None)
-    assert tree.get("/a") == Znode(czxid=2, mzxid=2, data_length=1, locked=True), "as it was known"
-    assert tree.get("/b") == Znode(locked=True)
+    assert tree.get("/a") == Znode(czxid=2, mzxid=2, data_length=1, is_unreadable=True), "as it was known"
+    assert tree.get("/b") == Znode(is_unreadable=True)
     assert [change.kind for change in log.latest() if change.path == "/a"] == ["acl"]
 
 
@@ -222,7 +222,7 @@ def test_a_tree_read_while_it_changes_is_right_in_the_end(monkeypatch: pytest.Mo
 
 
 async def test_what_waits_for_long_is_not_called_live() -> None:
-    now, facts, session, tree = 1_000.0, list[SessionFacts](), Ensemble(), Tree()
+    now, facts, session, tree = 1_000.0, list[SessionStatus](), Ensemble(), Tree()
     mirror = Mirror(session, tree, ChangeLog(), lambda: now, on_session=facts.append)
     session.open()
     session.answer()
@@ -347,7 +347,7 @@ async def test_an_older_state_is_not_published() -> None:
 
 
 async def test_an_older_state_is_published_once_somebody_has_accepted_it() -> None:
-    session, tree, log, facts = Ensemble(), Tree(), ChangeLog(), list[SessionFacts]()
+    session, tree, log, facts = Ensemble(), Tree(), ChangeLog(), list[SessionStatus]()
     mirror = Mirror(session, tree, log, lambda: 1_000.0, on_session=facts.append)
     session.put("/lost", Znode(czxid=9, mzxid=9))
     session.seen = 9

@@ -170,7 +170,7 @@ def test_events_that_carry_a_zxid_are_sure() -> None:
 def test_an_acl_and_a_lock_are_told() -> None:
     tree = Tree()
     tree.apply({"/": Znode(), "/q": Znode(czxid=5), "/r": Znode(czxid=5)})
-    differences = tree.apply({"/q": Znode(czxid=5, aversion=1), "/r": Znode(locked=True)})
+    differences = tree.apply({"/q": Znode(czxid=5, aversion=1), "/r": Znode(is_unreadable=True)})
     assert [e.kind for e in Reconciler().entries([], Waiting(), differences, tree, 12, now=3.0)] == ["acl", "acl"]
 
 

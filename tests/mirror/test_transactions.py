@@ -9,8 +9,8 @@ from hypothesis import strategies as st
 
 from zkbridge.mirror.transactions import Heard, Update
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.transactions import Missed, Transaction, Write
-from zkbridge.model.znode import CONTAINER_OWNER, TTL_OWNER, Znode, kind_shown, parent_of
+from zkbridge.model.transactions import Transaction, TransactionGap, Write
+from zkbridge.model.znode import CONTAINER_OWNER, TTL_OWNER, Znode, displayed_kind, parent_of
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry
 
 PATHS = ("/a", "/a/b", "/a/b/c", "/a/d", "/e")
@@ -81,14 +81,14 @@ def test_a_znode_has_all_that_a_read_would_show() -> None:
     made = Write("created", "/c", 0, b"12345", acl=OPEN_ACL, znode_kind="container")
     update = apply(tree, Transaction(5, 50, 7, (made, Write("created", "/c/e", 0, None, znode_kind="ephemeral"))))
     assert tree.get("/c") == Znode(5, 5, 5, 50, 50, 0, 1, 0, CONTAINER_OWNER, 5, 1, b"1234")
-    assert tree.get("/c/e") == Znode(5, 5, 5, 50, 50, owner=7, null=True)
+    assert tree.get("/c/e") == Znode(5, 5, 5, 50, 50, owner=7, is_null=True)
     assert tree.get("/") == Znode(pzxid=5, cversion=1, num_children=1)
     apply(
         tree,
-        Transaction(6, 60, 7, (Write("deleted", "/c/e"),), closed=True),
+        Transaction(6, 60, 7, (Write("deleted", "/c/e"),), closes_session=True),
         Transaction(7, 70, 8, (Write("data", "/c", 1),)),
     )
-    assert tree.get("/c") == Znode(5, 7, 6, 50, 70, 1, 2, 0, CONTAINER_OWNER, null=True)
+    assert tree.get("/c") == Znode(5, 7, 6, 50, 70, 1, 2, 0, CONTAINER_OWNER, is_null=True)
     assert [(entry.kind, entry.path, entry.zxid, entry.owner) for entry in update.entries] == [
         ("created", "/c", 5, 0),
         ("created", "/c/e", 5, 7),
@@ -99,12 +99,12 @@ def test_what_zooscope_may_not_read_stays_locked_until_the_server_has_shown_it()
     tree = Tree()
     tree.apply({"/": Znode(), "/a": Znode(1, 1, data=b"open", data_length=4)})
     update = apply(tree, Transaction(2, 2, 7, (Write("acl", "/a", 1, acl=ANN),)))
-    assert tree.get("/a") == Znode(1, 1, aversion=1, data_length=4, locked=True) and update.doubtful == ["/a"]
-    update = apply(tree, Transaction(3, 3, 7, (Write("data", "/a", 1, unread=True, length=9),)))
-    assert tree.get("/a") == Znode(1, 3, mtime=3, version=1, aversion=1, data_length=9, locked=True)
+    assert tree.get("/a") == Znode(1, 1, aversion=1, data_length=4, is_unreadable=True) and update.doubtful == ["/a"]
+    update = apply(tree, Transaction(3, 3, 7, (Write("data", "/a", 1, is_data_unknown=True, length=9),)))
+    assert tree.get("/a") == Znode(1, 3, mtime=3, version=1, aversion=1, data_length=9, is_unreadable=True)
     assert not update.doubtful
     update = apply(tree, Transaction(4, 4, 7, (Write("acl", "/a", 2, acl=ANN_AND_ALL),)))
-    assert (tree.get("/a") or Znode()).locked and update.doubtful == ["/a"]
+    assert (tree.get("/a") or Znode()).is_unreadable and update.doubtful == ["/a"]
 
 
 def test_kinds_are_known_as_long_as_no_transaction_is_missing() -> None:
@@ -115,16 +115,16 @@ def test_kinds_are_known_as_long_as_no_transaction_is_missing() -> None:
 
     heard.take([made(1)], 1)
     assert heard.kinds == 0, "there may be others"
-    heard.take([Missed(1, 2, owners={"/2": TTL_OWNER | 5}), made(3)], 3)
+    heard.take([TransactionGap(1, 2, owners={"/2": TTL_OWNER | 5}), made(3)], 3)
     assert heard.kinds == 3 and heard.correct("/2", read).owner == TTL_OWNER | 5
-    heard.take([Missed(3, 4), made(5)], 5)
+    heard.take([TransactionGap(3, 4), made(5)], 5)
     assert heard.kinds == 3 and heard.correct("/5", Znode(5, 5)).kind == "container"
-    assert [kind_shown(Znode(zxid), heard.kinds) for zxid in (3, 4)] == ["persistent", "unknown"]
+    assert [displayed_kind(Znode(zxid), heard.kinds) for zxid in (3, 4)] == ["persistent", "unknown"]
 
 
 def test_heard_transactions_continue_a_state_only_if_none_is_missing() -> None:
     heard = Heard()
-    assert not heard.take([Missed(0, 3), *(Transaction(zxid, 0) for zxid in (4, 5, 6))], 6)
+    assert not heard.take([TransactionGap(0, 3), *(Transaction(zxid, 0) for zxid in (4, 5, 6))], 6)
     assert (heard.since, heard.until) == (3, 6)
     heard.skip(4)
     assert (heard.since, [one.zxid for one in heard.waiting]) == (4, [5, 6])

@@ -35,20 +35,20 @@ def whole(tree: Tree) -> dict[str, Znode]:
 
 
 def fresh_tree(states: dict[str, Znode]) -> FreshTree:
-    found = FreshTree(directories={}, locked=set())
+    found = FreshTree(directories={}, unreadable=set())
     for path, znode in states.items():
         if path == "/":
             found.root = pack(znode)
         else:
             found.directories.setdefault(parent_of(path), {})[name_of(path)] = pack(znode)
-        if znode.locked:
-            found.locked.add(path)
+        if znode.is_unreadable:
+            found.unreadable.add(path)
     return found
 
 
 @given(znodes)
 def test_a_znode_survives_packing(znode: Znode) -> None:
-    assert unpack(pack(znode), locked=znode.locked) == znode
+    assert unpack(pack(znode), is_unreadable=znode.is_unreadable) == znode
 
 
 @given(st.lists(st.tuples(paths, st.none() | znodes), max_size=40))
@@ -79,7 +79,7 @@ def check_indexes(tree: Tree, model: dict[str, Znode]) -> None:
     assert set(tree.services) == {
         path for path, znode in model.items() if znode.data == SERVICE and znode.owner == 0 and path != "/"
     }
-    assert set(tree.locked) == {path for path, znode in model.items() if znode.locked}
+    assert set(tree.unreadable) == {path for path, znode in model.items() if znode.is_unreadable}
 
 
 @given(st.dictionaries(paths, znodes), st.dictionaries(paths, znodes))

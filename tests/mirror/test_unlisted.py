@@ -40,20 +40,23 @@ def bench() -> Bench:
 
 
 def test_protecting_a_znode_removes_its_descendants(bench: Bench) -> None:
-    assert bench.read({"/app": Znode(1, locked=True), "/app/new": Znode(3)}) == ["/app"]
+    assert bench.read({"/app": Znode(1, is_unreadable=True), "/app/new": Znode(3)}) == ["/app"]
     assert not bench.tree.names("/app")
     assert bench.protected == ["/app"]
     assert bench.names.mask(WatchEvent("created", "/app/a/b", 0)) == WatchEvent("children", "/app", 0)
 
 
 def test_only_requested_children_of_a_protected_znode_are_added(bench: Bench) -> None:
-    bench.read({"/app": Znode(1, locked=True)})
+    bench.read({"/app": Znode(1, is_unreadable=True)})
     with bench.names.requesting(["/app/known"]):
         assert bench.read({"/app/known": Znode(3), "/app/other": Znode(4)}) == ["/app/known"]
 
 
 def test_transactions_below_a_protected_znode_are_only_counted(bench: Bench) -> None:
-    writes = [Write("created", "/vault", 0, unread=True, acl=ANN), Write("created", "/vault/a", 0, acl=OPEN_ACL)]
+    writes = [
+        Write("created", "/vault", 0, is_data_unknown=True, acl=ANN),
+        Write("created", "/vault/a", 0, acl=OPEN_ACL),
+    ]
     assert bench.commit(5, *writes, Write("created", "/vault/a/b", 0, acl=OPEN_ACL)) == ["/vault"]
     assert (bench.tree.get("/vault") or Znode()).num_children == 1
     assert bench.commit(6, *(Write("deleted", path) for path in ("/vault/a/b", "/vault/a", "/vault"))) == ["/vault"]

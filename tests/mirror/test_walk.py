@@ -158,7 +158,7 @@ def test_what_may_not_be_read_is_asked_for_otherwise() -> None:
     walk.locked("/b", pack(Znode(czxid=2)))
     tree.replace(walk.fresh_tree, 1, 1)
     assert walk.read == len(tree) == 3
-    assert tree.locked == {"/b"}
+    assert tree.unreadable == {"/b"}
 
 
 def test_a_znode_that_is_as_it_was_is_shared() -> None:

@@ -7,14 +7,14 @@ from hypothesis import given
 
 from tests.model.test_quorum import ensembles, is_quorum
 from zkbridge.model.observations import Member
-from zkbridge.model.quorum import Rule, arithmetic, quorum
+from zkbridge.model.quorum import QuorumRule, compute_quorum, summarize_quorum
 from zkbridge.protocol.ensemble import QuorumSummary
 
 
 def told(members: list[Member], up: str, *, led: bool = True, serving: str | None = None) -> QuorumSummary:
-    rule, serves = Rule.of(members), up if serving is None else serving
+    rule, serves = QuorumRule.from_members(members), up if serving is None else serving
     observers = [member.id for member in members if not member.voter]
-    return arithmetic(rule, quorum(rule, up, led, serves), up, serves, observers)
+    return summarize_quorum(rule, compute_quorum(rule, up, led, serves), up, serves, observers)
 
 
 def plain(size: int, observers: int = 0) -> list[Member]:

@@ -6,30 +6,30 @@ import re
 
 import pytest
 
-from zkbridge.model.connect_string import BadHosts, Hosts, parse
-from zkbridge.model.dynamic_config import read
-from zkbridge.model.members import members, on_admin_port
+from zkbridge.model.connect_string import ConnectString, ConnectStringError, parse_connect_string
+from zkbridge.model.dynamic_config import parse_config
+from zkbridge.model.members import resolve_members, with_admin_port
 from zkbridge.model.observations import Member
 
 
 @pytest.mark.parametrize(
     ("text", "hosts"),
     [
-        ("a", Hosts((("a", 2181),))),
-        ("a:1,b:2/x/y", Hosts((("a", 1), ("b", 2)), "/x/y")),
-        ("[::1]:7,[fe80::1]", Hosts((("::1", 7), ("fe80::1", 2181)))),
-        ("a:1/", Hosts((("a", 1),))),
-        (" a:1 , b ", Hosts((("a", 1), ("b", 2181)))),
-        ("a:1/x,b:2/x", Hosts((("a", 1), ("b", 2)), "/x")),
-        ("a:1/x/y/, b:2/x/y,", Hosts((("a", 1), ("b", 2)), "/x/y")),
-        ("a/,b/", Hosts((("a", 2181), ("b", 2181)))),
-        ("a:1,", Hosts((("a", 1),))),
-        (",a:1,,b:2,/x", Hosts((("a", 1), ("b", 2)), "/x")),
+        ("a", ConnectString((("a", 2181),))),
+        ("a:1,b:2/x/y", ConnectString((("a", 1), ("b", 2)), "/x/y")),
+        ("[::1]:7,[fe80::1]", ConnectString((("::1", 7), ("fe80::1", 2181)))),
+        ("a:1/", ConnectString((("a", 1),))),
+        (" a:1 , b ", ConnectString((("a", 1), ("b", 2181)))),
+        ("a:1/x,b:2/x", ConnectString((("a", 1), ("b", 2)), "/x")),
+        ("a:1/x/y/, b:2/x/y,", ConnectString((("a", 1), ("b", 2)), "/x/y")),
+        ("a/,b/", ConnectString((("a", 2181), ("b", 2181)))),
+        ("a:1,", ConnectString((("a", 1),))),
+        (",a:1,,b:2,/x", ConnectString((("a", 1), ("b", 2)), "/x")),
     ],
 )
-def test_connect_strings(text: str, hosts: Hosts) -> None:
-    assert parse(text) == hosts
-    assert parse(hosts.spelled) == hosts, "what is shown can be pasted back"
+def test_connect_strings(text: str, hosts: ConnectString) -> None:
+    assert parse_connect_string(text) == hosts
+    assert parse_connect_string(hosts.normalized) == hosts, "what is shown can be pasted back"
 
 
 @pytest.mark.parametrize(
@@ -45,24 +45,24 @@ def test_connect_strings(text: str, hosts: Hosts) -> None:
     ],
 )
 def test_what_is_wrong_with_a_connect_string_is_said(text: str, words: str) -> None:
-    with pytest.raises(BadHosts, match=re.escape(words)):
-        parse(text)
+    with pytest.raises(ConnectStringError, match=re.escape(words)):
+        parse_connect_string(text)
 
 
 @pytest.mark.parametrize("text", ["", ",", "a:", "a:0x", "a:70000", "a:0", ":1", "::1", "a:1//x", "a:1/../x", "a b:1"])
 def test_bad_connect_strings(text: str) -> None:
     if text == "a:":
-        assert parse(text) == Hosts((("a", 2181),))
+        assert parse_connect_string(text) == ConnectString((("a", 2181),))
         return
-    with pytest.raises(BadHosts) as caught:
-        parse(text)
+    with pytest.raises(ConnectStringError) as caught:
+        parse_connect_string(text)
     assert caught.value.problem.code == "bad-connect-string"
 
 
 def test_chroots() -> None:
-    hosts = parse("a/app")
-    assert [hosts.absolute("/"), hosts.absolute("/x")] == ["/app", "/app/x"]
-    assert [hosts.relative(p) for p in ("/app", "/app/x", "/apple", "/")] == ["/", "/x", None, None]
+    hosts = parse_connect_string("a/app")
+    assert [hosts.to_absolute("/"), hosts.to_absolute("/x")] == ["/app", "/app/x"]
+    assert [hosts.to_relative(p) for p in ("/app", "/app/x", "/apple", "/")] == ["/", "/x", None, None]
 
 
 CONFIG = """server.10=10.0.0.3:2888:3888:observer;0.0.0.0:2183
@@ -73,10 +73,10 @@ version=100000000"""
 
 
 def test_members_of_a_configuration() -> None:
-    assert members(CONFIG, [("fd00::1", 2191), ("b.example", 2182)]) == (
+    assert resolve_members(CONFIG, [("fd00::1", 2191), ("b.example", 2182)]) == (
         Member("1", "fd00::1", 2191),
         Member("2", "b.example", 2182),
-        Member("10", "10.0.0.3", 2183, voter=False, where="guess"),
+        Member("10", "10.0.0.3", 2183, voter=False, address_certainty="guess"),
     )
 
 
@@ -85,32 +85,36 @@ def test_members_of_a_configuration() -> None:
 )
 def test_an_observer_with_several_addresses_has_no_vote(addresses: str) -> None:
     text = f"server.1=a:1:2|observer:1:2:participant;2181\nserver.2={addresses};0.0.0.0:2181"
-    assert [member.voter for member in members(text, [("a", 2181)])] == [True, False]
-    assert read(text).voters == ["1"]
+    assert [member.voter for member in resolve_members(text, [("a", 2181)])] == [True, False]
+    assert parse_config(text).voters == ["1"]
 
 
 def test_members_without_a_configuration_are_those_of_the_connect_string() -> None:
-    assert members("", [("a", 1), ("a", 1), ("::1", 2)]) == (Member("a:1", "a", 1), Member("[::1]:2", "::1", 2))
+    assert resolve_members("", [("a", 1), ("a", 1), ("::1", 2)]) == (Member("a:1", "a", 1), Member("[::1]:2", "::1", 2))
 
 
 def test_a_client_port_alone() -> None:
-    assert members("server.1=h:1:2;2181", [("h", 9)]) == (Member("1", "h", 2181, where="guess"),)
+    assert resolve_members("server.1=h:1:2;2181", [("h", 9)]) == (Member("1", "h", 2181, address_certainty="guess"),)
 
 
 def test_members_of_secure_connections_use_the_ports_of_the_connect_string() -> None:
     config = "server.1=a:1:2;2181\nserver.2=b:1:2;0.0.0.0:2181\nserver.3=c:1:2;2181"
-    assert [m.port for m in members(config, [("a", 2281), ("b", 2282), ("c", 2283)], secure=True)] == [2281, 2282, 2283]
-    assert [m.port for m in members(config, [("proxy", 2281)], secure=True)] == [2281] * 3
-    unclear = members(config, [("a", 2281), ("b", 2282)], secure=True)
-    assert unclear == (Member("1", "a", 2281), Member("2", "b", 2282), Member("3", "c", 0, where="nowhere"))
+    assert [m.port for m in resolve_members(config, [("a", 2281), ("b", 2282), ("c", 2283)], secure=True)] == [
+        2281,
+        2282,
+        2283,
+    ]
+    assert [m.port for m in resolve_members(config, [("proxy", 2281)], secure=True)] == [2281] * 3
+    unclear = resolve_members(config, [("a", 2281), ("b", 2282)], secure=True)
+    assert unclear == (Member("1", "a", 2281), Member("2", "b", 2282), Member("3", "c", 0, address_certainty="nowhere"))
 
 
 def test_of_several_servers_on_a_host_none_is_asked_at_the_admin_port() -> None:
     known = (Member("1", "a", 2181), Member("2", "b", 2181), Member("3", "b", 2182))
-    assert [member.admin_port for member in on_admin_port(known, 8080)] == [8080, None, None]
-    assert [member.admin_port for member in on_admin_port(known, None)] == [None, None, None]
+    assert [member.admin_port for member in with_admin_port(known, 8080)] == [8080, None, None]
+    assert [member.admin_port for member in with_admin_port(known, None)] == [None, None, None]
 
 
 def test_semicolons_are_told_from_addresses_of_ipv6() -> None:
-    with pytest.raises(BadHosts, match="Separate servers with commas"):
-        parse("zk1:2181;zk2:2181")
+    with pytest.raises(ConnectStringError, match="Separate servers with commas"):
+        parse_connect_string("zk1:2181;zk2:2181")

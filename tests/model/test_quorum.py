@@ -9,9 +9,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from zkbridge.model.members import members
+from zkbridge.model.members import resolve_members
 from zkbridge.model.observations import Member
-from zkbridge.model.quorum import Rule, VotingGroup
+from zkbridge.model.quorum import QuorumRule, VotingGroup
 
 
 @st.composite
@@ -57,25 +57,30 @@ def losses(up: frozenset[str]) -> Iterator[frozenset[str]]:
 def test_against_every_set_of_servers(everyone: tuple[Member, ...], numbers: set[int]) -> None:
     voters = {member.id for member in everyone if member.voter}
     up = frozenset(map(str, numbers)) & voters
-    rule = Rule.of(everyone)
+    rule = QuorumRule.from_members(everyone)
     holds = is_quorum(everyone, up)
-    assert rule.holds(up) == holds
-    assert holds == (rule.size > 0 and rule.counted(up) >= rule.needs), "the numbers in words say the same"
+    assert rule.has_quorum(up) == holds
+    assert holds == (rule.size > 0 and rule.count_units(up) >= rule.required), "the numbers in words say the same"
     if not holds:
-        assert (rule.spare(up), rule.worst(up), rule.fewest(up), rule.decisive(up)) == (0, (), 0, ())
+        assert (
+            rule.fault_tolerance(up),
+            rule.smallest_blocking_set(up),
+            rule.min_quorum_size(up),
+            rule.critical_servers(up),
+        ) == (0, (), 0, ())
         return
     fatal = next(lost for lost in losses(up) if not is_quorum(everyone, up - lost))
-    assert rule.spare(up) == len(fatal) - 1, "any so many may fail"
-    assert len(set(rule.worst(up))) == len(rule.worst(up)) == len(fatal)
-    assert not is_quorum(everyone, up - frozenset(rule.worst(up)))
-    assert set(rule.decisive(up)) == {one for one in up if not is_quorum(everyone, up - {one})}
-    assert rule.fewest(up) == len(next(kept for kept in losses(up) if is_quorum(everyone, kept)))
+    assert rule.fault_tolerance(up) == len(fatal) - 1, "any so many may fail"
+    assert len(set(rule.smallest_blocking_set(up))) == len(rule.smallest_blocking_set(up)) == len(fatal)
+    assert not is_quorum(everyone, up - frozenset(rule.smallest_blocking_set(up)))
+    assert set(rule.critical_servers(up)) == {one for one in up if not is_quorum(everyone, up - {one})}
+    assert rule.min_quorum_size(up) == len(next(kept for kept in losses(up) if is_quorum(everyone, kept)))
 
 
 @given(ensembles())
 def test_a_vote_that_weighs_nothing_changes_nothing(everyone: tuple[Member, ...]) -> None:
     voters = frozenset(member.id for member in everyone if member.voter)
-    for idle in Rule.of(everyone).idle():
+    for idle in QuorumRule.from_members(everyone).zero_weight_voters():
         for up in losses(voters - {idle}):
             assert is_quorum(everyone, up) == is_quorum(everyone, up | {idle})
 
@@ -92,11 +97,11 @@ version=100000000"""
 
 
 def test_groups_and_weights_of_the_configuration() -> None:
-    found = members(HIERARCHICAL, [("h", 2181)])
+    found = resolve_members(HIERARCHICAL, [("h", 2181)])
     assert [(m.id, m.group, m.weight) for m in found] == [("1", "1", 1), ("2", "2", 1), ("3", "2", 5), ("4", "", 0)]
-    rule = Rule.of(found)
-    assert (rule.unit, rule.size, rule.needs, rule.voters) == ("groups", 2, 2, ("1", "2", "3"))
-    assert rule.decisive("123") == ("1", "3")
+    rule = QuorumRule.from_members(found)
+    assert (rule.unit, rule.size, rule.required, rule.voters) == ("groups", 2, 2, ("1", "2", "3"))
+    assert rule.critical_servers("123") == ("1", "3")
 
 
 @pytest.mark.parametrize(
@@ -109,13 +114,13 @@ def test_groups_and_weights_of_the_configuration() -> None:
 )
 def test_what_is_counted(lines: str, unit: str, size: int, needs: int) -> None:
     config = "".join(f"server.{n}=h:1:2:participant;218{n}\n" for n in (1, 2, 3)) + lines
-    rule = Rule.of(members(config, [("h", 2181)]))
-    assert (rule.unit, rule.size, rule.needs) == (unit, size, needs)
+    rule = QuorumRule.from_members(resolve_members(config, [("h", 2181)]))
+    assert (rule.unit, rule.size, rule.required) == (unit, size, needs)
 
 
 def test_an_ensemble_of_nobody_has_no_quorum() -> None:
-    assert not Rule(()).holds(())
-    assert not Rule.of([Member("1", "h", 1, voter=False)]).holds({"1"})
+    assert not QuorumRule(()).has_quorum(())
+    assert not QuorumRule.from_members([Member("1", "h", 1, voter=False)]).has_quorum({"1"})
 
 
 def parted(*pairs: str) -> set[frozenset[str]]:
@@ -137,11 +142,11 @@ def parted(*pairs: str) -> set[frozenset[str]]:
     ],
 )
 def test_who_goes_on_together(up: str, leader: str, cut: set[frozenset[str]], left: str) -> None:
-    rule = Rule("12345" if "4" in up else "123")
-    found = rule.together(up, leader, cut)
-    assert found == frozenset(left) if left else not rule.holds(found)
+    rule = QuorumRule("12345" if "4" in up else "123")
+    found = rule.largest_connected_set(up, leader, cut)
+    assert found == frozenset(left) if left else not rule.has_quorum(found)
 
 
 def test_who_goes_on_together_by_weight() -> None:
-    rule = Rule("123", [VotingGroup("1", {"1": 3, "2": 1, "3": 1}, "123")])
-    assert rule.together("123", "2", parted("12", "13")) == frozenset("1")
+    rule = QuorumRule("123", [VotingGroup("1", {"1": 3, "2": 1, "3": 1}, "123")])
+    assert rule.largest_connected_set("123", "2", parted("12", "13")) == frozenset("1")

@@ -7,7 +7,7 @@ import time
 import pytest
 
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.hidden import Hidden
+from zkbridge.model.hidden import PathFilter
 from zkbridge.model.visibility import Access, Visibility, with_ancestors
 from zkbridge.model.znode import Znode
 
@@ -15,8 +15,10 @@ from zkbridge.model.znode import Znode
 @pytest.fixture
 def visibility() -> Visibility:
     tree = Tree()
-    tree.apply({"/": Znode(), "/vault": Znode(locked=True), "/vault/opened": Znode(), "/reused": Znode(czxid=20)})
-    return Visibility(Hidden(["/hidden"], ["/keys"]), tree)
+    tree.apply(
+        {"/": Znode(), "/vault": Znode(is_unreadable=True), "/vault/opened": Znode(), "/reused": Znode(czxid=20)}
+    )
+    return Visibility(PathFilter(["/hidden"], ["/keys"]), tree)
 
 
 @pytest.mark.parametrize(

@@ -13,8 +13,8 @@ from hypothesis import strategies as st
 from tests.overview.test_summary import ask, inherit, kill
 from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, SimulatedCluster, make_session_seen
 from zkbridge.mirror.change_log import Entry
-from zkbridge.model.observations import ListedWatches, Member, Probe, hexadecimal
-from zkbridge.model.seen_clients import SeenClient
+from zkbridge.model.observations import ListedWatches, Member, Probe, format_hex
+from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.protocol.classroom import Classroom, Phone
 from zkbridge.protocol.groups import Failover
 from zkbridge.protocol.topics import parse_topic
@@ -207,7 +207,7 @@ def test_who_is_called_by_data_that_may_not_be_read_any_more_loses_the_name() ->
     world.put(path, b"someone", owner=0xABCDEF)
     znode = world.tree.get(path)
     assert znode is not None and world.diagram.nodes["0xabcdef"].name == "someone"
-    world.tree.apply({path: msgspec.structs.replace(znode, data=b"", locked=True)})
+    world.tree.apply({path: msgspec.structs.replace(znode, data=b"", is_unreadable=True)})
     world.notify_changes([Entry("acl", path, world.now)])
     assert world.diagram.nodes["0xabcdef"].name == "c_0000000009"
     assert all(member.label == "" for member in world.value("groups").groups["/election"].members)
@@ -283,9 +283,13 @@ def test_watches_that_a_client_itself_set_are_drawn_and_no_others() -> None:
     """Whoever watches all children is woken by each of them. A connection that has ended has no watches."""
     world = SimulatedCluster(lab=False)
     first, second, _, _ = contenders(world, 7, 8, 9, 10)
-    facts = {8: {"data": {first}}, 9: {"children": {"/locks"}}, 10: {"data": {second}, "lost": world.now}}
+    facts = {
+        8: {"data_watches": {first}},
+        9: {"child_watches": {"/locks"}},
+        10: {"data_watches": {second}, "disconnected_at": world.now},
+    }
     for session, what in facts.items():
-        world.cluster_state.on_client(SeenClient(session, "h:1", world.now, world.now, **what))  # type: ignore[arg-type]
+        world.cluster_state.on_client(ClientTrace(session, "h:1", world.now, world.now, **what))  # type: ignore[arg-type]
     world.cluster_state.on_watches(ListedWatches(world.now, world.zxid, ({second: [8, 10]},)))
     assert drawn(world) == {"0x8": ["0x7"], "0x9": ["0x7", "0x8", "0xa"]}
     assert [node.traced for node in world.value("diagram?group=%2Flocks").nodes.values()] == [False, True, True, True]
@@ -425,7 +429,7 @@ def test_a_persistent_znode_in_the_labs_election_is_told_of_everywhere() -> None
     assert world.value(f"znode?path={quote(unheld, safe='')}").summary == (
         "2nd in line in the election at /election. It is not ephemeral, so it remains after its client exits."
     )
-    (loss,) = world.value(f"session?id={hexadecimal(world.sessions['node-1'])}").losses
+    (loss,) = world.value(f"session?id={format_hex(world.sessions['node-1'])}").losses
     assert (loss.successor, loss.message.partition(": ")[2]) == (
         "",
         "c_0000000001 is next in line, but no session owns it.",

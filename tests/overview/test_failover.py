@@ -7,7 +7,7 @@ import pytest
 from tests.applications.test_declarations import CASES, A, B
 from tests.applications.test_events import lay
 from tests.support.simulated_cluster import SimulatedCluster
-from zkbridge.model.observations import Member, Probe, SessionFacts, SessionSeen
+from zkbridge.model.observations import ClientConnection, Member, Probe, SessionStatus
 from zkbridge.model.transactions import Transaction
 from zkbridge.protocol.groups import FailoverTiming
 
@@ -16,7 +16,7 @@ LEADER = f"{PATRONI.path}/leader"
 TIMEOUT_MS = 30_000
 
 
-def probe(world: SimulatedCluster, *sessions: SessionSeen) -> None:
+def probe(world: SimulatedCluster, *sessions: ClientConnection) -> None:
     result = Probe(Member("1", "127.0.0.1", 2181), world.now, "standalone", sessions=sessions)
     world.cluster_state.on_probes((result,), world.now)
 
@@ -52,7 +52,7 @@ def test_detection_is_reported_as_not_included_without_evidence() -> None:
 
 def test_connection_lists_bound_detection_by_the_session_timeout() -> None:
     world = lay(PATRONI)
-    probe(world, SessionSeen(A, "10.0.0.7:1", TIMEOUT_MS, world.now))
+    probe(world, ClientConnection(A, "10.0.0.7:1", TIMEOUT_MS, world.now))
     probe(world.advance(1_000))
     world.advance(TIMEOUT_MS)
     end_session(world)
@@ -66,12 +66,12 @@ def test_connection_lists_bound_detection_by_the_session_timeout() -> None:
 @pytest.mark.parametrize("expired", [True, False])
 def test_learner_distinguishes_expiry_from_close(expired: bool, learner_is_first: bool) -> None:
     world = lay(PATRONI)
-    report(world, opened=TIMEOUT_MS)
+    report(world, opened_timeout_ms=TIMEOUT_MS)
     if learner_is_first:
-        report(world, closed=True, expired=expired)
+        report(world, closes_session=True, is_expiry=expired)
     end_session(world)
     if not learner_is_first:
-        report(world, closed=True, expired=expired)
+        report(world, closes_session=True, is_expiry=expired)
     expected = FailoverTiming(49, "expired", None, TIMEOUT_MS) if expired else FailoverTiming(49, "released")
     assert elect_successor(world) == expected
     assert ("failure" in world.headline) is expired and "crashed" not in world.headline
@@ -79,7 +79,7 @@ def test_learner_distinguishes_expiry_from_close(expired: bool, learner_is_first
 
 def test_recently_active_session_is_not_presented_as_expired() -> None:
     world = lay(PATRONI)
-    probe(world, SessionSeen(A, "10.0.0.7:1", TIMEOUT_MS, world.now))
+    probe(world, ClientConnection(A, "10.0.0.7:1", TIMEOUT_MS, world.now))
     end_session(world.advance(900))
     assert elect_successor(world) == FailoverTiming(49, "released")
 
@@ -95,7 +95,7 @@ def test_resignation_is_not_presented_as_a_crash() -> None:
 def test_failover_across_a_connection_gap_has_no_timing() -> None:
     world = lay(PATRONI)
     end_session(world)
-    world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
     world.advance(5_000)
-    world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
+    world.cluster_state.on_session(SessionStatus("live", world.now, 2), world.now)
     assert elect_successor(world) is None

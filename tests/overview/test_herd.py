@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from tests.support.simulated_cluster import SimulatedCluster
-from zkbridge.model.observations import hexadecimal
+from zkbridge.model.observations import format_hex
 from zkbridge.protocol.groups import Diagram
 from zkbridge.protocol.topics import format_topic, parse_topic
 
@@ -80,7 +80,7 @@ def test_a_node_of_a_herd_that_was_dismissed_is_gone() -> None:
     world.delete(f"{HERD}/c_0000000001")
     world.advance(250)
     assert stage_of(world).nodes["node-3"].state == "dead"
-    assert hexadecimal(world.sessions["node-3"]) == stage_of(world).nodes["node-3"].session
+    assert format_hex(world.sessions["node-3"]) == stage_of(world).nodes["node-3"].session
     world.report("node-3", "asked", action="node.dismiss", by="ann")
     assert list(stage_of(world).nodes) == ["node-2"]
 

@@ -9,7 +9,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tests.support.simulated_cluster import START_MS, SimulatedCluster
-from zkbridge.model.observations import SessionFacts
+from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode
 from zkbridge.overview.leader_history import MAX_TERMS_PER_GROUP, RETENTION_MS
 
@@ -57,7 +57,7 @@ def test_it_does_not_matter_what_comes_first(order: tuple[str, ...]) -> None:
         elif what == "leader":
             world.put(f"{DB}/leader", b"pg1", owner=1)
         else:
-            world.cluster_state.on_session(SessionFacts("live", world.now, 1), world.now)
+            world.cluster_state.on_session(SessionStatus("live", world.now, 1), world.now)
     assert led(world)[-1] == ("pg1", 0, None)
 
 
@@ -75,12 +75,12 @@ def test_another_session_under_the_same_path_is_another_leader() -> None:
 def test_the_leaders_znode_tells_of_a_time_that_nobody_saw(same: bool) -> None:
     world = patroni(SimulatedCluster(lab=False))
     world.put(f"{DB}/leader", b"pg1", owner=1)
-    world.advance(1_000).cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
+    world.advance(1_000).cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
     world.advance(1_000)
     if not same:
         world.tree.apply({f"{DB}/leader": None})
         world.tree.apply({f"{DB}/leader": Znode(owner=2, data=b"pg2", ctime=int(START_MS) + 1_500)})
-    world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
+    world.cluster_state.on_session(SessionStatus("live", world.now, 2), world.now)
     assert led(world) == ([("pg1", 0, None)] if same else [("pg1", 0, 1_000), ("pg2", 1_500, None)])
 
 
@@ -91,7 +91,7 @@ def test_since_when_it_leads_is_known_after_a_start_where_a_znode_tells() -> Non
     for path, session in {f"{DB}/initialize": 0, **held}.items():
         world.put(path, owner=session, notify=False)
     world.now += 60_000
-    world.cluster_state.on_session(SessionFacts("live", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("live", world.now, 1), world.now)
     assert led(world) == [("pg1", 0, None)]
     assert [since for _, since, _ in led(world, "/app/leader")] == [60_000]
     known = world.value("groups").leader_history
@@ -101,8 +101,8 @@ def test_since_when_it_leads_is_known_after_a_start_where_a_znode_tells() -> Non
 def test_who_is_still_first_in_line_after_a_gap_may_have_led_before() -> None:
     world = SimulatedCluster(lab=False)
     world.put("/app/leader/c_0000000001", b"first", owner=3)
-    world.advance(1_000).cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
-    world.advance(1_000).cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
+    world.advance(1_000).cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
+    world.advance(1_000).cluster_state.on_session(SessionStatus("live", world.now, 2), world.now)
     assert led(world, "/app/leader") == [("first", 0, 1_000), ("first", 2_000, None)]
     assert [one.since_or_earlier for one in world.value("groups").leader_history["/app/leader"]] == [False, True]
 
@@ -161,9 +161,9 @@ def test_a_member_that_does_not_come_back_is_away_under_its_name() -> None:
 
 def test_when_a_member_went_is_not_known_where_nobody_saw_it() -> None:
     world = patroni(SimulatedCluster(lab=False))
-    world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
     world.tree.apply({f"{DB}/members/pg1": None})
-    world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
+    world.cluster_state.on_session(SessionStatus("live", world.now, 2), world.now)
     assert missing(world) == [("pg1", None)]
 
 
@@ -198,9 +198,9 @@ def test_a_cluster_made_at_the_path_of_another_has_no_part_in_its_past(how: str)
     world.put(f"{DB}/leader", b"pg1", owner=1)
     world.advance(60_000)
     if how == "unseen":
-        world.cluster_state.on_session(SessionFacts("connecting", world.now, 1), world.now)
+        world.cluster_state.on_session(SessionStatus("connecting", world.now, 1), world.now)
         world.delete(*MADE, notify=False)
-        world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
+        world.cluster_state.on_session(SessionStatus("live", world.now, 2), world.now)
     else:
         for paths in [MADE] if how == "at once" else [[path] for path in MADE]:
             world.delete(*paths)
@@ -250,7 +250,7 @@ def test_it_says_who_led_at_each_moment_that_was_seen(steps: list[str]) -> None:
         elif what in ("cut", "mend") and seen is (what == "cut"):
             seen = what == "mend"
             state = "live" if seen else "stale"
-            world.cluster_state.on_session(SessionFacts(state, world.now, 1 + seen), world.now)  # type: ignore[arg-type]
+            world.cluster_state.on_session(SessionStatus(state, world.now, 1 + seen), world.now)  # type: ignore[arg-type]
         if changed and seen:
             world.notify_changes(changed)
         world.advance(500)

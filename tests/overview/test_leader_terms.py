@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from zkbridge.ensemble.servers_topic import MOST, LeaderHistory
-from zkbridge.model.observations import Details, Member, Probe, Tally
+from zkbridge.model.observations import Member, MetricSummary, Probe, ServerMetricsReport
 from zkbridge.protocol.ensemble import LeaderTerm
 
 
@@ -92,15 +92,17 @@ def test_an_end_long_ago_is_of_another_process() -> None:
     assert watch.all[1].gap_high == 2_000
 
 
-def details(ident: str, at: float, leading: float | None, elections: Tally, outages: Tally | None = None) -> Details:
-    return Details(ident, at, "mntr", leading=leading, elections=elections, outages=outages)
+def details(
+    ident: str, at: float, leading: float | None, elections: MetricSummary, outages: MetricSummary | None = None
+) -> ServerMetricsReport:
+    return ServerMetricsReport(ident, at, "mntr", leading_since=leading, elections=elections, outages=outages)
 
 
 def test_a_leader_tells_since_when_it_leads_and_how_long_it_took() -> None:
     watch = Watch().leads("2", 5)
-    watch.reigns.measure(details("3", watch.now, None, Tally(2, 700.0), Tally(1, 500.0)))
+    watch.reigns.measure(details("3", watch.now, None, MetricSummary(2, 700.0), MetricSummary(1, 500.0)))
     watch.nobody("its process was killed", ended=2_100.0).leads("3", 6)
-    watch.reigns.measure(details("3", watch.now + 200, 3_450.0, Tally(3, 960.0), Tally(2, 1_100.0)))
+    watch.reigns.measure(details("3", watch.now + 200, 3_450.0, MetricSummary(3, 960.0), MetricSummary(2, 1_100.0)))
     new = watch.all[1]
     assert (new.exact, new.since, new.election, new.outage) == (True, 3_450, 260, 600)
     assert (new.gap_low, new.gap_high) == (1_350, 1_350)
@@ -109,14 +111,16 @@ def test_a_leader_tells_since_when_it_leads_and_how_long_it_took() -> None:
 @pytest.mark.parametrize(
     ("before", "after", "election"),
     [
-        (None, Tally(1, 250.0), 250),
-        (None, Tally(4, 900.0), None),
-        (Tally(1, 200.0), Tally(3, 700.0), None),
-        (Tally(7, 900.0), Tally(1, 310.0), 310),
-        (Tally(2, 500.0), Tally(2, 500.0), None),
+        (None, MetricSummary(1, 250.0), 250),
+        (None, MetricSummary(4, 900.0), None),
+        (MetricSummary(1, 200.0), MetricSummary(3, 700.0), None),
+        (MetricSummary(7, 900.0), MetricSummary(1, 310.0), 310),
+        (MetricSummary(2, 500.0), MetricSummary(2, 500.0), None),
     ],
 )
-def test_one_vote_is_told_from_those_before_it(before: Tally | None, after: Tally, election: float | None) -> None:
+def test_one_vote_is_told_from_those_before_it(
+    before: MetricSummary | None, after: MetricSummary, election: float | None
+) -> None:
     watch = Watch().leads("2", 5)
     if before is not None:
         watch.reigns.measure(details("3", watch.now, None, before))
@@ -127,7 +131,7 @@ def test_one_vote_is_told_from_those_before_it(before: Tally | None, after: Tall
 
 def test_what_cannot_be_is_not_believed() -> None:
     watch = Watch().leads("2", 5).nobody().leads("3", 6)
-    watch.reigns.measure(details("3", watch.now, watch.now - 60_000, Tally(1, 1.0)))
+    watch.reigns.measure(details("3", watch.now, watch.now - 60_000, MetricSummary(1, 1.0)))
     assert not watch.all[1].exact and watch.all[1].since == watch.now
 
 

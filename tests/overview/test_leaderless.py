@@ -5,7 +5,7 @@ from __future__ import annotations
 from tests.overview.test_outage import lose
 from tests.overview.test_summary import ask, kill
 from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, SimulatedCluster, make_session_seen
-from zkbridge.model.observations import Member, Probe, SessionFacts, hexadecimal
+from zkbridge.model.observations import Member, Probe, SessionStatus, format_hex
 
 
 def stop(world: SimulatedCluster, who: str) -> None:
@@ -18,7 +18,7 @@ def stop(world: SimulatedCluster, who: str) -> None:
 
 def without_leader() -> SimulatedCluster:
     world = SimulatedCluster().start_nodes(3)
-    world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
     world.probe(0, s1="looking", s2="", s3="")
     return world.advance(250)
 
@@ -42,7 +42,7 @@ def test_a_new_leader_gives_each_session_its_whole_timeout() -> None:
     assert not stage.leaderless
     due = stage.nodes["node-2"].expires_at
     assert due is not None and world.now + SESSION_TIMEOUT_MS <= due <= world.now + SESSION_TIMEOUT_MS + 1_000
-    listed = world.value("sessions").sessions[hexadecimal(world.sessions["node-2"])]
+    listed = world.value("sessions").sessions[format_hex(world.sessions["node-2"])]
     assert (listed.expires_at, listed.expiry) == (due, "estimated"), (
         "the list of sessions counts down to the same moment"
     )

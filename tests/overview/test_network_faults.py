@@ -6,7 +6,7 @@ import pytest
 
 from tests.overview.test_summary import relink
 from tests.support.simulated_cluster import SimulatedCluster
-from zkbridge.model.observations import hexadecimal
+from zkbridge.model.observations import format_hex
 
 
 def cut_of(w: SimulatedCluster, who: str = "node-3", to: str = "ensemble", **more: object) -> None:
@@ -15,7 +15,7 @@ def cut_of(w: SimulatedCluster, who: str = "node-3", to: str = "ensemble", **mor
 
 def back(w: SimulatedCluster, who: str, server: str = "127.0.0.1:2182") -> None:
     """Connected again, in the same session."""
-    w.report(who, "connected", session=hexadecimal(w.sessions[who]), server=server, timeout=4_000, asked=4_000)
+    w.report(who, "connected", session=format_hex(w.sessions[who]), server=server, timeout=4_000, asked=4_000)
 
 
 def heal_of(w: SimulatedCluster, by: str = "ann", who: str = "node-3", to: str = "ensemble", **more: object) -> None:

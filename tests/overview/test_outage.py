@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from tests.support.simulated_cluster import SimulatedCluster
-from zkbridge.model.observations import SessionFacts, hexadecimal
+from zkbridge.model.observations import SessionStatus, format_hex
 
 
 def lose(world: SimulatedCluster) -> SimulatedCluster:
@@ -17,7 +17,7 @@ def lose(world: SimulatedCluster) -> SimulatedCluster:
         world.advance(20_000 if server == "2" else 0)
     for node in world.sessions:
         world.report(node, "suspended")
-    world.cluster_state.on_session(SessionFacts("stale", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
     return world.advance(500)
 
 
@@ -36,9 +36,9 @@ def regain(world: SimulatedCluster, *, lost: str = "", ended: str = "") -> Simul
             world.report(node, "lost")
             world.connect(node, is_new_session=True)
         else:
-            session = hexadecimal(world.sessions[node])
+            session = format_hex(world.sessions[node])
             world.report(node, "connected", session=session, server="127.0.0.1:2182")
-    world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
+    world.cluster_state.on_session(SessionStatus("live", world.now, 2), world.now)
     return world
 
 
@@ -90,7 +90,7 @@ def test_two_servers_that_are_killed_at_once_are_one_clause_with_one_numeral() -
         for node in world.sessions:
             world.report(node, "suspended")
         world.probe(**modes)
-        world.cluster_state.on_session(SessionFacts("stale" if modes["s1"] == "" else "live", world.now, 1), world.now)
+        world.cluster_state.on_session(SessionStatus("stale" if modes["s1"] == "" else "live", world.now, 1), world.now)
         world.advance(90)
     assert world.advance(500).headline == (
         "Server 1 and server 2 were killed from outside Zooscope (1). There is no quorum (2): 1 of 3 servers responds, "

@@ -6,7 +6,7 @@ import msgspec
 import pytest
 
 from tests.support.simulated_cluster import SimulatedCluster
-from zkbridge.model.members import shift
+from zkbridge.model.members import diff_membership
 from zkbridge.model.observations import Member, Probe
 
 
@@ -113,14 +113,14 @@ def test_a_server_that_is_wiped() -> None:
 
 
 def test_a_connect_string_that_becomes_a_configuration_is_no_change() -> None:
-    assert shift({"127.0.0.1:2181": True}, {"1": True, "2": True}) is None
-    assert shift({}, {"1": True}) is None
-    assert shift({"1": True}, {"1": True}) is None
+    assert diff_membership({"127.0.0.1:2181": True}, {"1": True, "2": True}) is None
+    assert diff_membership({}, {"1": True}) is None
+    assert diff_membership({"1": True}, {"1": True}) is None
 
 
 @pytest.mark.parametrize("who", ["4", "5"])
 def test_what_joins_and_leaves_at_once(who: str) -> None:
-    found = shift({"1": True, "2": True, "3": True}, {"1": True, "2": False, who: True})
+    found = diff_membership({"1": True, "2": True, "3": True}, {"1": True, "2": False, who: True})
     assert found is not None
-    assert (found.joined, found.left, found.lost) == ((who,), ("3",), ("2",))
+    assert (found.joined, found.left, found.demoted) == ((who,), ("3",), ("2",))
     assert msgspec.structs.asdict(found)["after"] == 2

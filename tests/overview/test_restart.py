@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.support.simulated_cluster import START_MS, SimulatedCluster
-from zkbridge.model.observations import SessionFacts, hexadecimal
+from zkbridge.model.observations import SessionStatus, format_hex
 from zkbridge.protocol.events import Span
 
 SESSION = {1: 0x10000000000A001, 2: 0x10000000000A002, 3: 0x10000000000A003}
@@ -19,7 +19,7 @@ def restarted(**end: int) -> SimulatedCluster:
     for number, session in SESSION.items():
         who, at, path = f"node-{number}", START_MS - 70_000 + number * 100, f"/election/c_000000000{number}"
         world.report(who, "spawned", at, pid=number + 10)
-        world.report(who, "connected", at + 20, session=hexadecimal(session), server="127.0.0.1:2182", timeout=4000)
+        world.report(who, "connected", at + 20, session=format_hex(session), server="127.0.0.1:2182", timeout=4000)
         world.report(who, "joined", at + 40, path=path)
         if number == 1:
             world.report(who, "elected", at + 50, path=path)
@@ -37,7 +37,7 @@ def live(world: SimulatedCluster, *standing: int) -> SimulatedCluster:
     world.advance(400)
     for number in standing:
         world.put(f"/election/c_000000000{number}", owner=SESSION[number], notify=False)
-    world.cluster_state.on_session(SessionFacts("live", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("live", world.now, 1), world.now)
     return world
 
 

@@ -9,7 +9,7 @@ import pytest
 from tests.overview.test_network_faults import cut_of, heal_of
 from tests.overview.test_summary import ask, inherit
 from tests.support.simulated_cluster import SimulatedCluster
-from zkbridge.model.observations import hexadecimal
+from zkbridge.model.observations import format_hex
 
 
 def cut_leader() -> SimulatedCluster:
@@ -55,7 +55,7 @@ def cut(world: SimulatedCluster) -> None:
 
 
 def ended(world: SimulatedCluster) -> None:
-    session = hexadecimal(world.sessions["node-1"])
+    session = format_hex(world.sessions["node-1"])
     world.report("web", "asked", action="session.expire", session=session, by="ada")
     world.now += 12
 

@@ -8,7 +8,7 @@ import pytest
 
 from tests.overview.test_summary import ask, inherit, kill, relink
 from tests.support.simulated_cluster import START_MS, SimulatedCluster
-from zkbridge.model.observations import SessionFacts
+from zkbridge.model.observations import SessionStatus
 
 
 def kill_both(world: SimulatedCluster, first: str, second: str) -> SimulatedCluster:
@@ -112,12 +112,12 @@ def heir_is_paused_and_wakes(w: SimulatedCluster) -> list[str]:
 
 
 def died_with_its_heir_in_a_gap(w: SimulatedCluster) -> list[str]:
-    w.start_nodes(5).cluster_state.on_session(SessionFacts("stale", w.now, 1), w.now)
+    w.start_nodes(5).cluster_state.on_session(SessionStatus("stale", w.now, 1), w.now)
     kill(w, "node-1")
     kill(w, "node-2")
     w.advance(6000)
     entries = [*w.expire("node-1", tell=False, found=True), *w.expire("node-2", notify=False, inferred=True)]
-    w.cluster_state.on_session(SessionFacts("live", w.now, 2), w.now)
+    w.cluster_state.on_session(SessionStatus("live", w.now, 2), w.now)
     w.notify_changes(entries)
     return newest(w)
 
@@ -236,7 +236,7 @@ def test_a_foreign_leader_that_led_briefly_is_not_said_to_lead() -> None:
     world.probe()
     for number in range(3):
         world.put(f"/app/leader/c_{number:010d}", f"host-{number}:80".encode(), owner=number + 7, notify=False)
-    world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
+    world.cluster_state.on_session(SessionStatus("live", world.now, 2), world.now)
     world.advance(5000)
     world.delete("/app/leader/c_0000000000")
     world.advance(1500)

@@ -8,7 +8,7 @@ import pytest
 
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.mirror.change_log import Entry
-from zkbridge.model.observations import SessionFacts, hexadecimal
+from zkbridge.model.observations import SessionStatus, format_hex
 from zkbridge.protocol.base import Problem
 
 
@@ -305,7 +305,7 @@ def leading_server_killed(w: SimulatedCluster) -> str:
     w.advance(800)
     for node in ("node-1", "node-2"):
         w.report(node, "suspended")
-        w.report(node, "connected", session=hexadecimal(w.sessions[node]), server="127.0.0.1:2181")
+        w.report(node, "connected", session=format_hex(w.sessions[node]), server="127.0.0.1:2181")
     w.probe(6, s1="follower", s3="leader")
     return w.advance(20_000).headline
 
@@ -318,7 +318,7 @@ def leading_server_killed_and_all_dropped(w: SimulatedCluster) -> str:
         w.report(f"node-{number}", "suspended")
     w.advance(900)
     for number in range(1, 6):
-        session = hexadecimal(w.sessions[f"node-{number}"])
+        session = format_hex(w.sessions[f"node-{number}"])
         w.report(f"node-{number}", "connected", session=session, server="127.0.0.1:2182")
     w.probe(6, s1="", s2="leader")
     return w.headline
@@ -326,10 +326,10 @@ def leading_server_killed_and_all_dropped(w: SimulatedCluster) -> str:
 
 def server_killed_under_zooscope(w: SimulatedCluster) -> str:
     w.start_nodes(2).report("server-1", "exited", signal=9)
-    w.cluster_state.on_session(SessionFacts("stale", w.now, 1), w.now)
+    w.cluster_state.on_session(SessionStatus("stale", w.now, 1), w.now)
     w.advance(200)
     w.probe(s1="")
-    w.cluster_state.on_session(SessionFacts("live", w.now, 2), w.now)
+    w.cluster_state.on_session(SessionStatus("live", w.now, 2), w.now)
     return w.advance(10_000).headline
 
 
@@ -338,12 +338,12 @@ def two_servers_killed_under_zooscope(w: SimulatedCluster) -> str:
     for server in ("1", "2"):
         w.report(f"server-{server}", "asked", action="server.kill")
         w.report(f"server-{server}", "exited", signal=9)
-    w.cluster_state.on_session(SessionFacts("stale", w.now, 1), w.now)
+    w.cluster_state.on_session(SessionStatus("stale", w.now, 1), w.now)
     w.advance(200)
     w.probe(s1="", s2="", s3="looking")
     w.advance(8_000)
     w.probe(6, s1="follower", s2="follower", s3="leader")
-    w.cluster_state.on_session(SessionFacts("live", w.now, 2), w.now)
+    w.cluster_state.on_session(SessionStatus("live", w.now, 2), w.now)
     return w.advance(10_000).headline
 
 
@@ -376,7 +376,7 @@ def quorum_lost(w: SimulatedCluster) -> str:
     w.start_nodes(2).probe(s1="")
     w.advance(400)
     w.probe(s2="", s3="looking")
-    w.cluster_state.on_session(SessionFacts("stale", w.now, 1), w.now)
+    w.cluster_state.on_session(SessionStatus("stale", w.now, 1), w.now)
     return w.headline
 
 
@@ -394,14 +394,14 @@ def ensemble_elects(w: SimulatedCluster) -> str:
 
 
 def gap(w: SimulatedCluster) -> str:
-    w.start_nodes(3).cluster_state.on_session(SessionFacts("stale", w.now, 1), w.now)
+    w.start_nodes(3).cluster_state.on_session(SessionStatus("stale", w.now, 1), w.now)
     return w.headline
 
 
 def gap_without_changes(w: SimulatedCluster) -> str:
     gap(w)
     w.advance(3200)
-    w.cluster_state.on_session(SessionFacts("live", w.now, 2), w.now)
+    w.cluster_state.on_session(SessionStatus("live", w.now, 2), w.now)
     return w.advance(20_000).headline
 
 
@@ -409,7 +409,7 @@ def gap_with_changes(w: SimulatedCluster) -> str:
     gap(w)
     w.advance(3200)
     entries = w.delete(w.candidates["node-2"], w.registry_entries["node-2"], notify=False, inferred=True)
-    w.cluster_state.on_session(SessionFacts("live", w.now, 2), w.now)
+    w.cluster_state.on_session(SessionStatus("live", w.now, 2), w.now)
     w.notify_changes(entries)
     return w.advance(20_000).summary[-2]
 
@@ -424,7 +424,7 @@ def died_in_a_gap(w: SimulatedCluster) -> str:
     kill(w, "node-1")
     w.advance(6000)
     entries = w.expire("node-1", notify=False, inferred=True)
-    w.cluster_state.on_session(SessionFacts("live", w.now, 2), w.now)
+    w.cluster_state.on_session(SessionStatus("live", w.now, 2), w.now)
     w.notify_changes(entries)
     return w.advance(20_000).headline
 
@@ -937,7 +937,7 @@ def test_every_group_of_the_tree_is_told_of_by_its_name() -> None:
         for number in range(2):
             data = f"{group[1:4]}-{number}:80".encode()
             world.put(f"{group}/c_{number:010d}", data, owner=len(group) * 10 + number, notify=False)
-    world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
+    world.cluster_state.on_session(SessionStatus("live", world.now, 2), world.now)
     world.advance(5_000)
     assert "app-0:80 leads /app/leader (1)" in world.headline and "job-0:80 leads /jobs/leader (2)" in world.headline
     world.delete("/app/leader/c_0000000000")
@@ -951,7 +951,7 @@ def test_every_group_of_the_tree_is_told_of_by_its_name() -> None:
 def test_before_the_connection_the_opening_says_what_is_wrong() -> None:
     world = SimulatedCluster(lab=False, live=False)
     problem = Problem("refused", "127.0.0.1:2181 refused the connection.")
-    world.cluster_state.on_session(SessionFacts("connecting", world.now, problem=problem), world.now)
+    world.cluster_state.on_session(SessionStatus("connecting", world.now, problem=problem), world.now)
     assert world.headline == "Zooscope is connecting to demo. 127.0.0.1:2181 refused the connection."
     assert world.summary_entries[0].open
 
@@ -1013,7 +1013,7 @@ def test_a_foreign_cluster_tells_only_what_the_tree_tells() -> None:
     for number in range(3):
         world.put(f"/app/leader/c_{number:010d}", f"host-{number}:80".encode(), owner=number + 7, notify=False)
         world.put(f"/app/live/m{number}", owner=number + 7, notify=False)
-    world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
+    world.cluster_state.on_session(SessionStatus("live", world.now, 2), world.now)
     world.advance(5000)
     assert world.summary == [
         "host-0:80 leads /app/leader (1); 2 more are in line. 3 sessions own ephemeral znodes in /app/live. The "
@@ -1075,7 +1075,7 @@ def test_the_opening_begins_with_what_has_no_leader_and_counts_systems() -> None
             world.put(f"/service/{name}/leader", b"pg1", owner=owner, notify=False)
     for owner in (1, 2):
         world.put(f"/legacy/{owner}", owner=owner, notify=False)
-    world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
+    world.cluster_state.on_session(SessionStatus("live", world.now, 2), world.now)
     world.advance(5000)
     assert world.headline == (
         "stock has no primary. pg1 is the primary of billing (1). pg1 is the primary of mail (2). There are "

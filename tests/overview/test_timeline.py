@@ -7,7 +7,7 @@ import time
 from tests.overview.test_summary import kill, kill_leader
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.events import types as ev
-from zkbridge.model.observations import SessionFacts
+from zkbridge.model.observations import SessionStatus
 from zkbridge.overview.timeline import ENSEMBLE_LANE, SpanTracker
 from zkbridge.protocol.events import TimelineEvent
 
@@ -73,9 +73,9 @@ def test_spans_follow_a_nodes_life() -> None:
 def test_a_gap_is_a_span_on_the_ensembles_lane() -> None:
     world = SimulatedCluster().start_nodes(1)
     began = world.now
-    world.cluster_state.on_session(SessionFacts("stale", began, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("stale", began, 1), world.now)
     world.advance(2000)
-    world.cluster_state.on_session(SessionFacts("live", world.now, 2), world.now)
+    world.cluster_state.on_session(SessionStatus("live", world.now, 2), world.now)
     gap = next(span for span in world.timeline.spans.values() if span.kind == "gap")
     assert (gap.lane, gap.start, gap.end) == (ENSEMBLE_LANE, began, world.now)
     assert [moment.kind for moment in of(world, ENSEMBLE_LANE)[-2:]] == ["gap", "reconnected"]
@@ -119,7 +119,7 @@ def test_a_node_that_joined_while_the_tree_was_first_read_has_its_span() -> None
     world.advance(100)
     world.report("node-1", "joined", path="/election/c_0000000000")
     told = len(world.summary)
-    world.cluster_state.on_session(SessionFacts("live", world.now, 1), world.now)
+    world.cluster_state.on_session(SessionStatus("live", world.now, 1), world.now)
     world.advance(2_000)
     spans = {(span.lane, span.kind) for span in world.timeline.spans.values()}
     assert ("node-1", "alive") in spans and len(world.summary) <= told + 1, world.summary

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.alerts.test_rules import Watched
-from zkbridge.model.observations import Details, SessionCounters, SessionFacts
+from zkbridge.model.observations import ServerMetricsReport, SessionCounters, SessionStatus
 from zkbridge.model.transactions import Transaction
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.sessions import SessionChurn
@@ -27,18 +27,20 @@ def poll(
     for server in servers:
         is_leader = server == LEADER
         counters = SessionCounters(is_leader, opened, closed if is_leader else 0, 0, local)
-        world.cluster_state.on_details(Details(server, world.now, serving=start, session_counters=counters), world.now)
+        world.cluster_state.on_details(
+            ServerMetricsReport(server, world.now, serving_since=start, session_counters=counters), world.now
+        )
     world.advance(5_000)
 
 
 def close_sessions(world: Watched, count: int) -> None:
-    transactions = [Transaction(number, world.now, number, closed=True) for number in range(1, count + 1)]
+    transactions = [Transaction(number, world.now, number, closes_session=True) for number in range(1, count + 1)]
     world.cluster_state.on_transactions(transactions, "", world.now)
     world.advance(1_000)
 
 
 def start_streaming(world: Watched) -> None:
-    world.cluster_state.on_session(SessionFacts("live", world.now, 1, transactions=True), world.now)
+    world.cluster_state.on_session(SessionStatus("live", world.now, 1, uses_transaction_stream=True), world.now)
 
 
 def test_rule_has_no_data_without_the_leaders_counters(world: Watched) -> None:

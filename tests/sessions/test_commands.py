@@ -11,10 +11,10 @@ import msgspec
 import pytest
 
 from zkbridge.history.point_in_time import grown
-from zkbridge.model.connect_string import parse
-from zkbridge.model.hidden import NOTHING, Hidden
-from zkbridge.model.observations import Member, hexadecimal
-from zkbridge.model.process_log import Record
+from zkbridge.model.connect_string import parse_connect_string
+from zkbridge.model.hidden import NO_FILTER, PathFilter
+from zkbridge.model.observations import Member, format_hex
+from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.visibility import Visibility
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import CommandError, Problem
@@ -34,7 +34,7 @@ A, B, OWN = 0x100000000000001, 0x200000000000002, 0x300000000000003
 
 class TheSession:
     def __init__(self, hosts: str = "a:1,b:2,c:3") -> None:
-        self.hosts, self.server, self.id = parse(hosts), "b:2", OWN
+        self.hosts, self.server, self.id = parse_connect_string(hosts), "b:2", OWN
 
 
 class CommandClient:
@@ -77,15 +77,15 @@ class ClusterState:
     def on_watches(self, counts: WatchCounts) -> None: ...
 
     def known_sessions(self, sessions: set[int]) -> dict[int, Session]:
-        return {session: Session(hexadecimal(session), name=f"name {session & 0xFF}") for session in sessions & {A}}
+        return {session: Session(format_hex(session), name=f"name {session & 0xFF}") for session in sessions & {A}}
 
 
 class Bench:
     """What was ended where, as ``outcomes`` has it for each server in turn."""
 
-    def __init__(self, monkeypatch: pytest.MonkeyPatch, *outcomes: object, hidden: Hidden = NOTHING) -> None:
+    def __init__(self, monkeypatch: pytest.MonkeyPatch, *outcomes: object, hidden: PathFilter = NO_FILTER) -> None:
         self.tried: list[tuple[int, str, int]] = []
-        self.notes: list[Record] = []
+        self.notes: list[ProcessRecord] = []
         self.asker, self.tree, self.cluster_state = CommandClient(), Tree(), ClusterState()
         self.full = False
         self.came: Callable[[], None] = lambda: None
@@ -113,13 +113,13 @@ class Bench:
             self.asker, self.cluster_state, self.tree, self.note, caught_up, members, hidden=hidden
         )  # type: ignore[arg-type]
 
-    def note(self, record: Record) -> None:
+    def note(self, record: ProcessRecord) -> None:
         if self.full:
             raise OSError(28, "No space left on device")
         self.notes.append(record)
 
     async def expire(self, session: int, **more: Any) -> Any:
-        return await self.expiring.expire({"id": hexadecimal(session), "by": "ann", **more})
+        return await self.expiring.expire({"id": format_hex(session), "by": "ann", **more})
 
     async def refused(self, session: int, **more: Any) -> Problem:
         with pytest.raises(CommandError) as caught:
@@ -130,10 +130,10 @@ class Bench:
 async def test_it_is_written_down_then_done_where_the_bridge_is(monkeypatch: pytest.MonkeyPatch) -> None:
     bench = Bench(monkeypatch)
     ended = await bench.expire(A, owned=2)
-    assert (ended.id, ended.server, ended.owned) == (hexadecimal(A), "b:2", 2)
+    assert (ended.id, ended.server, ended.owned) == (format_hex(A), "b:2", 2)
     assert bench.tried == [(A, "b:2", 4_000)]
     (note,) = bench.notes
-    assert (note.kind, note.action, note.by, note.session) == ("asked", "session.expire", "ann", hexadecimal(A))
+    assert (note.kind, note.action, note.by, note.session) == ("asked", "session.expire", "ann", format_hex(A))
 
 
 async def test_the_server_that_the_client_is_on_comes_last(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -195,7 +195,7 @@ async def test_what_it_has_just_made_counts(monkeypatch: pytest.MonkeyPatch) -> 
 
 async def test_where_something_is_hidden_no_session_is_ended(monkeypatch: pytest.MonkeyPatch) -> None:
     """It may own some of that. Nor does a refusal tell which one does."""
-    bench = Bench(monkeypatch, hidden=Hidden(["/secret"]))
+    bench = Bench(monkeypatch, hidden=PathFilter(["/secret"]))
     assert await bench.refused(A) == await bench.refused(B) and bench.tried == []
     assert (await bench.refused(A)).code == "not-permitted"
 
@@ -259,7 +259,7 @@ async def test_without_a_record_nothing_is_done(monkeypatch: pytest.MonkeyPatch)
 
 async def test_what_became_of_one_whose_end_was_lost(monkeypatch: pytest.MonkeyPatch) -> None:
     bench = Bench(monkeypatch)
-    lost = {"id": hexadecimal(A), "at": bench.asker.now}
+    lost = {"id": format_hex(A), "at": bench.asker.now}
     with pytest.raises(CommandError) as caught:
         await bench.expiring.verdict(lost)
     assert caught.value.problem.code == "invalid-state", "it may end yet"
@@ -288,7 +288,7 @@ async def test_a_session_that_nobody_tells_of_is_not_said_to_be_gone(
     bench.cluster_state.tells = tells
     bench.cluster_state.there.discard(A)
     del bench.tree.owners[A]
-    lost = {"id": hexadecimal(A), "at": bench.asker.now, "owned": owned}
+    lost = {"id": format_hex(A), "at": bench.asker.now, "owned": owned}
     if at_once:
         assert (await bench.expiring.verdict(lost)).verdict == at_once
     else:
@@ -302,29 +302,29 @@ async def test_a_session_that_nobody_tells_of_is_not_said_to_be_gone(
 # ---- watches ----
 
 
-def reading(watchers: dict[str, list[int]], hosts: str = "a:1", hidden: Hidden = NOTHING) -> WatchCommands:
+def reading(watchers: dict[str, list[int]], hosts: str = "a:1", hidden: PathFilter = NO_FILTER) -> WatchCommands:
     class Lists:
         async def ask(self) -> Round:
             silent = ServerWatches(Member("2", "b", 2), problem="It needs …")
             return Round(5.0, 1.0, (ServerWatches(Member("1", "a", 1), watchers, "AdminServer"), silent))
 
-    tree = grown({parse(hosts).relative(path) or "/": Znode() for path in watchers})
+    tree = grown({parse_connect_string(hosts).to_relative(path) or "/": Znode() for path in watchers})
     return WatchCommands(CommandClient(hosts), Lists(), ClusterState(), Visibility(hidden, tree))  # type: ignore[arg-type]
 
 
 async def test_watches_by_znode_and_by_session() -> None:
     found = await reading({"/b": [A], "/a": [B, A, A]}).read({})
-    assert list(found.paths) == ["/a", "/b"] and found.paths["/a"].sessions == [hexadecimal(A), hexadecimal(B)]
-    assert list(found.sessions) == [hexadecimal(A), hexadecimal(B)], "those with a name first"
-    assert found.sessions[hexadecimal(A)].name == "name 1"
+    assert list(found.paths) == ["/a", "/b"] and found.paths["/a"].sessions == [format_hex(A), format_hex(B)]
+    assert list(found.sessions) == [format_hex(A), format_hex(B)], "those with a name first"
+    assert found.sessions[format_hex(A)].name == "name 1"
     assert (found.znodes, found.watchers, found.watches) == (2, 2, 3)
     assert [server.problem for server in found.servers] == ["", "It needs …"]
 
 
 async def test_watches_on_one_znode_or_of_one_session() -> None:
     ensemble_state = reading({"/b": [A], "/a": [B, A]})
-    assert list((await ensemble_state.read({"path": "/b"})).sessions) == [hexadecimal(A)]
-    assert list((await ensemble_state.read({"session": hexadecimal(B)})).paths) == ["/a"]
+    assert list((await ensemble_state.read({"path": "/b"})).sessions) == [format_hex(A)]
+    assert list((await ensemble_state.read({"session": format_hex(B)})).paths) == ["/a"]
     for wrong in ({"path": "b"}, {"session": "7"}, {"other": 1}):
         with pytest.raises(CommandError):
             await ensemble_state.read(wrong)
@@ -332,9 +332,9 @@ async def test_watches_on_one_znode_or_of_one_session() -> None:
 
 async def test_watches_on_what_is_hidden_or_outside_the_chroot_are_not_told() -> None:
     found = await reading(
-        {"/app/secret/x": [A], "/app/open": [B], "/elsewhere": [A]}, "a:1/app", Hidden(["/secret"])
+        {"/app/secret/x": [A], "/app/open": [B], "/elsewhere": [A]}, "a:1/app", PathFilter(["/secret"])
     ).read({})
-    assert list(found.paths) == ["/open"] and list(found.sessions) == [hexadecimal(B)]
+    assert list(found.paths) == ["/open"] and list(found.sessions) == [format_hex(B)]
     assert found.servers[0].watches == 1 and "secret" not in str(found)
 
 

@@ -15,7 +15,7 @@ from zkbridge.events import types as ev
 from zkbridge.events.correlator import EventCorrelator
 from zkbridge.events.log import EventLog
 from zkbridge.events.names import ClientNames
-from zkbridge.model.observations import Member, Probe, SessionFacts, SessionSeen, hexadecimal
+from zkbridge.model.observations import ClientConnection, Member, Probe, SessionStatus, format_hex
 from zkbridge.protocol.sessions import ExpiryPreview, Sessions
 from zkbridge.protocol.topics import InvalidTopicError, parse_topic
 from zkbridge.sessions.expiry_impact import roles_by_session
@@ -32,14 +32,14 @@ def probe(
     expiries: dict[int, float] | None = None,
     now: float = START_MS,
 ) -> Probe:
-    sessions = tuple(SessionSeen(session, f"10.0.0.{server}:99", SESSION_TIMEOUT_MS, at) for session, at in heard)
+    sessions = tuple(ClientConnection(session, f"10.0.0.{server}:99", SESSION_TIMEOUT_MS, at) for session, at in heard)
     return Probe(
         Member(server, "127.0.0.1", 2180 + int(server)),
         now,
         mode,
         sessions=sessions if told else None,  # type: ignore[arg-type]
         expiries=expiries,
-        missing="" if told else "AdminServer is missing",
+        missing_hint="" if told else "AdminServer is missing",
     )
 
 
@@ -128,7 +128,7 @@ def test_one_that_ran_out_has_expired() -> None:
 def test_one_that_was_ended_here() -> None:
     ensemble_state = Round()
     ensemble_state.take([(A, START_MS)], expiries={A: START_MS + 4_000})
-    ensemble_state.log.add(ev.ExpiryRequested(ensemble_state.now, user="ann"), key=("expiry_requested", hexadecimal(A)))
+    ensemble_state.log.add(ev.ExpiryRequested(ensemble_state.now, user="ann"), key=("expiry_requested", format_hex(A)))
     gone = ensemble_state.wait(1_000).take([], expiries={}).gone[A]
     assert (gone.cause, gone.by) == ("ended", "ann")
 
@@ -136,7 +136,7 @@ def test_one_that_was_ended_here() -> None:
 def test_one_that_outlived_the_attempt_is_not_said_to_be_ended_by_anybody() -> None:
     ensemble_state = Round()
     ensemble_state.take([(A, START_MS)], expiries={A: START_MS + 4_000})
-    ensemble_state.log.add(ev.ExpiryRequested(ensemble_state.now, user="ann"), key=("expiry_requested", hexadecimal(A)))
+    ensemble_state.log.add(ev.ExpiryRequested(ensemble_state.now, user="ann"), key=("expiry_requested", format_hex(A)))
     ensemble_state.wait(60_000).take([(A, ensemble_state.now)], expiries={A: ensemble_state.now + 4_000})
     gone = ensemble_state.wait(1_000).take([], expiries={}).gone[A]
     assert (gone.cause, gone.by) == ("closed", "")
@@ -221,7 +221,7 @@ def listed(world: SimulatedCluster, topic: str = "sessions") -> Sessions:
 
 
 def parting(world: SimulatedCluster, session: int) -> ExpiryPreview:
-    value = world.value(f"session?id={hexadecimal(session)}")
+    value = world.value(f"session?id={format_hex(session)}")
     assert isinstance(value, ExpiryPreview)
     return value
 
@@ -255,8 +255,8 @@ def test_several_znodes_in_one_group_are_one_place() -> None:
 
 def test_the_bridges_own_is_known_and_refused() -> None:
     world = SimulatedCluster().start_nodes(1)
-    world.cluster_state.on_session(SessionFacts("live", world.now, 1, session=C, timeout=6_000), world.now)
-    own = listed(world).sessions[hexadecimal(C)]
+    world.cluster_state.on_session(SessionStatus("live", world.now, 1, session=C, timeout_ms=6_000), world.now)
+    own = listed(world).sessions[format_hex(C)]
     assert own.own and own.name == "Zooscope" and own.connected and own.timeout == 6_000
     refusal = parting(world, C).refusal
     assert refusal is not None and "own session" in refusal.message
@@ -271,12 +271,12 @@ def test_it_is_sorted_filtered_and_comes_in_windows() -> None:
     world.advance(500)
     names = [listed(world).sessions[ident].name for ident in listed(world).order]
     assert names == [f"host-{number}" for number in range(12)], "9 before 10"
-    assert listed(world, "sessions?order=owned&limit=4").order == [hexadecimal(A + n) for n in (0, 3, 6, 9)]
+    assert listed(world, "sessions?order=owned&limit=4").order == [format_hex(A + n) for n in (0, 3, 6, 9)]
     window = listed(world, "sessions?offset=10&limit=5")
     assert len(window.order) == 2 and window.matching == 12
-    assert listed(world, "sessions?filter=HOST-7").order == [hexadecimal(A + 7)]
-    assert listed(world, "sessions?filter=%2Fother%2F9").order == [hexadecimal(A + 9)]
-    assert listed(world, "sessions?reverse=yes&limit=1").order == [hexadecimal(A + 11)]
+    assert listed(world, "sessions?filter=HOST-7").order == [format_hex(A + 7)]
+    assert listed(world, "sessions?filter=%2Fother%2F9").order == [format_hex(A + 9)]
+    assert listed(world, "sessions?reverse=yes&limit=1").order == [format_hex(A + 11)]
     assert listed(world, "sessions?show=unconnected").matching == 0
 
 
@@ -357,7 +357,7 @@ def test_readers_of_a_lock_have_no_heir() -> None:
 
 
 def test_a_session_that_is_not_there() -> None:
-    assert parting(SimulatedCluster(), A) == ExpiryPreview(hexadecimal(A), False)
+    assert parting(SimulatedCluster(), A) == ExpiryPreview(format_hex(A), False)
 
 
 # ---- the story ----
@@ -365,7 +365,7 @@ def test_a_session_that_is_not_there() -> None:
 
 def test_the_story_says_that_a_person_ended_it() -> None:
     world = SimulatedCluster().start_nodes(3)
-    world.report("lab", "asked", action="session.expire", by="ann", session=hexadecimal(world.sessions["node-1"]))
+    world.report("lab", "asked", action="session.expire", by="ann", session=format_hex(world.sessions["node-1"]))
     # Its client hears of it before the bridge does.
     world.report("node-1", "suspended")
     world.report("node-1", "lost")
@@ -378,14 +378,14 @@ def test_the_story_says_that_a_person_ended_it() -> None:
     assert "session expired" not in world.headline and "joined /election as" in world.headline
     words = [moment.label for moment in world.timeline.events.values()]
     assert any("session was expired by ann" in label for label in words), words
-    assert listed(world).ended[hexadecimal(0x200000000001000)].user == "ann"
+    assert listed(world).ended[format_hex(0x200000000001000)].user == "ann"
 
 
 def test_one_that_was_paused_and_ended_did_not_expire() -> None:
     world = SimulatedCluster().start_nodes(3)
     world.report("node-2", "asked", action="node.pause", by="ann")
     world.advance(1_000)
-    world.report("lab", "asked", action="session.expire", by="bob", session=hexadecimal(world.sessions["node-2"]))
+    world.report("lab", "asked", action="session.expire", by="bob", session=format_hex(world.sessions["node-2"]))
     world.expire("node-2")
     world.advance(3_000)
     assert "its session was expired by bob" in world.headline and "session expired" not in world.headline, (
@@ -395,7 +395,7 @@ def test_one_that_was_paused_and_ended_did_not_expire() -> None:
 
 def test_another_session_that_ends_later_is_not_blamed_on_anybody() -> None:
     world = SimulatedCluster().start_nodes(3)
-    world.report("lab", "asked", action="session.expire", by="ann", session=hexadecimal(world.sessions["node-1"]))
+    world.report("lab", "asked", action="session.expire", by="ann", session=format_hex(world.sessions["node-1"]))
     world.advance(60_000)
     world.expire("node-1")
     world.advance(3_000)
@@ -413,7 +413,7 @@ def test_the_list_and_the_timeline_agree_on_why_a_session_ended() -> None:
         world.advance(after)
         world.expire(who)
         world.probe()
-        assert world.value("sessions").ended[hexadecimal(world.sessions[who])].cause == cause
+        assert world.value("sessions").ended[format_hex(world.sessions[who])].cause == cause
         assert words in {one.label for one in world.timeline.events.values() if one.lane == who}
 
 

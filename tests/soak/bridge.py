@@ -139,7 +139,7 @@ class Watched:
         self_check = self._mirror.self_check
         known = Dump(
             settled=self._mirror.settled,
-            transactions=self._mirror.facts.transactions and self._recorder._complete,
+            transactions=self._mirror.facts.uses_transaction_stream and self._recorder._complete,
             last=self._log.last,
             checked=self_check.checked,
             mismatches=self_check.mismatches,
@@ -156,7 +156,7 @@ class Watched:
 
 def main() -> None:
     parser = argparse.ArgumentParser()
-    parser.add_argument("hosts", type=connect_string.parse)
+    parser.add_argument("hosts", type=connect_string.parse_connect_string)
     parser.add_argument("socket", type=Path)
     parser.add_argument("dump", type=Path)
     parser.add_argument("--drop", type=int, default=0)

@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 
 from tests.soak.logbook import Run
 from tests.soak.record import Op, ephemeral
-from zkbridge.model.observations import hexadecimal
+from zkbridge.model.observations import format_hex
 from zkbridge.model.znode import Znode, join, name_of, parent_of
 
 FOREVER = 1 << 62
@@ -71,15 +71,15 @@ def same_shown(path: str, znode: Znode | None, shown: Mapping[str, Any]) -> list
     if znode is None or not shown["exists"]:
         return [] if (znode is None) != shown["exists"] else [f"C: topic 'znode' is wrong about whether {path} exists"]
     stat = {
-        "czxid": hexadecimal(znode.czxid),
-        "mzxid": hexadecimal(znode.mzxid),
-        "pzxid": hexadecimal(znode.pzxid),
+        "czxid": format_hex(znode.czxid),
+        "mzxid": format_hex(znode.mzxid),
+        "pzxid": format_hex(znode.pzxid),
         "ctime": znode.ctime,
         "mtime": znode.mtime,
         "version": znode.version,
         "cversion": znode.cversion,
         "aversion": znode.aversion,
-        "owner": hexadecimal(znode.owner),
+        "owner": format_hex(znode.owner),
         "data_length": znode.data_length,
         "children": znode.num_children,
     }
@@ -343,7 +343,7 @@ def _unique(run: Run) -> list[str]:
 
 
 def _row(name: str, znode: Znode) -> tuple[str, str, int, int, int, str]:
-    owner = hexadecimal(znode.owner) if znode.kind == "ephemeral" else ""
+    owner = format_hex(znode.owner) if znode.kind == "ephemeral" else ""
     return name, znode.kind, znode.num_children, znode.data_length, znode.version, owner
 
 

@@ -14,7 +14,7 @@ from kazoo.exceptions import NodeExistsError
 from zkbridge.lab import node
 from zkbridge.lab.workload import worker
 from zkbridge.lab.workload.worker import Sent, Worker
-from zkbridge.model.workload import STATUS, Result, write
+from zkbridge.model.workload import STATUS_PATH, TaskResult, encode_json
 from zkbridge.model.znode import join, name_of
 
 BETWEEN = 1.0 * float(os.environ.get("ZOOSCOPE_TIMEOUT_SCALE", "1"))
@@ -25,12 +25,12 @@ class Careless(Worker):
     _pauses = True
 
     def _commit(self, tasks: list[str]) -> Sent:
-        result = write(Result(self._node, name_of(self._entry)))
+        result = encode_json(TaskResult(self._node, name_of(self._entry)))
         for task in tasks:
             try:
-                self._client.create(join(STATUS, task), result)
+                self._client.create(join(STATUS_PATH, task), result)
             except NodeExistsError:
-                self._client.set(join(STATUS, task), result)
+                self._client.set(join(STATUS_PATH, task), result)
         self._note("done", tasks)
         if self._pauses:
             self._pauses = False

@@ -23,7 +23,7 @@ from zkbridge.lab.workload.commands import WorkloadCommands
 from zkbridge.launcher import run_dir
 from zkbridge.launcher.process_log import Tail
 from zkbridge.launcher.run_dir import Registry, end
-from zkbridge.model.observations import LabFacts
+from zkbridge.model.observations import LabInfo
 from zkbridge.protocol.events import Summary
 from zkbridge.protocol.groups import Diagram
 from zkbridge.protocol.status import Status
@@ -68,7 +68,7 @@ class Labour:
         assert self.process.stdout is not None
         path, endpoint = self.process.stdout.readline().split()
         self.path, self.lab = Path(path), LabClient(endpoint)
-        self.cluster_state = ClusterState(made.tree, made.log, "demo", LabFacts(TICK_TIME_MS), clock())
+        self.cluster_state = ClusterState(made.tree, made.log, "demo", LabInfo(TICK_TIME_MS), clock())
         self.broken: list[tuple[str, str, str]] = []
         """The actions so far, each with its node."""
         self._tail = Tail(self.path / "records.jsonl")

@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator, Callable, Sequence
 
 from tests.support.ensemble import RunningEnsemble, wait_for
 from zkbridge.lab.links import HOST
-from zkbridge.model.transactions import Missed, Transaction
+from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.protocol.base import Problem
 from zkbridge.zookeeper.learner import Leader, Learner, Refusal
 from zkbridge.zookeeper.tls import TlsContext
@@ -23,9 +23,9 @@ class Listening:
         *,
         replays: float = float("inf"),
         tls: TlsContext | None = None,
-        tell: Callable[[Sequence[Transaction | Missed]], None] = lambda heard: None,
+        tell: Callable[[Sequence[Transaction | TransactionGap]], None] = lambda heard: None,
     ) -> None:
-        self.heard: list[Transaction | Missed] = []
+        self.heard: list[Transaction | TransactionGap] = []
         self.problems: list[Problem | None] = []
         self._ensemble = ensemble
         self._leader = ""
@@ -39,8 +39,8 @@ class Listening:
         return [one for one in self.heard if isinstance(one, Transaction)]
 
     @property
-    def missed(self) -> list[Missed]:
-        return [one for one in self.heard if isinstance(one, Missed)]
+    def missed(self) -> list[TransactionGap]:
+        return [one for one in self.heard if isinstance(one, TransactionGap)]
 
     @contextlib.asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
@@ -56,7 +56,7 @@ class Listening:
         """Wait until it has heard that this znode was created."""
         await until(f"{path} is heard", lambda: any(w.path == path for t in self.transactions[-50:] for w in t.writes))
 
-    def _hear(self, heard: Sequence[Transaction | Missed]) -> None:
+    def _hear(self, heard: Sequence[Transaction | TransactionGap]) -> None:
         self.heard.extend(heard)
         self.tell(heard)
 

@@ -17,9 +17,9 @@ from tests.support.listening import Listening
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.mirror.mirror import Mirror
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.connect_string import parse
-from zkbridge.model.hidden import NOTHING
-from zkbridge.model.observations import SessionFacts
+from zkbridge.model.connect_string import parse_connect_string
+from zkbridge.model.hidden import NO_FILTER
+from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode, join
 from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES
 from zkbridge.protocol.znodes import Change
@@ -43,16 +43,16 @@ class Mirroring:
         **coming: Any,
     ) -> None:
         self.tree, self.log = Tree(), ChangeLog()
-        self.session = Session(parse(hosts), clock, timeout=session, **coming)
+        self.session = Session(parse_connect_string(hosts), clock, timeout=session, **coming)
         self.changes: list[Change] = []
-        self.facts: list[SessionFacts] = []
+        self.facts: list[SessionStatus] = []
         self.mirror = Mirror(
             self.session,
             self.tree,
             self.log,
             clock,
             preview=preview,
-            parents=coming.get("hidden", NOTHING).parents,
+            parents=coming.get("hidden", NO_FILTER).parents,
             leader_tells=lambda: listening is not None and listening.learner.listening,
             may_read=Listening.may_read,
             on_changes=self.changes.extend,
@@ -129,8 +129,8 @@ def _forget_what_servers_differ_in(states: dict[str, Znode]) -> None:
 def _as_shown(real: Znode, znode: Znode) -> Znode:
     """A znode as the mirror knows it: without data that Zooscope may not read, and with the kind that only the leader
     tells."""
-    if znode.locked:
-        real = msgspec.structs.replace(real, data=b"", locked=True)
+    if znode.is_unreadable:
+        real = msgspec.structs.replace(real, data=b"", is_unreadable=True)
     if znode.owner and not znode.session:
         real = msgspec.structs.replace(real, owner=znode.owner)
     return real

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from tests.support.ensemble import wait_for
 from zkbridge.launcher.process_log import Tail
-from zkbridge.model.process_log import Record
+from zkbridge.model.process_log import ProcessRecord
 
 
 class Nodes:
@@ -20,7 +20,7 @@ class Nodes:
         self.records = folder / "records.jsonl"
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
         self._tail = Tail(self.records)
-        self._said: list[Record] = []
+        self._said: list[ProcessRecord] = []
 
     def start(self, name: str) -> None:
         command = [sys.executable, "-m", "zkbridge.lab.node", "--zookeeper", self.hosts, "--name", name]
@@ -36,12 +36,12 @@ class Nodes:
     def signal(self, name: str, number: signal.Signals) -> None:
         self.processes[name].send_signal(number)
 
-    def said(self, name: str, kind: str) -> list[Record]:
+    def said(self, name: str, kind: str) -> list[ProcessRecord]:
         """All records of this kind that ``name`` wrote so far, oldest first."""
         self._said += self._tail.read_new()
         return [record for record in self._said if record.who == name and record.kind == kind]
 
-    def wait(self, name: str, kind: str, count: int = 1, timeout: float = 15.0) -> Record:
+    def wait(self, name: str, kind: str, count: int = 1, timeout: float = 15.0) -> ProcessRecord:
         """Wait until ``name`` has written ``count`` records of ``kind``. Returns the last of them."""
         wait_for(f"{name} says {kind} {count} times", lambda: len(self.said(name, kind)) >= count, timeout)
         return self.said(name, kind)[-1]

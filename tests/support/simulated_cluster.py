@@ -10,8 +10,8 @@ from zkbridge.events.sentence import format_plain
 from zkbridge.lab.scenarios.script import result_of
 from zkbridge.mirror.change_log import ChangeLog, Entry
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.observations import LabFacts, Member, Probe, SessionFacts, SessionSeen, hexadecimal
-from zkbridge.model.process_log import Record
+from zkbridge.model.observations import ClientConnection, LabInfo, Member, Probe, SessionStatus, format_hex
+from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.znode import Znode, join, parent_of
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.events import Summary, SummaryEntry, Timeline
@@ -35,7 +35,7 @@ class SimulatedCluster:
         self.tree = Tree()
         self.log = ChangeLog()
         self.tree.apply({"/": Znode()})
-        self.lab = LabFacts(TICK_MS) if lab else None
+        self.lab = LabInfo(TICK_MS) if lab else None
         self.cluster_state = ClusterState(self.tree, self.log, "demo", self.lab, self.now)
         self.scenarios = Scenarios({}, [])
         self.connection_count = 0
@@ -45,7 +45,7 @@ class SimulatedCluster:
         self.sequence_numbers: dict[str, int] = {}
         self.modes = {"1": "follower", "2": "leader", "3": "follower"}
         if live:
-            self.cluster_state.on_session(SessionFacts("live", self.now, 1), self.now)
+            self.cluster_state.on_session(SessionStatus("live", self.now, 1), self.now)
 
     def advance(self, ms: float) -> SimulatedCluster:
         end = self.now + ms
@@ -106,7 +106,7 @@ class SimulatedCluster:
 
     def report(self, node_id: str, kind: str, at: float | None = None, **fields: Any) -> None:
         """Add a record to the lab's process log."""
-        self.cluster_state.on_record(Record(at or self.now, node_id, kind, **fields), self.now)  # type: ignore[arg-type]
+        self.cluster_state.on_record(ProcessRecord(at or self.now, node_id, kind, **fields), self.now)  # type: ignore[arg-type]
 
     def start_node(self, node_id: str) -> None:
         self.report(node_id, "spawned", pid=1000 + len(self.sessions))
@@ -121,7 +121,7 @@ class SimulatedCluster:
         self.report(
             node_id,
             "connected",
-            session=hexadecimal(session),
+            session=format_hex(session),
             server="127.0.0.1:2182",
             timeout=SESSION_TIMEOUT_MS,
             asked=SESSION_TIMEOUT_MS,
@@ -226,5 +226,5 @@ class SimulatedCluster:
         return self.summary[-1]
 
 
-def make_session_seen(session: int, last_seen_ms: float) -> SessionSeen:
-    return SessionSeen(session, "127.0.0.1:5000", SESSION_TIMEOUT_MS, last_seen_ms)
+def make_session_seen(session: int, last_seen_ms: float) -> ClientConnection:
+    return ClientConnection(session, "127.0.0.1:5000", SESSION_TIMEOUT_MS, last_seen_ms)

@@ -16,7 +16,7 @@ async def test_an_order_arrives_while_many_clients_are_told(tmp_path: Path, monk
     taken: list[Order] = []
     clients = SeenClients(lambda: 0, taken.append)
     for number in range(1, 900):
-        clients.session(number, "127.0.0.1:1").seen.data = {f"/{number}/{'a' * 900}"}
+        clients.session(number, "127.0.0.1:1").seen.data_watches = {f"/{number}/{'a' * 900}"}
     serving = asyncio.create_task(clients.serve(Path("socket")))
     await until("it listens", Path("socket").exists)
     await order(Path("socket"), Order(cut_off=7))

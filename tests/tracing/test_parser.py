@@ -67,9 +67,9 @@ def test_frames_are_read_however_they_are_cut(sizes: list[int], data: bytes) -> 
     for byte in back:
         client.reader.answered(bytes([byte]))
     seen = client.sessions[42].seen
-    assert seen.data == {"/election/c_1"} and not seen.unread
-    assert seen.lines["/election"].made == {"/election/c_0000000002": "ephemeral"}
-    assert seen.lines["/election"].looked and not seen.lines["/election"].open
+    assert seen.data_watches == {"/election/c_1"} and not seen.untraceable_reason
+    assert seen.queues["/election"].own_znodes == {"/election/c_0000000002": "ephemeral"}
+    assert seen.queues["/election"].last_read_at and not seen.queues["/election"].pending_requests
 
 
 @pytest.mark.parametrize(
@@ -88,7 +88,7 @@ def test_what_cannot_be_read_makes_a_client_unknown(bytes_: bytes) -> None:
     client.reader.asked(bytes_)
     client.reader.answered(b"more" * 100)
     seen = client.sessions[42].seen
-    assert seen.unread and not seen.lines
+    assert seen.untraceable_reason and not seen.queues
 
 
 @given(st.binary(max_size=300), st.binary(max_size=300))
@@ -111,7 +111,7 @@ def test_names_in_a_list_are_counted_unless_it_is_cut_or_hostile() -> None:
 def test_a_client_that_speaks_tls_is_listed_as_such() -> None:
     client = Client()
     client.reader.asked(b"\x16\x03\x01\x02\x00\x01")
-    assert "TLS" in client.sessions[0].seen.unread
+    assert "TLS" in client.sessions[0].seen.untraceable_reason
 
 
 def test_passwords_are_not_kept() -> None:
@@ -119,7 +119,7 @@ def test_passwords_are_not_kept() -> None:
     client.greet()
     client.reader.asked(asked(-4, Auth(0, "digest", PASSWORD.decode())))
     seen = client.sessions[42].seen
-    assert seen.heard and not seen.unread
+    assert seen.last_seen and not seen.untraceable_reason
     parts = [vars(part) for part in (client.reader, client.reader._there, client.sessions[42])]
     assert PASSWORD.decode() not in str(parts)
 
@@ -142,6 +142,8 @@ def test_only_so_many_watches_are_kept_and_none_after_the_connection(early: bool
             client.greet()
             client.reader.asked(set_watches(count))
         seen = client.sessions[42].seen
-        assert (len(seen.data), bool(seen.unread)) == ((count, False) if count * 100 <= MOST_WATCHED else (0, True))
+        assert (len(seen.data_watches), bool(seen.untraceable_reason)) == (
+            (count, False) if count * 100 <= MOST_WATCHED else (0, True)
+        )
         client.reader.ended()
-        assert not seen.data
+        assert not seen.data_watches

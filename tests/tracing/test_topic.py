@@ -12,7 +12,7 @@ from kazoo.protocol.serialization import Connect, Create, Delete, Exists, GetChi
 from kazoo.security import OPEN_ACL_UNSAFE
 
 from tests.support.simulated_cluster import SimulatedCluster
-from zkbridge.model.seen_clients import SeenClient
+from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.model.znode import join, name_of, parent_of
 from zkbridge.protocol.tracing import TracedClient
 from zkbridge.tracing.client import Reader, Session
@@ -43,7 +43,7 @@ class Ensemble:
 
     def tell(self) -> None:
         for client in self.clients:
-            seen = msgspec.json.decode(msgspec.json.encode(client.session.seen), type=SeenClient)
+            seen = msgspec.json.decode(msgspec.json.encode(client.session.seen), type=ClientTrace)
             self.world.cluster_state.on_client(seen)
         self.world.advance(1)
         self.blamed += [one.message for one in self.world.value("tracing").clients if one.verdict == "wrong"]

@@ -12,7 +12,7 @@ from django.core.management import CommandError, call_command
 from dashboard.core import clusters
 from dashboard.management import start
 from dashboard.management.commands import demo
-from zkbridge.model.connect_string import BadHosts
+from zkbridge.model.connect_string import ConnectStringError
 from zkbridge.protocol.clusters import Cluster, ConfigError
 
 NOTHING: dict[str, Any] = {"config": "", "zookeeper": "", "name": "", "preview_bytes": "", "allow_changes": False}
@@ -105,7 +105,7 @@ def test_what_the_environment_names_is_looked_at(monkeypatch: pytest.MonkeyPatch
     assert refusal(zookeeper="zk").startswith(f"ZOOSCOPE_TLS_CA: {tmp_path}/ca.pem cannot be read")
     monkeypatch.delenv("ZOOSCOPE_TLS_CA")
     assert refusal().startswith("No cluster specified")
-    with pytest.raises(BadHosts):
+    with pytest.raises(ConnectStringError):
         chosen(zookeeper="zk:no")
 
 

@@ -253,12 +253,12 @@ def test_what_was_locked_meanwhile_is_not_found() -> None:
         pass
     value = bench.value("value", in_="data")
     assert not value.hits and not value.done, "before they were read anew nobody knows whether they may be shown"
-    bench.tree.apply({"/a/n0001": Znode(czxid=1, locked=True)})
+    bench.tree.apply({"/a/n0001": Znode(czxid=1, is_unreadable=True)})
     bench.finish()
     value = bench.value("value", in_="data")
     assert shown(value) == ["/a/n0000", "/a/n0002"] and value.done
     assert bench.searches.shown(topic("value", in_="data")) == shown(value), "these are read again and again"
-    bench.tree.apply({"/a/n0002": Znode(czxid=1, locked=True)})
+    bench.tree.apply({"/a/n0002": Znode(czxid=1, is_unreadable=True)})
     bench.searches.on_changes([Change(9, 0, "acl", "/a/n0002")])
     bench.finish()
     assert shown(bench.value("value", in_="data")) == ["/a/n0000"]
@@ -266,7 +266,9 @@ def test_what_was_locked_meanwhile_is_not_found() -> None:
 
 def test_what_could_not_be_searched_is_told() -> None:
     bench = Bench(wide(3))
-    bench.tree.apply({"/a": Znode(czxid=1, num_children=4, locked=True), "/a/n0001": Znode(czxid=1, locked=True)})
+    bench.tree.apply(
+        {"/a": Znode(czxid=1, num_children=4, is_unreadable=True), "/a/n0001": Znode(czxid=1, is_unreadable=True)}
+    )
     for where, left_out in (("path", 1), ("data", 2)):
         assert bench.value("n", in_=where).omitted_count == 0
         bench.finish()

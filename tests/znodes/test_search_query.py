@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 from zkbridge.mirror.tree import FreshTree, Tree
-from zkbridge.model.znode import Packed, Znode, pack
+from zkbridge.model.znode import PackedZnode, Znode, pack
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.search import SearchResults
 from zkbridge.znodes import search_query as module
@@ -36,11 +36,11 @@ class Ensemble:
         self.read_paths += request.data
         return [Answer([self._one(path, request.preview) for path in request.data], 1)]
 
-    def _one(self, path: str, preview: int) -> Packed | int:
+    def _one(self, path: str, preview: int) -> PackedZnode | int:
         return NO_AUTH if path == "/secret" else packed(path, preview)
 
 
-def packed(path: str, preview: int = PREVIEW) -> Packed:
+def packed(path: str, preview: int = PREVIEW) -> PackedZnode:
     return pack(Znode(1, data=DATA[path][:preview], data_length=len(DATA[path])))
 
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from zkbridge.model.connect_string import parse
+from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.znode import Znode, pack
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.status import Status
@@ -36,7 +36,7 @@ class SkipAclClient(CommandClient):
 
 @pytest.mark.parametrize("allow_changes", [True, False])
 async def test_concurrent_reads_send_one_probe_and_none_in_read_only_mode(allow_changes: bool) -> None:
-    client = SkipAclClient(Session(parse("host"), float), lambda: Status("live", 0, "tested", 1), float)
+    client = SkipAclClient(Session(parse_connect_string("host"), float), lambda: Status("live", 0, "tested", 1), float)
     znodes = ZnodeCommands(client, allow_changes=allow_changes)
     results = await asyncio.gather(*(znodes.read({"path": "/a"}) for _ in range(10)))
     assert client.write_count == int(allow_changes)

@@ -12,8 +12,8 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from zkbridge.model.observations import hexadecimal
-from zkbridge.model.znode import Znode, parent_of, told
+from zkbridge.model.observations import format_hex
+from zkbridge.model.znode import Znode, parent_of, to_stat
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry, CreateZnode, DeleteZnode, SetAcl, SetData, WriteBaseline
 from zkbridge.znodes.write_outcome import CurrentState, candidate_paths, determine_outcome
 from zkbridge.zookeeper.error_messages import Change
@@ -88,7 +88,7 @@ class Ensemble:
         parent = self.stat(above)
         assert parent is not None
         return WriteBaseline(
-            hexadecimal(self.zxid), hexadecimal(OURS), 6_000, 0.0, told(own) if own else None, above, told(parent)
+            format_hex(self.zxid), format_hex(OURS), 6_000, 0.0, to_stat(own) if own else None, above, to_stat(parent)
         )
 
     def evidence(self, change: Change, mark: WriteBaseline) -> CurrentState:
@@ -260,7 +260,7 @@ def test_what_may_not_be_read_is_not_compared() -> None:
     ensemble.do(SET)
     now = ensemble.evidence(SET, mark)
     assert now.znode is not None
-    locked = msgspec.structs.replace(now, znode=msgspec.structs.replace(now.znode, locked=True, data=b""))
+    locked = msgspec.structs.replace(now, znode=msgspec.structs.replace(now.znode, is_unreadable=True, data=b""))
     assert determine_outcome(SET, mark, locked).verdict == "undetermined"
     acl = SetAcl(X, READERS, 0)
     mark = ensemble.mark(acl)

@@ -7,8 +7,8 @@ from base64 import b64decode
 import pytest
 
 from tests.support.simulated_cluster import SimulatedCluster
-from zkbridge.model.hidden import Hidden
-from zkbridge.model.znode import CONTAINER_OWNER, kind_shown
+from zkbridge.model.hidden import PathFilter
+from zkbridge.model.znode import CONTAINER_OWNER, displayed_kind
 from zkbridge.model.znode import Znode as Kept
 from zkbridge.protocol.topics import format_topic, parse_topic
 from zkbridge.protocol.znodes import Children, Znode
@@ -23,7 +23,7 @@ def look(world: SimulatedCluster, path: str) -> Znode:
 
 
 def words(znode: Kept, holder: str = "") -> dict[str, str]:
-    return {one.field: one.description for one in explain("/x", znode, holder, kind_shown(znode, 0))}
+    return {one.field: one.description for one in explain("/x", znode, holder, displayed_kind(znode, 0))}
 
 
 def test_a_candidate_says_whose_it_is_and_where_it_stands() -> None:
@@ -105,7 +105,7 @@ def test_each_kind_of_owner(owner: int, holder: str, said: str) -> None:
 
 def test_a_locked_znode_says_so_and_nothing_else() -> None:
     world = SimulatedCluster(lab=False)
-    world.tree.apply({"/secret": Kept(locked=True)})
+    world.tree.apply({"/secret": Kept(is_unreadable=True)})
     locked = look(world, "/secret")
     assert locked.locked and locked.stat is None and locked.data == ""
     assert "no read access" in locked.summary
@@ -129,7 +129,7 @@ def test_znodes_and_rows_say_where_data_are_kept_back() -> None:
     world = SimulatedCluster(lab=False)
     world.put("/app/keys/one", b"")
     world.put("/app/open", b"x")
-    source = Redacted(world.cluster_state, Hidden([], ["/app/keys"]))
+    source = Redacted(world.cluster_state, PathFilter([], ["/app/keys"]))
     for path, redacted in (("/app", False), ("/app/keys", True), ("/app/keys/one", True)):
         znode = source.value(parse_topic(format_topic("znode", path=path)), world.now)
         assert isinstance(znode, Znode) and znode.redacted is redacted

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from zkbridge.model.connect_string import parse
+from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.status import MirrorStatus, Status
 from zkbridge.zookeeper.command_client import CommandClient
@@ -17,7 +17,7 @@ class Connected(Session):
 
 def refusal(state: MirrorStatus, *, reading: bool) -> str:
     """The words of it, '' for none."""
-    session = Connected(parse("host"), lambda: 1_000.0)
+    session = Connected(parse_connect_string("host"), lambda: 1_000.0)
     asker = CommandClient(session, lambda: Status(state, 0, "tested", 1, server="host:2181"), lambda: 1_000.0)
     try:
         asker.need_live(reading=reading)

@@ -11,7 +11,7 @@ import pytest
 from tests.support.mirroring import clock, mirroring
 from tests.zookeeper.fakes import GREETING, SRVR, Handler, refusing, saying, serving
 from tests.zookeeper.test_identity import MD5, asking
-from zkbridge.model.connect_string import parse
+from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.zookeeper import diagnosis
@@ -39,7 +39,7 @@ def reply_with_zxids(zxids: Iterable[int], outstanding: int) -> Handler:
 
 async def connect_once(handler: Handler, identity: Identity | None = None) -> Problem:
     async with serving(handler) as port:
-        session = Session(parse(f"127.0.0.1:{port}"), clock, identity=identity)
+        session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock, identity=identity)
         await session.step()
     assert session.problem is not None
     return session.problem
@@ -102,7 +102,7 @@ async def test_digest_md5_refusal_mentions_fips_mode() -> None:
 async def test_precise_diagnosis_survives_generic_errors() -> None:
     handler = asking(lambda number, token: (-124, b""), [])
     async with serving(lambda reader, writer: handler(reader, writer)) as port:
-        session = Session(parse(f"127.0.0.1:{port}"), clock)
+        session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)
         await session.step()
         handler = close_immediately
         await session.step()

@@ -13,7 +13,7 @@ import pytest
 from tests.support.mirroring import clock
 from tests.zookeeper.fakes import Handler, saying, serving, silent
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.connect_string import Hosts
+from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.observations import Member
 from zkbridge.model.znode import Znode
 from zkbridge.zookeeper.discovery import REIDENTIFY_INTERVAL_SECONDS, Discovery, LeaderCheck
@@ -67,8 +67,8 @@ class Rig:
         self.ports = ports
         self.now = 0.0
         self.tree = Tree()
-        hosts = Hosts(tuple((HOST, port) for port in ports))
-        self.session = Session(Hosts(hosts.servers[:1]), clock)
+        hosts = ConnectString(tuple((HOST, port) for port in ports))
+        self.session = Session(ConnectString(hosts.servers[:1]), clock)
         self.discovery = Discovery(
             lambda: self.config, lambda: hosts, self.session, self.tree, monotonic=lambda: self.now
         )
@@ -79,7 +79,7 @@ class Rig:
 
     @property
     def known_ports(self) -> dict[str, int]:
-        return {member.id: member.port for member in self.discovery.members if member.where == "known"}
+        return {member.id: member.port for member in self.discovery.members if member.address_certainty == "known"}
 
 
 @contextlib.asynccontextmanager
@@ -169,7 +169,7 @@ async def test_other_standalone_server_is_foreign_but_an_alias_is_not(other_zxid
 async def test_session_does_not_move_to_an_unverified_server_with_other_znodes() -> None:
     async with connected("", Installation().server(1), Installation(500).server(1)) as rig:
         rig.tree.apply({"/": Znode(), "/app": Znode(czxid=1, ctime=1_000)})
-        session = Session(Hosts(((HOST, rig.ports[1]),)), clock)
+        session = Session(ConnectString(((HOST, rig.ports[1]),)), clock)
         session.admits = rig.discovery.admits
         rig.session.floor = 1
         assert not await session.step()
@@ -182,7 +182,7 @@ async def test_every_start_selects_the_first_installation_of_the_connect_string(
         ports = [await stack.enter_async_context(serving(Installation().server(1))) for _ in range(5)]
         for _ in range(5):
             rig = Rig("", ports)
-            rig.session.hosts = Hosts(tuple((HOST, port) for port in ports))
+            rig.session.hosts = ConnectString(tuple((HOST, port) for port in ports))
             stack.callback(asyncio.create_task(rig.session.run()).cancel)
             await until_connected(rig.session)
             assert rig.session.server == f"{HOST}:{ports[0]}"

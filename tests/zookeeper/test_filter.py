@@ -11,9 +11,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.connect_string import Hosts
-from zkbridge.model.hidden import Hidden
-from zkbridge.model.observations import Details, LabFacts, Member, Probe
+from zkbridge.model.connect_string import ConnectString
+from zkbridge.model.hidden import PathFilter
+from zkbridge.model.observations import LabInfo, Member, Probe, ServerMetricsReport
 from zkbridge.model.znode import Znode, join, pack, parent_of, unpack
 from zkbridge.protocol import prefixes
 from zkbridge.zookeeper.filter import NOWHERE, Filter
@@ -82,13 +82,13 @@ class Server:
     st.lists(PATHS, max_size=12), st.lists(PATHS, max_size=2), st.lists(PATHS, max_size=2), st.sampled_from(["", "/x"])
 )
 def test_what_is_hidden_never_was_there(paths: list[str], hidden: list[str], redacted: list[str], chroot: str) -> None:
-    hosts = Hosts((), chroot)
+    hosts = ConnectString((), chroot)
     whole = Server(paths, chroot)
-    every = [found for path, _ in whole.tree.walk() if (found := hosts.relative(path)) is not None]
+    every = [found for path, _ in whole.tree.walk() if (found := hosts.to_relative(path)) is not None]
     never = Server([path for path in every if path != "/" and not prefixes.is_covered(hidden, path)], chroot)
-    filtered = Filter(Hidden(hidden, redacted), hosts)
+    filtered = Filter(PathFilter(hidden, redacted), hosts)
     for path in every:
-        place = hosts.absolute(path)
+        place = hosts.to_absolute(path)
         (packed, names), _ = whole.through(filtered, MultiRead([place], [place]))
         (expected, children), _ = never.answer(MultiRead([place], [place]))
         if isinstance(expected, int):
@@ -107,7 +107,7 @@ def test_what_is_hidden_never_was_there(paths: list[str], hidden: list[str], red
 
 def test_a_hidden_znode_is_asked_about_as_one_that_is_not_there() -> None:
     """So the time that an answer takes tells nothing, and nothing is done there."""
-    server, filtered = Server(["/app/hush/b", "/app/open"]), Filter(Hidden(["/app/hush"]), Hosts(()))
+    server, filtered = Server(["/app/hush/b", "/app/open"]), Filter(PathFilter(["/app/hush"]), ConnectString(()))
     for request in (
         ReadData("/app/hush"),
         ReadAcl("/app/hush/b"),
@@ -124,7 +124,7 @@ def test_a_hidden_znode_is_asked_about_as_one_that_is_not_there() -> None:
 
 
 def test_nothing_is_made_in_its_place() -> None:
-    server, filtered = Server(["/app"]), Filter(Hidden(["/app/hush"]), Hosts(()))
+    server, filtered = Server(["/app"]), Filter(PathFilter(["/app/hush"]), ConnectString(()))
     make = Make("/app/hush", b"", [])
     assert server.through(filtered, make) == (None, NOT_HERE)
     assert server.through(filtered, Multi([make, Make("/app/hush/b", b"", [])])) == ([NOT_HERE, NO_NODE], 0)
@@ -133,14 +133,14 @@ def test_nothing_is_made_in_its_place() -> None:
 
 @pytest.mark.parametrize("data", [b"x" * 100, b"x", b"", None])
 def test_no_request_gets_longer_than_servers_take(data: bytes | None) -> None:
-    server, filtered = Server(["/app/hush"]), Filter(Hidden(["/app/hush"]), Hosts(()))
+    server, filtered = Server(["/app/hush"]), Filter(PathFilter(["/app/hush"]), ConnectString(()))
     request = WriteData("/app/hush", data, -1)
     server.through(filtered, request)
     assert len(server.asked[-1].serialize()) <= max(len(request.serialize()), 200)
 
 
 def test_redacted_data_are_read_by_nobody_but_the_bridge_itself() -> None:
-    server, filtered = Server(["/keys/one", "/zookeeper/config"]), Filter(Hidden([], ["/"]), Hosts(()))
+    server, filtered = Server(["/keys/one", "/zookeeper/config"]), Filter(PathFilter([], ["/"]), ConnectString(()))
     assert server.through(filtered, ReadData("/keys/one")) == (None, NO_AUTH)
     assert unpack(server.through(filtered, ReadStat("/keys/one"))[0]).data_length == 5
     config = ReadConfig()
@@ -148,20 +148,24 @@ def test_redacted_data_are_read_by_nobody_but_the_bridge_itself() -> None:
 
 
 def test_the_outermost_prefix_counts() -> None:
-    hidden = Hidden(["/a/b", "/a", "/a", "/ab/c"])
+    hidden = PathFilter(["/a/b", "/a", "/a", "/ab/c"])
     assert hidden.hidden == ("/a", "/ab/c") and hidden.parents == {"/", "/ab"}
     assert join("/", "a") in hidden.hidden and not hidden.hides("/ab")
 
 
 def test_counts_that_have_hidden_znodes_in_them_are_not_told() -> None:
     probe = Probe(Member("1", "h", 1), 1.0, "standalone", zxid=1, znodes=7)
-    details = Details("1", 1.0, "mntr", 71, 72, 73, open_files=74)
-    lab = LabFacts(2_000, "/app/hush/locks", "/registry")
-    open_, hidden = Hidden([], ["/keys"]), Hidden(["/app/hush"])
-    assert open_.probes((probe,)) == (probe,) and open_.details(details) == details and open_.lab(lab) == lab
-    assert hidden.probes((probe,))[0].znodes is None
-    shown = hidden.details(details)
+    details = ServerMetricsReport("1", 1.0, "mntr", 71, 72, 73, open_files=74)
+    lab = LabInfo(2_000, "/app/hush/locks", "/registry")
+    open_, hidden = PathFilter([], ["/keys"]), PathFilter(["/app/hush"])
+    assert (
+        open_.filter_probes((probe,)) == (probe,)
+        and open_.filter_details(details) == details
+        and open_.filter_lab_info(lab) == lab
+    )
+    assert hidden.filter_probes((probe,))[0].znodes is None
+    shown = hidden.filter_details(details)
     assert (shown.watches, shown.ephemerals, shown.data_size, shown.open_files) == (None, None, None, 74)
-    assert [lack.source for lack in shown.lacks] == ["hidden"]
-    found = hidden.lab(lab)
+    assert [lack.source for lack in shown.missing_metrics] == ["hidden"]
+    found = hidden.filter_lab_info(lab)
     assert found is not None and (found.election, found.registry) == ("", "/registry")

@@ -14,7 +14,7 @@ from kazoo.protocol.serialization import Connect
 
 from tests.support.mirroring import clock
 from tests.zookeeper.fakes import GREETING, Handler, serving
-from zkbridge.model.connect_string import parse
+from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.protocol.clusters import Cluster, Sasl
 from zkbridge.zookeeper import sasl
 from zkbridge.zookeeper.auth import MOST, Denied, Identity
@@ -192,7 +192,7 @@ async def test_a_server_that_demands_another_identity_is_heard_out(error: int) -
     """It answers the first request and hangs up: whoever sends more may miss the answer."""
     seen: list[tuple[int, bytes]] = []
     async with serving(asking(lambda n, token: (error, b"") if n == 1 else None, seen)) as port:
-        session = Session(parse(f"127.0.0.1:{port}"), clock)
+        session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)
         assert not await session.step()
     assert len(seen) == 1 and session.problem is not None
     assert session.problem.code == "auth-refused" and "requires authentication" in session.problem.message

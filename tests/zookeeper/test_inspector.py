@@ -17,7 +17,7 @@ from tests.support.ensemble import SCALE
 from tests.zookeeper import hostile
 from tests.zookeeper.fakes import Handler, saying, serving
 from tests.zookeeper.hostile import MNTR, NOT_SERVING, PAGE, REFUSED, commands, http, words
-from zkbridge.model.observations import Details, Member, Tally
+from zkbridge.model.observations import Member, MetricSummary, ServerMetricsReport
 from zkbridge.zookeeper import mntr
 from zkbridge.zookeeper.server_metrics import AGAIN, DEADLINE, MetricsReader
 
@@ -54,7 +54,7 @@ MONITOR = msgspec.json.encode(
     }
 )
 SNAPSHOT = http(b'{"zxid": "100000007", "timestamp": 1795715054, "command": "last_snapshot", "error": null}')
-TOLD = Details(
+TOLD = ServerMetricsReport(
     "1",
     NOW,
     "mntr",
@@ -67,9 +67,9 @@ TOLD = Details(
     2,
     0,
     NOW - 59_000,
-    Tally(2, 569.0),
-    Tally(1, 553.0),
-    Tally(824, 10_486.0),
+    MetricSummary(2, 569.0),
+    MetricSummary(1, 553.0),
+    MetricSummary(824, 10_486.0),
 )
 
 
@@ -86,7 +86,7 @@ async def inspecting(
             await metrics_reader.close()
 
 
-async def inspect(answers: Handler, admin: Handler | None = None, deadline: float = DEADLINE) -> Details:
+async def inspect(answers: Handler, admin: Handler | None = None, deadline: float = DEADLINE) -> ServerMetricsReport:
     """What is found, within the deadlines and within bounds of memory."""
     async with inspecting(answers, admin, deadline) as (metrics_reader, member):
         tracemalloc.start()
@@ -109,17 +109,17 @@ async def test_mntr_and_the_last_snapshot() -> None:
 
 async def test_monitor_tells_the_same_where_mntr_is_not_allowed() -> None:
     found = await inspect(words(mntr=REFUSED), commands(monitor=http(MONITOR), last_snapshot=SNAPSHOT))
-    assert (found.source, found.lacks) == ("AdminServer", ())
+    assert (found.source, found.missing_metrics) == ("AdminServer", ())
     assert msgspec.structs.replace(found, source="mntr", snapshot_zxid=None, snapshot_at=None) == TOLD
 
 
 async def test_where_only_srvr_is_allowed_it_is_said_what_would_allow_more() -> None:
     found = await inspect(words(mntr=REFUSED))
     assert (found.source, found.watches, found.snapshot_at) == ("", None, None)
-    assert [lack.source for lack in found.lacks] == ["mntr", "AdminServer"]
-    assert found.lacks[0].reason == "mntr is not in 4lw.commands.whitelist"
-    assert "mntr in 4lw.commands.whitelist" in found.lacks[0].setting
-    assert "admin_port" in found.lacks[1].setting
+    assert [lack.source for lack in found.missing_metrics] == ["mntr", "AdminServer"]
+    assert found.missing_metrics[0].reason == "mntr is not in 4lw.commands.whitelist"
+    assert "mntr in 4lw.commands.whitelist" in found.missing_metrics[0].setting
+    assert "admin_port" in found.missing_metrics[1].setting
 
 
 @pytest.mark.parametrize(("zxid", "timestamp"), [("-1", -1), ("100000000", 0)])
@@ -127,7 +127,7 @@ async def test_no_snapshot_yet(zxid: str, timestamp: int) -> None:
     """The second is what a follower says that has taken over its first state from the leader."""
     none = http(msgspec.json.encode({"zxid": zxid, "timestamp": timestamp, "command": "last_snapshot", "error": None}))
     found = await inspect(words(mntr=MNTR), commands(last_snapshot=none))
-    assert (found.snapshot_zxid, found.snapshot_at, found.lacks) == (None, None, ())
+    assert (found.snapshot_zxid, found.snapshot_at, found.missing_metrics) == (None, None, ())
 
 
 async def test_a_server_that_lost_its_leader_meanwhile_tells_nothing() -> None:
@@ -155,7 +155,7 @@ async def test_a_mntr_that(kind: str) -> None:
     found = await inspect(words(mntr=handler), commands(last_snapshot=SNAPSHOT), deadline)
     assert found.source == "" and found.watches is None
     assert found.snapshot_zxid == 0x100000007, "AdminServer is asked all the same"
-    (lack,) = found.lacks
+    (lack,) = found.missing_metrics
     assert lack.source == "mntr" and reason in lack.reason and "whitelist" not in lack.setting
 
 
@@ -190,8 +190,8 @@ async def test_an_adminserver_that(kind: str) -> None:
     found = await inspect(words(mntr=REFUSED), commands(monitor=handler, last_snapshot=handler), deadline)
     assert (found.source, found.watches, found.snapshot_zxid) == ("", None, None)
     if reason:
-        assert [lack.source for lack in found.lacks] == ["mntr", "AdminServer"]
-        assert reason in found.lacks[1].reason and "admin.enableServer" in found.lacks[1].setting
+        assert [lack.source for lack in found.missing_metrics] == ["mntr", "AdminServer"]
+        assert reason in found.missing_metrics[1].reason and "admin.enableServer" in found.missing_metrics[1].setting
 
 
 async def test_nobody_is_followed_elsewhere() -> None:
@@ -230,7 +230,7 @@ async def test_values_of_a_wrong_kind_are_no_answer(odd: str) -> None:
 async def test_a_snapshot_that_cannot_be(answer: bytes) -> None:
     found = await inspect(words(mntr=MNTR), commands(last_snapshot=http(answer)))
     assert found.source == "mntr" and found.snapshot_zxid is None
-    assert [lack.source for lack in found.lacks] == ["AdminServer"]
+    assert [lack.source for lack in found.missing_metrics] == ["AdminServer"]
 
 
 @given(
@@ -254,7 +254,7 @@ async def test_a_snapshot_that_cannot_be(answer: bytes) -> None:
 def test_numbers_that_cannot_be_are_left_out(told: dict[str, object]) -> None:
     found = mntr.details("1", NOW, "mntr", {"server_state": "leader", **told})
     assert found.watches is None or 0 <= found.watches < 2**63
-    for moment in (found.serving, found.leading):
+    for moment in (found.serving_since, found.leading_since):
         assert moment is None or 0 <= moment <= NOW
     msgspec.json.decode(msgspec.json.encode(found))
 
@@ -283,10 +283,14 @@ async def test_what_is_refused_is_not_asked_again_for_a_while() -> None:
     async with serving(words(mntr=refuse)) as port:
         member, there = Member("1", "127.0.0.1", port), True
         metrics_reader = MetricsReader(lambda: {member: "leader"} if there else {}, lambda: NOW, monotonic=lambda: now)
-        found: list[Details] = []
+        found: list[ServerMetricsReport] = []
         for _ in range(3):
             await metrics_reader.round(found.append)
-        assert asked == 1 and len({details.lacks for details in found}) == 1 and found[2].lacks[0].setting
+        assert (
+            asked == 1
+            and len({details.missing_metrics for details in found}) == 1
+            and found[2].missing_metrics[0].setting
+        )
         now += AGAIN + 1
         await metrics_reader.round(found.append)
         assert asked == 2
@@ -311,7 +315,7 @@ async def test_moments_are_reckoned_from_when_the_answer_came_not_from_when_it_w
         metrics_reader = MetricsReader(lambda: {member: "leader"}, lambda: now)
         found = await metrics_reader.inspect(member)
         await metrics_reader.close()
-    assert found is not None and found.leading == NOW + 500 - 59_000, "halfway, for it lies in between"
+    assert found is not None and found.leading_since == NOW + 500 - 59_000, "halfway, for it lies in between"
 
 
 async def test_those_that_do_not_serve_are_not_asked() -> None:
@@ -320,7 +324,7 @@ async def test_those_that_do_not_serve_are_not_asked() -> None:
 
     async with serving(never) as port:
         metrics_reader = MetricsReader(lambda: {Member("1", "127.0.0.1", port): "looking"}, lambda: NOW)
-        found: list[Details] = []
+        found: list[ServerMetricsReport] = []
         await metrics_reader.round(found.append)
         assert found == []
         await metrics_reader.close()

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from tests.zookeeper.fakes import Handler, saying, serving
-from zkbridge.model.transactions import Missed, Transaction, Unusual, Write
+from zkbridge.model.transactions import AclState, Transaction, TransactionGap, Write
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry
 from zkbridge.zookeeper import learner as module
@@ -60,9 +60,9 @@ def paths(*listed: str) -> bytes:
         ),
         (14, multi((2, text("/a")), (-1, struct.pack("!i", -101))), {}),
         (-1, struct.pack("!i", -110), {}),
-        (-10, struct.pack("!i", 6_000), {"opened": 6_000}),
-        (-11, b"", {"closed": True}),
-        (-11, paths("/a", "/b"), {"closed": True, "writes": (Write("deleted", "/a"), Write("deleted", "/b"))}),
+        (-10, struct.pack("!i", 6_000), {"opened_timeout_ms": 6_000}),
+        (-11, b"", {"closes_session": True}),
+        (-11, paths("/a", "/b"), {"closes_session": True, "writes": (Write("deleted", "/a"), Write("deleted", "/b"))}),
     ],
 )
 def test_a_record_of_each_type(kind: int, body: bytes, expected: dict[str, Any], digest: bytes) -> None:
@@ -157,14 +157,14 @@ async def test_after_a_snapshot_it_knows_ephemerals_and_what_may_be_read() -> No
     ]
     asked: list[int] = []
     heard, _ = await hear(leading(tree + establish(*records), asked=asked), 6)
-    missed = Missed(0, 1 << 32 | 5, unusual={"/ann": Unusual(ANN, 0)}, owners={"/ttl": -(1 << 56)})
+    missed = TransactionGap(0, 1 << 32 | 5, custom_acls={"/ann": AclState(ANN, 0)}, owners={"/ttl": -(1 << 56)})
     assert asked == [0] and heard[0] == missed
     assert [one.writes for one in heard[1:4]] == [
-        (Write("data", "/ann", 1, unread=True, length=3),),
+        (Write("data", "/ann", 1, is_data_unknown=True, length=3),),
         (Write("acl", "/ann", 1, acl=OPEN_ACL),),
         (Write("data", "/ann", 2, b"two"),),
     ]
-    assert heard[4] == Missed(1 << 32 | 8, 1 << 32 | 9), "a transaction of an unknown type"
+    assert heard[4] == TransactionGap(1 << 32 | 8, 1 << 32 | 9), "a transaction of an unknown type"
     assert heard[5].closed and heard[5].writes == (Write("deleted", "/mine"),)
 
 
@@ -189,7 +189,7 @@ async def test_an_ensemble_that_was_restored_from_a_backup(how: str, monkeypatch
         return writer
 
     heard, _ = await hear(next_leader, 4)
-    assert heard[-1] == Missed(second, 9, restored=True, unusual={}, owners={})
+    assert heard[-1] == TransactionGap(second, 9, is_restore=True, custom_acls={}, owners={})
     assert asked == [0, *[first] * len(turns), 0]
 
 

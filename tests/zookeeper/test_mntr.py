@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from zkbridge.model.observations import SessionCounters, Tally
+from zkbridge.model.observations import MetricSummary, SessionCounters
 from zkbridge.zookeeper import mntr
 
 DEFAULT_PROVIDER = {
@@ -41,5 +41,5 @@ def test_latency_and_session_counters_are_read(metrics: dict[str, str], source: 
         fields = {name: msgspec.Raw(value) for name, value in {"server_state": '"leader"', **metrics}.items()}
         values = mntr.of_json(fields)
     details = mntr.details("1", 0, source, values)
-    assert details.requests == Tally(622, 12_000_050)
+    assert details.requests == MetricSummary(622, 12_000_050)
     assert details.session_counters == SessionCounters(True, opened=11, closed=22, global_count=0, local_count=0)

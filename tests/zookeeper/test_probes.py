@@ -67,7 +67,7 @@ async def test_a_server_that_answers_nonsense_is_said_to(handler: Handler, reaso
     async with serving(handler) as port:
         result, took = await probe(port, None)
         assert result.mode == "" and reason in result.reason
-        assert result.late == reason.startswith("no response")
+        assert result.timed_out == reason.startswith("no response")
         assert took < 3
 
 
@@ -119,7 +119,7 @@ async def test_connection_limit_is_suspected_only_if_an_idle_connection_is_reset
 
     async with serving(close) as port:
         result, _ = await probe(port, None)
-    assert (result.mode, result.at_limit, "maxClientCnxns" in result.reason) == ("", resets, resets)
+    assert (result.mode, result.at_connection_limit, "maxClientCnxns" in result.reason) == ("", resets, resets)
 
 
 async def test_the_connection_that_asks_is_no_clients() -> None:
@@ -136,7 +136,7 @@ async def test_clients_are_those_with_a_session_where_they_are_told_one_by_one()
 
 
 async def test_one_of_which_nobody_knows_where_it_is_is_asked_nothing() -> None:
-    server_probes = ServerProbes(lambda: (Member("1", "127.0.0.1", 0, where="nowhere"),), clock)
+    server_probes = ServerProbes(lambda: (Member("1", "127.0.0.1", 0, address_certainty="nowhere"),), clock)
     (result,) = await server_probes.round()
     await server_probes.close()
     assert result.mode == "" and result.reason.startswith("its client address is unknown")
@@ -169,14 +169,14 @@ async def test_an_adminserver_that_answers_nonsense_does_no_harm(admin: Handler,
     async with serving(saying(SRVR % (b"3.8.0", b"leader"))) as port, serving(admin) as admin_port:
         result, took = await probe(port, admin_port)
         assert result.mode == "leader" and result.sessions is None and result.expiries is None
-        assert missing in result.missing and "admin.enableServer" in result.missing
+        assert missing in result.missing_hint and "admin.enableServer" in result.missing_hint
         assert took < 3
 
 
 async def test_what_is_not_asked_is_said() -> None:
     async with serving(saying(SRVR % (b"3.8.0", b"leader"))) as port:
         result, _ = await probe(port, None)
-        assert "AdminServer" in result.missing
+        assert "AdminServer" in result.missing_hint
 
 
 @pytest.mark.parametrize("host", ["a..b", "x" * 70, "a\0b"])

@@ -14,7 +14,7 @@ import pytest
 from tests.support.ensemble import SCALE
 from tests.support.mirroring import clock, mirroring
 from tests.zookeeper.fakes import SRVR, Dropping, Expiring, Handler, endless, old_server, saying, serving, silent
-from zkbridge.model.connect_string import parse
+from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.observations import WatchEvent
 from zkbridge.protocol.base import Problem
 from zkbridge.zookeeper import session as session_module
@@ -85,7 +85,7 @@ async def test_the_most_telling_problem_wins_and_all_are_said() -> None:
 
 
 async def test_requests_without_a_connection_end_as_lost() -> None:
-    session = Session(parse("127.0.0.1:1"), clock)
+    session = Session(parse_connect_string("127.0.0.1:1"), clock)
     ended: list[int] = []
     session.send(Sync("/"), lambda value, error: ended.append(error))
     assert ended == [LOST]
@@ -235,7 +235,7 @@ async def test_garbage_ends_the_connection_and_its_requests(garbage: bytes) -> N
 
 async def test_a_stall_of_our_own_is_not_held_against_the_server() -> None:
     async with serving(old_server()) as port:
-        session = Session(parse(f"127.0.0.1:{port}"), clock)
+        session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)
         running = asyncio.create_task(session.run())
         while not session.connected:  # noqa: ASYNC110
             await asyncio.sleep(0.01)
@@ -249,7 +249,7 @@ async def test_a_stall_of_our_own_is_not_held_against_the_server() -> None:
 async def test_a_peer_that_grants_sessions_and_drops_them_is_not_asked_again_and_again() -> None:
     peer = Dropping()
     async with serving(peer) as port:
-        session = Session(parse(f"127.0.0.1:{port}"), clock)
+        session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)
         running = asyncio.create_task(session.run())
         await asyncio.sleep(3.0)
         assert not running.done()
@@ -264,7 +264,7 @@ async def test_a_peer_that_calls_every_session_expired_is_asked_once_a_round(ses
     """It was asked again at once, hundreds of times, until Python's stack was full; and nobody was told why."""
     peer = Expiring()
     async with serving(peer) as port:
-        coming = Session(parse(f"127.0.0.1:{port}"), clock)
+        coming = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)
         coming.id = session
         assert not await coming.step()
     assert peer.asked == 1 + (session != 0)
@@ -281,7 +281,7 @@ async def test_a_connection_that_lasted_is_followed_by_another_at_once(monkeypat
     monkeypatch.setattr(session_module, "STEADY", 0.3)
     monkeypatch.setattr(session_module, "_rest", resting)
     async with serving(peer) as port:
-        session = Session(parse(f"127.0.0.1:{port}"), clock)
+        session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)
         running = asyncio.create_task(session.run())
         async with asyncio.timeout(10 * SCALE):
             while peer.sessions < 4:  # noqa: ASYNC110
@@ -296,7 +296,7 @@ async def test_pauses_between_servers_differ(monkeypatch: pytest.MonkeyPatch) ->
     async def sleep(seconds: float) -> None:
         slept.append(seconds)
 
-    session = Session(parse("127.0.0.1:1,127.0.0.2:1,127.0.0.3:1"), clock)
+    session = Session(parse_connect_string("127.0.0.1:1,127.0.0.2:1,127.0.0.3:1"), clock)
     monkeypatch.setattr(asyncio, "sleep", sleep)
     for _ in range(5):
         assert not await session.step()

@@ -18,7 +18,7 @@ import pytest
 from tests.support.mirroring import clock
 from tests.zookeeper.certificates import Authority
 from tests.zookeeper.fakes import GREETING, SRVR, Handler, refusing, saying, serving, silent
-from zkbridge.model.connect_string import parse
+from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.observations import Member
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.clusters import Tls
@@ -80,7 +80,7 @@ def telling(context: ssl.SSLContext) -> Iterator[int]:
 
 @contextlib.asynccontextmanager
 async def connecting(hosts: str, tls: Tls | None) -> AsyncIterator[Session]:
-    session = Session(parse(hosts), clock, tls=TlsContext(tls) if tls is not None else None)
+    session = Session(parse_connect_string(hosts), clock, tls=TlsContext(tls) if tls is not None else None)
     running = asyncio.create_task(session.run())
     try:
         async with asyncio.timeout(20):

@@ -11,7 +11,7 @@ from zkbridge.alerts.notifier import MonitoringService
 from zkbridge.alerts.rules import describe
 from zkbridge.alerts.topic import Alerts
 from zkbridge.lab.bridge_commands import check_param_names
-from zkbridge.model.hidden import Hidden
+from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol.alert_rules import InvalidRuleError, Rule, parse_rules
 from zkbridge.protocol.alerts import AlertRules, ChangeRules, EvaluateRule, RuleTestResult
 from zkbridge.protocol.base import CommandError, Message
@@ -21,7 +21,7 @@ from zkbridge.znodes.commands import Handler, read_params
 class AlertCommands:
     """``alerts`` has the rules that are in use."""
 
-    def __init__(self, monitoring: MonitoringService, alerts: Alerts, hidden: Hidden) -> None:
+    def __init__(self, monitoring: MonitoringService, alerts: Alerts, hidden: PathFilter) -> None:
         self._monitoring, self._alerts, self._hidden = monitoring, alerts, hidden
         self.calls: dict[str, Handler] = {
             "alerts.read": self.read,

@@ -13,7 +13,7 @@ from typing import Any
 import msgspec
 
 from zkbridge.alerts.topic import AlertEvent
-from zkbridge.model.hidden import Hidden
+from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.alerts import Alert
 from zkbridge.protocol.base import Ms
@@ -98,7 +98,7 @@ class Ledger:
         return hashlib.sha256(f"{self.run} {one.number} {one.key}".encode()).hexdigest()[:24]
 
 
-def without_hidden(book: Book, hidden: Hidden) -> Book:
+def without_hidden(book: Book, hidden: PathFilter) -> Book:
     """Drop the rules, alerts and messages about paths that were hidden after the book was written."""
     changed = book.changed
     if changed is not None:

@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Container, Iterable, Mapping
 from zkbridge.alerts.rules import Figures
 from zkbridge.alerts.topic import Alerts
 from zkbridge.ensemble.time_series import SPANS, Plots, measured
-from zkbridge.model.observations import SessionFacts
+from zkbridge.model.observations import SessionStatus
 from zkbridge.protocol import topics
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.base import Message, Ms, Problem
@@ -51,7 +51,7 @@ class AlertMonitor:
 
     def second(
         self,
-        facts: SessionFacts,
+        facts: SessionStatus,
         ensemble: Ensemble | None,
         no_quorum: bool,
         rate: int,

@@ -19,7 +19,7 @@ from zkbridge.alerts.topic import AlertEvent
 from zkbridge.alerts.webhook import Outbox, Webhook
 from zkbridge.cluster_state import ClusterState
 from zkbridge.history.time_series_store import PlotKeeper, folder_of
-from zkbridge.model.hidden import Hidden
+from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol.alert_rules import DEFAULT_RULES, WEBHOOK_RECEIVER, Rule
 from zkbridge.protocol.base import CommandError, Ms
 
@@ -57,7 +57,7 @@ class MonitoringService:
         self,
         monitoring: Monitoring,
         cluster_state: ClusterState,
-        hidden: Hidden,
+        hidden: PathFilter,
         clock: Callable[[], Ms],
         election: Election | None = None,
     ) -> None:

@@ -9,8 +9,8 @@ import msgspec
 
 from zkbridge.alerts.state import IDLE, UNKNOWN, Finding
 from zkbridge.ensemble.status_topic import describe_foreign_addresses
-from zkbridge.model.observations import SessionFacts
-from zkbridge.model.text import clean, count, duration, listing
+from zkbridge.model.observations import SessionStatus
+from zkbridge.model.text import format_count, format_duration, format_list, sanitize_name
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import NOT_SERVING_ROLES, SERVING_ROLES, Ensemble, Server
@@ -25,7 +25,7 @@ class Figures(msgspec.Struct, frozen=True):
     lost; ``members(path)`` counts a group, or is None if Zooscope cannot list it; ``churn`` is None if no
     source counts sessions."""
 
-    session: SessionFacts
+    session: SessionStatus
     ensemble: Ensemble | None
     no_quorum: bool
     members: Callable[[str], int | None]
@@ -71,9 +71,11 @@ def _server_down(rule: Rule, figures: Figures) -> Findings | None:
     def one(server: Server) -> Finding:
         if server.role == "unknown" or server.id in figures.restarting:
             return UNKNOWN
-        why = f": {clean(server.reason.rstrip('.'), 120)}" if server.reason else ""
+        why = f": {sanitize_name(server.reason.rstrip('.'), 120)}" if server.reason else ""
         down = server.role == "down"
-        return Finding(down, not down and server.role != "looking", words=f"Server {clean(server.id)} is down{why}.")
+        return Finding(
+            down, not down and server.role != "looking", words=f"Server {sanitize_name(server.id)} is down{why}."
+        )
 
     return _each(figures, one)
 
@@ -85,7 +87,7 @@ def _outside_quorum(rule: Rule, figures: Figures) -> Findings | None:
         return None
 
     def evaluate(server: Server) -> Finding:
-        name = f"Server {clean(server.id)}"
+        name = f"Server {sanitize_name(server.id)}"
         if server.role in SERVING_ROLES or not server.voter:
             return Finding(False, True)
         if figures.no_quorum or server.id in figures.restarting:
@@ -93,7 +95,7 @@ def _outside_quorum(rule: Rule, figures: Figures) -> Findings | None:
         if server.role in NOT_SERVING_ROLES:
             return Finding(True, False, words=f"{name} is running but has not joined the quorum. Check its log.")
         if server.role == "unknown" and server.contact == "lost" and ensemble.quorum.has_quorum:
-            reason = clean(server.reason, 160)
+            reason = sanitize_name(server.reason, 160)
             return Finding(True, False, words=f"{name} stopped responding and may be outside the quorum: {reason}.")
         return UNKNOWN
 
@@ -103,9 +105,11 @@ def _outside_quorum(rule: Rule, figures: Figures) -> Findings | None:
     findings[""] = UNKNOWN if ensemble.quorum.unknown or figures.no_quorum else Finding(False, True)
     if (missing := ensemble.unidentified_outside) and not figures.restarting:
         suspects = [
-            clean(server.id) for server in ensemble.servers.values() if server.voter and server.role == "unknown"
+            sanitize_name(server.id)
+            for server in ensemble.servers.values()
+            if server.voter and server.role == "unknown"
         ]
-        message = f"{missing} of servers {listing(suspects)} {'is' if missing == 1 else 'are'} outside the quorum."
+        message = f"{missing} of servers {format_list(suspects)} {'is' if missing == 1 else 'are'} outside the quorum."
         findings[""] = Finding(True, False, words=f"{message} Zooscope cannot determine which. Check their logs.")
     return findings
 
@@ -114,14 +118,14 @@ def _separate_installations(rule: Rule, figures: Figures) -> Findings | None:
     ensemble = figures.ensemble
     if ensemble is not None and ensemble.foreign:
         return {"": Finding(True, False, words=describe_foreign_addresses(ensemble.foreign))}
-    return {"": Finding(False, True)} if figures.session.served else None
+    return {"": Finding(False, True)} if figures.session.is_serving else None
 
 
 def _lag(rule: Rule, figures: Figures) -> Findings | None:
     def one(server: Server) -> Finding:
         behind = 0 if server.role in LEADS else server.behind
-        words = f"is {count(behind or 0, 'transaction')} behind the leader, more than {_number(rule.above)}"
-        return _above(rule, behind, f"Server {clean(server.id)} {words}.")
+        words = f"is {format_count(behind or 0, 'transaction')} behind the leader, more than {_number(rule.above)}"
+        return _above(rule, behind, f"Server {sanitize_name(server.id)} {words}.")
 
     return _each(figures, one)
 
@@ -134,7 +138,7 @@ def _latency(rule: Rule, figures: Figures) -> Findings | None:
         if server.id in figures.untold and server.role not in ("down", "unknown"):
             value, over = server.latency, "on average since its role last changed"
         words = f"has a latency of {_number(value)} ms {over}, more than {_number(rule.above)} ms"
-        return _above(rule, value, f"Server {clean(server.id)} {words}.")
+        return _above(rule, value, f"Server {sanitize_name(server.id)} {words}.")
 
     return _each(figures, one)
 
@@ -147,22 +151,22 @@ def _each(figures: Figures, one: Callable[[Server], Finding]) -> Findings | None
 
 
 def _members(rule: Rule, figures: Figures) -> Findings | None:
-    if not figures.session.served:
+    if not figures.session.is_serving:
         return None
     found, wanted = figures.members(rule.path), rule.below or 0
     if found is None:
         return {rule.path: UNKNOWN}
-    words = f"{clean(rule.path)} has {count(found, 'member')}, fewer than {wanted:,}."
+    words = f"{sanitize_name(rule.path)} has {format_count(found, 'member')}, fewer than {wanted:,}."
     return {rule.path: Finding(found < wanted, found >= rule.clear_threshold, float(found), words)}
 
 
 def _application(rule: Rule, figures: Figures) -> Findings | None:
-    if not figures.session.served:
+    if not figures.session.is_serving:
         return None
     findings = {}
     for group in figures.groups:
         if group.critical:
-            words = f"{group.layout} at {clean(group.path)}: {' '.join(group.critical)}"
+            words = f"{group.layout} at {sanitize_name(group.path)}: {' '.join(group.critical)}"
             findings[group.path] = Finding(True, False, words=words)
         elif group.incomplete:
             findings[group.path] = UNKNOWN
@@ -174,14 +178,16 @@ def _sessions(rule: Rule, figures: Figures) -> Findings | None:
     if churn is None:
         return None
     qualifier = "About " if churn.estimated else "" if churn.complete else "At least "
-    message = f"{qualifier}{count(churn.ended, 'session')} ended within a minute, more than {_number(rule.above)}."
+    message = (
+        f"{qualifier}{format_count(churn.ended, 'session')} ended within a minute, more than {_number(rule.above)}."
+    )
     finding = _above(rule, churn.ended, message)
     # A lower bound can show that the threshold is exceeded, but not that it is met.
     return {"": finding if finding.wrong or churn.complete else UNKNOWN}
 
 
 def _stale(rule: Rule, figures: Figures) -> Findings | None:
-    state, served, problem = figures.session.state, figures.session.served, figures.session.problem
+    state, served, problem = figures.session.state, figures.session.is_serving, figures.session.problem
     if state == "connecting" and problem is None:
         return None
     words = "Zooscope has lost its connection to the ensemble, so its data is stale."
@@ -246,7 +252,7 @@ KINDS: dict[str, Kind] = {
     "lag": Kind(
         _lag,
         lambda rule: f"a server is more than {_number(rule.above)} transactions behind the leader",
-        lambda subject, value: f"Server {subject} is {count(int(value), 'transaction')} behind the leader",
+        lambda subject, value: f"Server {subject} is {format_count(int(value), 'transaction')} behind the leader",
         of_servers=True,
     ),
     "latency": Kind(
@@ -261,13 +267,13 @@ KINDS: dict[str, Kind] = {
     ),
     "members": Kind(
         _members,
-        lambda rule: f"{clean(rule.path)} has fewer than {rule.below or 0:,} members",
-        lambda subject, value: f"{subject} has {count(int(value), 'member')} again",
+        lambda rule: f"{sanitize_name(rule.path)} has fewer than {rule.below or 0:,} members",
+        lambda subject, value: f"{subject} has {format_count(int(value), 'member')} again",
     ),
     "sessions": Kind(
         _sessions,
         lambda rule: f"more than {_number(rule.above)} sessions end within a minute",
-        lambda subject, value: f"No more than {count(int(value), 'session')} ended within a minute",
+        lambda subject, value: f"No more than {format_count(int(value), 'session')} ended within a minute",
     ),
     "application": Kind(
         _application,
@@ -293,9 +299,9 @@ def ended(rule: Rule | None, subject: str, value: float | None, lasted: Ms, gone
 
     ``gone``: what it was about is there no more. ``rule`` is None where there is no such rule any more.
     """
-    after = f"after {duration(lasted)}"
+    after = f"after {format_duration(lasted)}"
     if rule is None:
         return f"The alert's rule was deleted {after}, so it is no longer evaluated."
     if gone and KINDS[rule.kind].of_servers:
-        return f"Server {clean(subject)} left the ensemble {after}."
-    return f"{KINDS[rule.kind].over(clean(subject), value or 0)}, {after}."
+        return f"Server {sanitize_name(subject)} left the ensemble {after}."
+    return f"{KINDS[rule.kind].over(sanitize_name(subject), value or 0)}, {after}."

@@ -164,10 +164,10 @@ class Election:
 
     async def _sync(self) -> None:
         """Wait until the server knows all changes until now, also whether this session has ended."""
-        await self._session.ask(Sync(self._session.hosts.absolute(self._path)))
+        await self._session.ask(Sync(self._session.hosts.to_absolute(self._path)))
 
     async def _make(self, path: Path, data: bytes, kind: ZnodeKind) -> None:
-        absolute, sequential = self._session.hosts.absolute(path), kind == "ephemeral"
+        absolute, sequential = self._session.hosts.to_absolute(path), kind == "ephemeral"
         try:
             await self._session.ask(Make(absolute, data, self._acl, kind, sequential=sequential))
         except ZooKeeperError as error:
@@ -187,7 +187,7 @@ class Election:
         with self._refusing("read the shared alert state"):
             await self._sync()
             try:
-                znode = unpack(await self._session.ask(ReadData(self._session.hosts.absolute(self._book))))
+                znode = unpack(await self._session.ask(ReadData(self._session.hosts.to_absolute(self._book))))
             except ZooKeeperError as error:
                 if error.code != NO_NODE:
                     raise
@@ -204,7 +204,7 @@ class Election:
 
     async def write(self, book: Book) -> bool:
         """Write the book if this bridge is still elected. Returns False if it is not, or if that is not known."""
-        absolute, data = self._session.hosts.absolute, msgspec.json.encode(book)
+        absolute, data = self._session.hosts.to_absolute, msgspec.json.encode(book)
         there = self._tree.get(self._book) is not None
         write = WriteData(absolute(self._book), data, -1) if there else Make(absolute(self._book), data, self._acl)
         with self._refusing("write the shared alert state"):

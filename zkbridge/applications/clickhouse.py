@@ -9,7 +9,7 @@ import re
 from collections import Counter
 
 from zkbridge.applications.declarations import UUID, Place, State, System
-from zkbridge.model.text import count
+from zkbridge.model.text import format_count
 
 # Most have shard and table in their paths, or an id and the shard; some have the database too.
 _TABLES = ("tables/.+/.+", "tables/.+/.+/.+")
@@ -35,9 +35,9 @@ def _read(at: Place, found: list[Place]) -> State | None:
     wrong = []
     for (what, name), number in sorted(counted.items()):
         if what == "replicas" and (gone := number - counted.get(("active", name), 0)) > 0:
-            wrong.append(f"{count(gone, 'replica')} of {name} {'is' if gone == 1 else 'are'} not active.")
+            wrong.append(f"{format_count(gone, 'replica')} of {name} {'is' if gone == 1 else 'are'} not active.")
     servers = {one.path.split("/")[-2]: one for one in reversed(found)}
-    says = count(sums["table"], "table") + ("." if wrong else f", all {total:,} replicas active.")
+    says = format_count(sums["table"], "table") + ("." if wrong else f", all {total:,} replicas active.")
     return State([(one, name) for name, one in sorted(servers.items())], message=says, problems=wrong)
 
 

@@ -140,9 +140,9 @@ class Place:
         """All its data. The tree keeps only the first bytes of each znode. If there are more, the system is 'unknown'
         until Zooscope has read them."""
         znode, data = self.znode, self.first
-        if znode.locked or znode.data_length > len(data):
+        if znode.is_unreadable or znode.data_length > len(data):
             mzxid, whole = self._look.whole.get(self.path, (0, b""))
-            if mzxid == znode.mzxid and len(whole) == znode.data_length and not znode.locked:
+            if mzxid == znode.mzxid and len(whole) == znode.data_length and not znode.is_unreadable:
                 data = whole
             else:
                 self._look.lacks.add(self.path)

@@ -21,8 +21,8 @@ from zkbridge.applications.decoding import MAX_DECODED_BYTES
 from zkbridge.applications.reading import MAX_TALLY_KEYS, MAX_TOTAL_TALLY_BYTES, Reading, Tally, estimate_charge_bytes
 from zkbridge.applications.registry import KNOWN
 from zkbridge.mirror.tree import TreeReader
-from zkbridge.model.observations import hexadecimal, signed
-from zkbridge.model.text import begins, clean, count, listing
+from zkbridge.model.observations import format_hex, parse_hex
+from zkbridge.model.text import capitalize_name, format_count, format_list, sanitize_name
 from zkbridge.model.znode import join, name_of, parent_of
 from zkbridge.protocol.base import Ms, Sources
 from zkbridge.protocol.groups import Group, GroupHealth, Groups, Member, MissingMember
@@ -134,7 +134,7 @@ class Finder:
         for one in (self._held, self._marks, self._marked, self._read_at, self._tallies, self._uncounted):
             one.clear()
         self._denied.clear()
-        for path in self._tree.locked:
+        for path in self._tree.unreadable:
             self._track_access(path)
         self._reading.restart()
         self._budget.extend_next_slice()
@@ -197,7 +197,7 @@ class Finder:
     def _track_access(self, path: str) -> None:
         # An ephemeral has no children, and its owner is all that most declarations need.
         znode = self._tree.get(path)
-        is_denied = znode is not None and znode.locked and znode.kind != "ephemeral"
+        is_denied = znode is not None and znode.is_unreadable and znode.kind != "ephemeral"
         for key in self._index.conceals(path) if is_denied or self._denied else ():
             paths = self._denied.setdefault(key, set())
             if is_denied != (path in paths):
@@ -343,7 +343,7 @@ class Finder:
         previous.setdefault(path, group)
         self._dirty.add(path)
         state = "unknown" if group.state == "ok" else group.state
-        says = clean(" ".join([_DEFERRED, *group.problems]), _SENTENCE * 2)
+        says = sanitize_name(" ".join([_DEFERRED, *group.problems]), _SENTENCE * 2)
         self._groups[path] = msgspec.structs.replace(group, state=state, message=says, incomplete=True)
 
     def waits(self, path: str) -> bool:
@@ -436,7 +436,7 @@ class Finder:
         self._reading.took(path, "", look)
         self._used.pop(path, None)
         self._nameless.pop(path, None)
-        sessions = {signed(one.session): one.label for one in group.members} if group is not None else {}
+        sessions = {parse_hex(one.session): one.label for one in group.members} if group is not None else {}
         if nameless := {one for one, label in sessions.items() if one and (not label or one in self._hosts)}:
             self._nameless[path] = nameless
         if look.used:
@@ -508,7 +508,7 @@ class Finder:
             members = [
                 _member(place, "", system) for place in places[:MOST_MEMBERS] if not system.has_fixed_name(place)
             ]
-            name = clean(_own_name(path) or system.title)
+            name = sanitize_name(_own_name(path) or system.title)
             return Group(
                 path, system.kind, system.title, members, name=name, message=_BROKE, failed=True, incomplete=True
             )
@@ -552,17 +552,19 @@ class Finder:
             reason=why,
             line=system.line,
             role=system.role or ("holder" if system.kind == "lock" else ""),
-            name=clean(state.name or _own_name(path) or system.title),
-            problems=[clean(one, _SENTENCE) for one in state.problems[:_WRONG]],
+            name=sanitize_name(state.name or _own_name(path) or system.title),
+            problems=[sanitize_name(one, _SENTENCE) for one in state.problems[:_WRONG]],
             next=waiting[0].path if len(waiting) == 1 else "",
-            no_failover=clean(state.no_failover, _SENTENCE),
+            no_failover=sanitize_name(state.no_failover, _SENTENCE),
             stable_names=system.stable_names,
-            missing=[MissingMember(clean(name)) for name in sorted(absent)[:MOST_MEMBERS]],
-            critical=[clean(problem, _SENTENCE) for problem in state.critical[:_WRONG]],
+            missing=[MissingMember(sanitize_name(name)) for name in sorted(absent)[:MOST_MEMBERS]],
+            critical=[sanitize_name(problem, _SENTENCE) for problem in state.critical[:_WRONG]],
         )
         gap = self._explain_incomplete(path, system, look)
         condition, says = describe(system, state, leader, members, waiting, gap, has_all_members=has_all_members)
-        return msgspec.structs.replace(group, state=condition, message=clean(says, _SENTENCE * 2), incomplete=bool(gap))
+        return msgspec.structs.replace(
+            group, state=condition, message=sanitize_name(says, _SENTENCE * 2), incomplete=bool(gap)
+        )
 
     def _host_name(self, znode: Place, system: System) -> str:
         # A leader that is briefly named after its host would later be reported as a missing member.
@@ -686,7 +688,7 @@ def _leader(system: System, state: State, members: list[Member]) -> Member | Non
         return first if first is not None and first.session and not first.shares else None
     if not state.leader.owner:
         return None
-    session = hexadecimal(state.leader.owner)
+    session = format_hex(state.leader.owner)
     if member := next((member for member in members if member.session == session), None):
         return member
     name = system.leader_name(state.leader)
@@ -705,7 +707,7 @@ def _waiting(system: System, state: State, leader: Member | None, members: list[
     if system.line:
         after = members[1:2] if members[0] is leader else []
         return [one for one in after if one.session and not one.shares]
-    stand_by = {hexadecimal(place.owner) for place in state.waiting} - {leader.session}
+    stand_by = {format_hex(place.owner) for place in state.waiting} - {leader.session}
     return [one for one in members if one.session in stand_by]
 
 
@@ -725,13 +727,13 @@ def describe(
     must = system.kind == "election" and bool(members or system.stays)
     if leader is not None:
         name, after = leader.display_name, [one.display_name for one in waiting]
-        says = begins(name) + (
+        says = capitalize_name(name) + (
             " holds the lock" if system.kind == "lock" else f" is the {system.role}" if system.role else " leads"
         )
         if after and system.line:
             says += f", {after[0]} is next in line"
         elif after:
-            who = listing(after) if len(after) < 4 else f"{len(after)} others"
+            who = format_list(after) if len(after) < 4 else f"{len(after)} others"
             says += f", {who} {'is' if len(after) == 1 else 'are'} on standby"
         says += "."
     elif must:
@@ -739,7 +741,7 @@ def describe(
     elif not members:
         says = "There are no members."
     else:
-        says = "" if state.message else count(len(members), "member") + "."
+        says = "" if state.message else format_count(len(members), "member") + "."
     empty = not members and system.kind != "lock"
     condition: GroupHealth = "ok"
     if state.critical or (must and leader is None) or (empty and (system.stays or system.kind == "registry")):
@@ -770,10 +772,10 @@ def _said(place: Place) -> str:
 
 
 def _member(place: Place, name: str, system: System, notes: Mapping[str, str] = {}) -> Member:
-    session = hexadecimal(place.owner) if place.owner else ""
+    session = format_hex(place.owner) if place.owner else ""
     shares = bool(system.shared) and system.shared in place.name
     number = get_sequence_number(place.name) if system.numbered else None
     default_name = "" if system.numbered or system.has_fixed_name(place) else place.name
     # JSON can have halves of characters in it, which could not be sent.
     label = (name or default_name)[:200].encode(errors="replace").decode()
-    return Member(place.path, session, number, label, shares, clean(notes.get(place.path, "")))
+    return Member(place.path, session, number, label, shares, sanitize_name(notes.get(place.path, "")))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from zkbridge.applications.declarations import Place, State, System
-from zkbridge.model.text import count
+from zkbridge.model.text import format_count
 
 
 def _hdfs(at: Place, found: list[Place]) -> State:
@@ -54,7 +54,7 @@ def _hbase(at: Place, found: list[Place]) -> State | None:
         master,
         notes={one.path: "region server" + ", has hbase:meta" * (_server(one.name) in meta) for one in regions},
         waiting=list(backups),
-        message=count(len(regions), "region server") + "." if regions else "",
+        message=format_count(len(regions), "region server") + "." if regions else "",
         problems=[] if regions else ["There is no region server."],
         expected_members=meta[:1],
     )

@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 
 from zkbridge.applications.declarations import Place, State, System
-from zkbridge.model.text import count
+from zkbridge.model.text import format_count
 
 _OWN = """CONFIGS CONTROLLER CUSTOMIZEDVIEW EXTERNALVIEW IDEALSTATES INSTANCES PROPERTYSTORE STATEMODELDEFS"""
 
@@ -32,7 +32,7 @@ def _read(at: Place, found: list[Place]) -> State | None:
         members += [(leader, str(leader.json.get("id", "")))] * bool(leader)
     what = "segment" if at["PROPERTYSTORE/CONFIGS/TABLE"] else "partition"
     total, differ = at.counted.get("all", 0), at.counted.get("differ", 0)
-    wrong = [f"{count(differ, f'{what} differs', f'{what}s differ')} from the ideal state."] * bool(differ)
+    wrong = [f"{format_count(differ, f'{what} differs', f'{what}s differ')} from the ideal state."] * bool(differ)
     says = f"All {total:,} {what}s match the ideal state." if total > 2 and not wrong else ""
     belongs = [key[0] for key in at.counted if isinstance(key, tuple)]
     return State(members, leader, message=says, problems=wrong, expected_members=belongs)

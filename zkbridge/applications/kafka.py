@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from zkbridge.applications.declarations import Place, State, System
-from zkbridge.model.text import count, listing
+from zkbridge.model.text import format_count, format_list
 
 _OWN = """admin brokers cluster config consumers controller controller_epoch delegation_token feature
 isr_change_notification kafka-acl kafka-acl-changes kafka-acl-extended kafka-acl-extended-changes
@@ -45,7 +45,7 @@ def _stuck(at: Place, brokers: set[str]) -> list[str]:
         lists = replicas.values() if isinstance(replicas, dict) else ()
         away = {str(broker) for brokers_of in lists if isinstance(brokers_of, list) for broker in brokers_of} - brokers
         if away:
-            found.append(f"Topic {name} cannot be deleted while broker {listing(sorted(away))} is offline.")
+            found.append(f"Topic {name} cannot be deleted while broker {format_list(sorted(away))} is offline.")
     return found
 
 
@@ -60,8 +60,8 @@ def _read(at: Place, found: list[Place]) -> State | None:
         return None
     counted = at.counted
     total, short, leaderless = (counted.get(key, 0) for key in ("all", "short", "leaderless"))
-    critical = [f"{count(leaderless, 'partition has', 'partitions have')} no leader."] * bool(leaderless)
-    wrong = [f"{count(short, 'partition is', 'partitions are')} under-replicated."] * bool(short)
+    critical = [f"{format_count(leaderless, 'partition has', 'partitions have')} no leader."] * bool(leaderless)
+    wrong = [f"{format_count(short, 'partition is', 'partitions are')} under-replicated."] * bool(short)
     wrong += _stuck(at, {one.name for one in brokers})
     well = f"All {total:,} partitions are fully replicated." if total > 2 and not (wrong or critical) else ""
     notes = {one.path: _address(one) for one in brokers}

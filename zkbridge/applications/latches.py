@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from zkbridge.applications.declarations import UUID, N, Place, State, System, in_line
 from zkbridge.applications.decoding import decompress
-from zkbridge.model.text import count
+from zkbridge.model.text import format_count
 
 _LATCH, _LOCK = rf"_c_{UUID}-latch-{N}", rf"_c_{UUID}-lock-{N}"
 
@@ -58,7 +58,8 @@ def _flink(at: Place, found: list[Place]) -> State | None:
     if not (found or jobs):
         return None
     return State(
-        [(one, addresses.get(one.owner, "")) for one in found], message=f"{count(len(jobs), 'job')}." * bool(jobs)
+        [(one, addresses.get(one.owner, "")) for one in found],
+        message=f"{format_count(len(jobs), 'job')}." * bool(jobs),
     )
 
 
@@ -87,7 +88,7 @@ def _spark(at: Place, found: list[Place]) -> State | None:
     if not at["master_status"] or not (at["leader_election"] or {"app", "driver", "worker"} & {*kept}):
         return None
     workers = kept.count("worker")
-    return State([(one, one.text) for one in found], message=f"{count(workers, 'worker')}.")
+    return State([(one, one.text) for one in found], message=f"{format_count(workers, 'worker')}.")
 
 
 SPARK = System(
@@ -125,7 +126,8 @@ def _storm(at: Place, found: list[Place]) -> State | None:
         return None
     line, supervisors = in_line(at["leader-lock"]), list(at["supervisors"])
     members = [(one, one.text) for one in line] + [(one, _hostname(one)) for one in supervisors]
-    says = f"{count(len(supervisors), 'supervisor')}, {count(len(at['storms'].names), 'topology', 'topologies')}."
+    topologies = format_count(len(at["storms"].names), "topology", "topologies")
+    says = f"{format_count(len(supervisors), 'supervisor')}, {topologies}."
     notes = {one.path: "supervisor" for one in supervisors}
     return State(members, _first(at["leader-lock"]), notes=notes, waiting=line, message=says)
 

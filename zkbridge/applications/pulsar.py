@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from zkbridge.applications.declarations import N, Place, State, System
-from zkbridge.model.text import count, listing
+from zkbridge.model.text import format_count, format_list
 
 
 def _brokers(at: Place, found: list[Place]) -> State | None:
@@ -37,11 +37,11 @@ def _bookies(at: Place, found: list[Place]) -> State | None:
     # Each bookie that ever took part left a cookie, until it is decommissioned.
     away = sorted({*at["cookies"].names} - {one.name for one in (*writable, *reading)})
     short = at.counted.get("ledgers", 0)
-    wrong = [f"{listing([one.name for one in reading])} {'is' if len(reading) == 1 else 'are'} read-only."] * bool(
+    wrong = [f"{format_list([one.name for one in reading])} {'is' if len(reading) == 1 else 'are'} read-only."] * bool(
         reading
     )
-    wrong += [f"{listing(away)} {'is' if len(away) == 1 else 'are'} unavailable."] * bool(away)
-    wrong += [f"{count(short, 'ledger is', 'ledgers are')} under-replicated."] * bool(short)
+    wrong += [f"{format_list(away)} {'is' if len(away) == 1 else 'are'} unavailable."] * bool(away)
+    wrong += [f"{format_count(short, 'ledger is', 'ledgers are')} under-replicated."] * bool(short)
     notes = dict.fromkeys((one.path for one in reading), "read-only")
     return State([(one, one.name) for one in (*writable, *reading)], notes=notes, problems=wrong)
 

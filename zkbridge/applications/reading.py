@@ -117,7 +117,7 @@ class Reading:
             if len(found) >= most:
                 break
             znode = self._tree.get(path)
-            if znode is None or znode.locked:
+            if znode is None or znode.is_unreadable:
                 continue
             asked, mzxid, _ = self._asked.get(path, (-math.inf, 0, ""))
             if now - asked >= (UNCHANGED if mzxid == znode.mzxid else CHANGED):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from zkbridge.applications.declarations import HEX, UUID, N, Place, State, System, by_text
-from zkbridge.model.observations import spell_address
+from zkbridge.model.observations import format_address
 
 # zookeeper.apache.org/doc/current/recipes.html, and WriteLock of zookeeper-recipes
 
@@ -26,7 +26,7 @@ def _services(at: Place, found: list[Place]) -> State | None:
 
 def _address(json: Mapping[str, object]) -> str:
     where, port = str(json["address"]), json.get("port")
-    return spell_address(where, port) if port and isinstance(port, int) else where
+    return format_address(where, port) if port and isinstance(port, int) else where
 
 
 CURATOR = (

@@ -6,7 +6,7 @@ import re
 from urllib.parse import unquote
 
 from zkbridge.applications.declarations import N, Place, State, System
-from zkbridge.model.text import count
+from zkbridge.model.text import format_count
 
 # The address is at the start of a znode's name, which can be a megabyte long.
 _MAX_ADDRESS_CHARS = 400
@@ -48,8 +48,8 @@ def _dubbo(at: Place, found: list[Place]) -> State:
     processes: dict[tuple[bool, str], Place] = {}
     for one in found:
         processes.setdefault((_consumes(one), _address(one)), one)
-    providers = count(sum(not _consumes(one) for one in found), "provider")
-    hosts = count(len({name.rpartition(":")[0] for consumes, name in processes if not consumes}), "host")
+    providers = format_count(sum(not _consumes(one) for one in found), "provider")
+    hosts = format_count(len({name.rpartition(":")[0] for consumes, name in processes if not consumes}), "host")
     offered, wanted = ({one.parent.parent.name for one in found if _consumes(one) is only} for only in (False, True))
     # Since Dubbo 3 a provider may tell only which application has the interface.
     vain = [name for name in sorted(wanted - offered) if not at["mapping"][name]]
@@ -75,7 +75,7 @@ def _dolphin(at: Place, found: list[Place]) -> State | None:
         return State([]) if at["nodes/worker"] else None
     notes = {one.path: "master" if "/nodes/master/" in one.path else "worker" for one in found}
     masters = [*notes.values()].count("master")
-    says = f"{count(masters, 'master')}, {count(len(found) - masters, 'worker')}."
+    says = f"{format_count(masters, 'master')}, {format_count(len(found) - masters, 'worker')}."
     wrong = [] if masters else ["There is no master."]
     return State([(one, one.name) for one in found], notes=notes, message=says, problems=wrong)
 

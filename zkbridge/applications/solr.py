@@ -12,7 +12,7 @@ from collections.abc import Iterable
 from typing import Literal, NamedTuple
 
 from zkbridge.applications.declarations import Place, State, System, in_line
-from zkbridge.model.text import count
+from zkbridge.model.text import format_count
 
 _OWN = """aliases.json autoscaling autoscaling.json clusterprops.json clusterstate.json collections configs live_nodes
 node_roles overseer overseer_elect packages.json security.json solr.xml"""
@@ -97,9 +97,9 @@ def _read(at: Place, ephemerals: list[Place]) -> State | None:
     warnings = []
     if inactive:
         subject = "its node is live" if inactive == 1 else "their nodes are live"
-        warnings.append(f"{count(inactive, 'replica is', 'replicas are')} not active, though {subject}.")
+        warnings.append(f"{format_count(inactive, 'replica is', 'replicas are')} not active, though {subject}.")
     if stranded:
-        subject = count(stranded, "replica is on a node that is", "replicas are on nodes that are")
+        subject = format_count(stranded, "replica is on a node that is", "replicas are on nodes that are")
         warnings.append(f"{subject} not live.")
     candidates = [znode.owner for znode in in_line(at["overseer_elect/election"]) if znode.owner != overseer.owner]
     return State(
@@ -109,7 +109,7 @@ def _read(at: Place, ephemerals: list[Place]) -> State | None:
         waiting=[node for node in nodes if node.owner in candidates[:1]],
         message=f"All {replicas:,} replicas are active." if replicas > 2 and not warnings else "",
         problems=warnings,
-        critical=[f"{count(leaderless, 'shard has', 'shards have')} no leader."] if leaderless else [],
+        critical=[f"{format_count(leaderless, 'shard has', 'shards have')} no leader."] if leaderless else [],
         expected_members=replica_hosts,
     )
 

@@ -10,8 +10,14 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 
 import msgspec
 
-from zkbridge.model.dynamic_config import Configuration, read, spell, told, with_role
-from zkbridge.model.observations import spell_address
+from zkbridge.model.dynamic_config import (
+    DynamicConfig,
+    format_quorum_change,
+    format_server_spec,
+    parse_config,
+    with_role,
+)
+from zkbridge.model.observations import format_address
 from zkbridge.model.znode import unpack
 from zkbridge.protocol.base import CommandError, Problem
 from zkbridge.protocol.editing import WriteOutcome
@@ -82,7 +88,7 @@ class JoiningServer(msgspec.Struct, frozen=True):
 class MembershipChange(msgspec.Struct, frozen=True):
     """A validated change. ``joining`` and ``leaving`` use the format of ZooKeeper's reconfig request."""
 
-    before: Configuration
+    before: DynamicConfig
     after: dict[str, ServerSpec]
     joining: tuple[str, ...]
     leaving: tuple[str, ...]
@@ -92,9 +98,9 @@ class MembershipChange(msgspec.Struct, frozen=True):
         return [server_id for server_id, spec in self.after.items() if spec.role == "participant"]
 
 
-def plan_change(config: Configuration, request: Reconfigure) -> MembershipChange:
+def plan_change(config: DynamicConfig, request: Reconfigure) -> MembershipChange:
     """Compute the effect of ``request``, which may be empty. Raise `InvalidChangeError` if it is invalid."""
-    if config.grouped:
+    if config.is_hierarchical:
         raise InvalidChangeError(
             "unsupported",
             "This ensemble uses a hierarchical quorum (groups or weights), for which ZooKeeper does not support "
@@ -109,10 +115,11 @@ def plan_change(config: Configuration, request: Reconfigure) -> MembershipChange
             "not support reconfiguration.",
             "Restart it with standaloneEnabled=false and a server.N=… line that includes the client port.",
         )
-    if request.version and request.version != config.hex:
+    if request.version and request.version != config.version_hex:
         raise InvalidChangeError(
             "wrong-version",
-            f"The configuration has changed since the preview, from version {request.version} to {config.hex}. Nothing "
+            f"The configuration has changed since the preview, from version {request.version} "
+            f"to {config.version_hex}. Nothing "
             "was changed.",
             "Check the current configuration, then try again.",
         )
@@ -125,7 +132,7 @@ def plan_change(config: Configuration, request: Reconfigure) -> MembershipChange
     for spec in request.add:
         _validate_spec(spec, after)
         after[spec.id] = spec
-        joining.append(f"server.{spec.id}={spell(spec)}")
+        joining.append(f"server.{spec.id}={format_server_spec(spec)}")
     sorted_specs = dict(sorted(after.items(), key=lambda item: int(item[0])))
     change = MembershipChange(config, sorted_specs, tuple(joining), tuple(request.remove))
     if not change.voters:
@@ -152,12 +159,12 @@ def preview_change(
     synced_voters = [server_id for server_id in after if statuses[server_id].counts]
     has_leader = bool(ensemble.leader)
     preview = Preview(
-        change.before.hex,
+        change.before.version_hex,
         list(change.before.specs.values()),
         list(change.after.values()),
         _summarize_quorum(len(before), len(voters_up), has_leader),
         _summarize_quorum(len(after), len(synced_voters), has_leader),
-        told(len(before), len(after)),
+        format_quorum_change(len(before), len(after)),
         statuses,
         list(_warnings(change, ensemble)),
     )
@@ -172,7 +179,7 @@ def preview_change(
     return preview
 
 
-def _validate_request(config: Configuration, request: Reconfigure) -> None:
+def _validate_request(config: DynamicConfig, request: Reconfigure) -> None:
     if max(len(request.add), len(request.remove), len(request.roles)) > MAX_SERVERS_PER_CHANGE:
         raise InvalidChangeError(
             "too-many",
@@ -235,7 +242,7 @@ def _validate_spec(spec: ServerSpec, others: Mapping[str, ServerSpec]) -> None:
         if shared:
             raise InvalidChangeError(
                 "exists",
-                f"Server {other.id} already uses the address {spell_address(*shared[0])}.",
+                f"Server {other.id} already uses the address {format_address(*shared[0])}.",
                 "ZooKeeper would accept this, and then both servers would fail. Choose other ports.",
             )
 
@@ -404,7 +411,7 @@ class ReconfigCommands:
             "ensemble.verdict": self.verdict,
         }
 
-    async def read_configuration(self) -> Configuration:
+    async def read_configuration(self) -> DynamicConfig:
         """Read the current configuration after a sync with the leader. Raise `CommandError` if that fails."""
         self._client.need_live()
         _, reply = await self._client.read(Sync(CONFIG), ReadConfig())
@@ -414,7 +421,7 @@ class ReconfigCommands:
                 f"Zooscope cannot read {CONFIG}: {errors.name_of(reply.code)}.",
                 "The znode exists since ZooKeeper 3.5, and its ACL must allow Zooscope to read it.",
             )
-        return read(unpack(reply.value).data.decode(errors="replace"))
+        return parse_config(unpack(reply.value).data.decode(errors="replace"))
 
     async def preview(self, request: Reconfigure) -> Preview:
         """Preview a change, or describe the current state if the request is empty. Raise `CommandError` if it is invalid."""
@@ -447,25 +454,25 @@ class ReconfigCommands:
             if error.problem.code != "unknown":
                 raise
             return await self._reconcile(change, error)
-        return _build_result(change, read(reply.value))
+        return _build_result(change, parse_config(reply.value))
 
     async def verdict(self, params: Params) -> WriteOutcome:
         """Determine the outcome of a change whose reply was lost."""
         query = read_params(params, ResolveReconfigOutcome)
         config = await self.read_configuration()
         if _matches_request(config, query.wanted):
-            return WriteOutcome("applied", f"The requested configuration is active, at version {config.hex}.")
-        if config.hex != query.wanted.version:
+            return WriteOutcome("applied", f"The requested configuration is active, at version {config.version_hex}.")
+        if config.version_hex != query.wanted.version:
             return WriteOutcome(
                 "undetermined",
-                f"The configuration is now at version {config.hex}, but differs from the requested one.",
+                f"The configuration is now at version {config.version_hex}, but differs from the requested one.",
             )
         remaining_ms = query.at + MAX_SEND_DELAY_MS + 2 * self._client.session.timeout - self._client.clock()
         if remaining_ms > 0:
             raise CommandError(
                 "invalid-state", "The change may still take effect.", f"Try again in {remaining_ms / 1000:.0f} s."
             )
-        return WriteOutcome("not-applied", f"The configuration is still at version {config.hex}.")
+        return WriteOutcome("not-applied", f"The configuration is still at version {config.version_hex}.")
 
     async def _plan_and_preview(self, request: Reconfigure) -> tuple[MembershipChange, Preview]:
         config = await self.read_configuration()
@@ -502,7 +509,7 @@ class ReconfigCommands:
         await asyncio.sleep(respond_at - loop.time())
         return JoiningServer(reason=f"no ZooKeeper server on client port {spec.client}; see Zooscope's log for details")
 
-    async def _is_disabled(self, config: Configuration) -> bool:
+    async def _is_disabled(self, config: DynamicConfig) -> bool:
         """Return whether reconfigEnabled is false.
 
         If it is true, the first leader assigns a version to the configuration. Without a version, send a request that
@@ -565,21 +572,21 @@ class ReconfigCommands:
         raise unknown_outcome
 
 
-def _build_result(change: MembershipChange, config: Configuration, reconciled: bool = False) -> Reconfigured:
-    description = told(len(change.before.voters), len(config.voters))
-    return Reconfigured(config.hex, list(config.specs.values()), description, reconciled)
+def _build_result(change: MembershipChange, config: DynamicConfig, reconciled: bool = False) -> Reconfigured:
+    description = format_quorum_change(len(change.before.voters), len(config.voters))
+    return Reconfigured(config.version_hex, list(config.specs.values()), description, reconciled)
 
 
-def _matches_change(config: Configuration, change: MembershipChange) -> bool:
+def _matches_change(config: DynamicConfig, change: MembershipChange) -> bool:
     """Return whether ``config`` is the result of ``change``, rather than of another client's change."""
     expected = {server_id: _normalize_spec(spec) for server_id, spec in change.after.items()}
     return config.version > change.before.version and _normalized_specs(config) == expected
 
 
-def _matches_request(config: Configuration, request: Reconfigure) -> bool:
+def _matches_request(config: DynamicConfig, request: Reconfigure) -> bool:
     specs = _normalized_specs(config)
     return (
-        config.hex != request.version
+        config.version_hex != request.version
         and all(specs.get(spec.id) == _normalize_spec(spec) for spec in request.add)
         and not any(server_id in specs for server_id in request.remove)
         and all(
@@ -588,7 +595,7 @@ def _matches_request(config: Configuration, request: Reconfigure) -> bool:
     )
 
 
-def _normalized_specs(config: Configuration) -> dict[str, ServerSpec]:
+def _normalized_specs(config: DynamicConfig) -> dict[str, ServerSpec]:
     return {server_id: _normalize_spec(spec) for server_id, spec in config.specs.items()}
 
 
@@ -631,7 +638,8 @@ def _translate_error(code: int, change: MembershipChange, identities: Identities
         )
     if code == errors.BAD_VERSION:
         message = (
-            f"Another client has changed the configuration since version {change.before.hex}. Nothing was changed."
+            f"Another client has changed the configuration since version {change.before.version_hex}. "
+            "Nothing was changed."
         )
         return CommandError("wrong-version", message, "Check the current configuration, then try again.")
     if code == UNIMPLEMENTED:

@@ -10,8 +10,8 @@ from collections.abc import Iterable
 
 import msgspec
 
-from zkbridge.model.quorum import Rule
-from zkbridge.model.text import count, listing
+from zkbridge.model.quorum import QuorumRule
+from zkbridge.model.text import format_count, format_list
 from zkbridge.protocol.base import CommandError, Ms
 from zkbridge.protocol.ensemble import SERVING_ROLES, VOTING_ROLES, Ensemble, RestartedServer, RollingRestart
 
@@ -54,8 +54,8 @@ class RestartPlan:
             )
             raise CommandError("invalid-state", message, "Start the rolling restart when all servers are serving.")
         voters = [server_id for server_id, server in ensemble.servers.items() if server.voter]
-        if not force and not Rule.of(ensemble.servers.values()).spare(voters):
-            message = f"The quorum needs all {count(len(voters), 'voter')}."
+        if not force and not QuorumRule.from_members(ensemble.servers.values()).fault_tolerance(voters):
+            message = f"The quorum needs all {format_count(len(voters), 'voter')}."
             if len(voters) == 1:
                 message = "There is only one voter."
             raise CommandError("would-lose-quorum", f"{message} The ensemble is unavailable while a voter restarts.")
@@ -117,7 +117,9 @@ class RestartPlan:
         pending.sort(key=lambda server_id: (server_id == ensemble.leader, ensemble.servers[server_id].voter))
         next_id = pending[0] if pending else ""
         if restarting:
-            message = f"Waiting for {'server' if len(restarting) == 1 else 'servers'} {listing(restarting)} to rejoin."
+            message = (
+                f"Waiting for {'server' if len(restarting) == 1 else 'servers'} {format_list(restarting)} to rejoin."
+            )
             if self._lab:
                 message = f"{_format_servers(restarting, 'is', 'are')} restarting."
         elif not next_id:
@@ -151,7 +153,9 @@ def _find_blocker(next_id: str, ensemble: Ensemble, *, forced: bool) -> str:
     serving = [server_id for server_id, server in servers.items() if server.voter and server.role in VOTING_ROLES]
     if not ensemble.quorum.has_quorum or not ensemble.leader:
         return "Waiting for a leader to be elected."
-    if not forced and not Rule.of(servers.values()).holds([server_id for server_id in serving if server_id != next_id]):
+    if not forced and not QuorumRule.from_members(servers.values()).has_quorum(
+        [server_id for server_id in serving if server_id != next_id]
+    ):
         missing = [server_id for server_id, server in servers.items() if server.voter and server_id not in serving]
         missing_text = _format_servers(missing, "is not serving", "are not serving")
         return f"{missing_text}. Restarting server {next_id} now would lose the quorum."
@@ -166,4 +170,4 @@ def _with_server(progress: RollingRestart, server_id: str, entry: RestartedServe
 def _format_servers(server_ids: Iterable[str], singular: str, plural: str) -> str:
     """Format a subject and its verb, such as 'Server 2 is' or 'Servers 2 and 3 are'."""
     names = sorted(server_ids, key=lambda server_id: (len(server_id), server_id))
-    return f"Server {names[0]} {singular}" if len(names) == 1 else f"Servers {listing(names)} {plural}"
+    return f"Server {names[0]} {singular}" if len(names) == 1 else f"Servers {format_list(names)} {plural}"

@@ -7,8 +7,8 @@ from collections import deque
 import msgspec
 
 from zkbridge.ensemble.state import EnsembleState
-from zkbridge.model.observations import Details, Probe, Tally, hexadecimal
-from zkbridge.model.quorum import arithmetic
+from zkbridge.model.observations import MetricSummary, Probe, ServerMetricsReport, format_hex
+from zkbridge.model.quorum import summarize_quorum
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import SERVING_ROLES, LeaderTerm, MissingMetrics, ServerDetail, Servers
 
@@ -54,7 +54,7 @@ class LeaderHistory:
         self._reigns: deque[_Leadership] = deque(maxlen=MOST)
         self._count = 0
         self._round = now
-        self._tallies: dict[str, tuple[Tally | None, Tally | None]] = {}
+        self._tallies: dict[str, tuple[MetricSummary | None, MetricSummary | None]] = {}
 
     @property
     def leader(self) -> str:
@@ -112,13 +112,13 @@ class LeaderHistory:
         if ended is not None and reign.until is not None and reign.seen - _CLOSE <= ended <= reign.until:
             reign.ended = ended
 
-    def measure(self, details: Details) -> None:
+    def measure(self, details: ServerMetricsReport) -> None:
         """What a server has measured itself."""
         reign = self._reigns[-1] if self._reigns else None
         before = self._tallies.get(details.server)
         leads = reign is not None and reign.leader == details.server and reign.until is None
         if reign is not None and leads and details.at >= reign.begun[1]:
-            self._date(reign, details.leading)
+            self._date(reign, details.leading_since)
             if not reign.measured and details.elections is not None:
                 reign.measured = True
                 if reign.lost is not None:
@@ -140,17 +140,17 @@ class LeaderHistory:
 def _same(reign: _Leadership, leader: Probe) -> bool:
     """Of one epoch. Until the configuration was read servers have other names, and maybe other addresses."""
     same = reign.leader == leader.member.id or reign.place == (leader.member.host, leader.member.port)
-    return same or (leader.member.named and not reign.leader.isdigit())
+    return same or (leader.member.has_final_id and not reign.leader.isdigit())
 
 
-def _latest(before: Tally | None, after: Tally | None) -> float | None:
+def _latest(before: MetricSummary | None, after: MetricSummary | None) -> float | None:
     """The last of the things that were measured, where it can be told from those before it."""
     if after is None:
         return None
     if before is None or after.count < before.count:
         # The process is new.
-        before = Tally(0, 0.0)
-    return max(0.0, after.total - before.total) if after.count == before.count + 1 else None
+        before = MetricSummary(0, 0.0)
+    return max(0.0, after.total_ms - before.total_ms) if after.count == before.count + 1 else None
 
 
 def _told(reign: _Leadership) -> LeaderTerm:
@@ -187,14 +187,14 @@ class ServerDetails:
 
     def __init__(self, ensemble_state: EnsembleState, now: Ms) -> None:
         self._ensemble_state = ensemble_state
-        self._details: dict[str, Details] = {}
+        self._details: dict[str, ServerMetricsReport] = {}
         self.reigns = LeaderHistory(now)
 
-    def take(self, details: Details) -> None:
+    def take(self, details: ServerMetricsReport) -> None:
         known = self._details.get(details.server)
-        before, now = known.serving if known is not None else None, details.serving
+        before, now = known.serving_since if known is not None else None, details.serving_since
         if before is not None and now is not None and abs(before - now) < _JITTER:
-            details = msgspec.structs.replace(details, serving=before)
+            details = msgspec.structs.replace(details, serving_since=before)
         self._details[details.server] = details
         self._ensemble_state.paces.take(details)
         self.reigns.measure(details)
@@ -224,7 +224,7 @@ class ServerDetails:
                 for probe in ensemble_state.probes
                 if ensemble_state.role(probe.member.id) in _TOLD
             },
-            arithmetic(
+            summarize_quorum(
                 ensemble_state.rule,
                 quorum,
                 ensemble_state.up(),
@@ -248,12 +248,12 @@ class ServerDetails:
             told.watches,
             told.ephemerals,
             told.data_size,
-            told.serving,
+            told.serving_since,
             told.open_files,
             told.max_files,
             told.followers,
             told.observers,
-            hexadecimal(told.snapshot_zxid) if told.snapshot_zxid is not None else "",
+            format_hex(told.snapshot_zxid) if told.snapshot_zxid is not None else "",
             told.snapshot_at,
-            [MissingMetrics(lack.source, lack.reason, lack.setting) for lack in told.lacks],
+            [MissingMetrics(lack.source, lack.reason, lack.setting) for lack in told.missing_metrics],
         )

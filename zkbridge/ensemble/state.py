@@ -7,12 +7,12 @@ from collections.abc import Callable, Iterable, Mapping
 import msgspec
 
 from zkbridge.events.process import Process
-from zkbridge.model.members import Shift, shift, votes
-from zkbridge.model.observations import Details, Member, Probe, Tally, hexadecimal
-from zkbridge.model.process_log import server_of
-from zkbridge.model.quorum import QuorumEvidence, Rule, verdict
+from zkbridge.model.members import MembershipChange, diff_membership, voter_flags
+from zkbridge.model.observations import Member, MetricSummary, Probe, ServerMetricsReport, format_hex
+from zkbridge.model.process_log import server_id_of
+from zkbridge.model.quorum import QuorumEvidence, QuorumRule, evaluate_quorum
 from zkbridge.model.server_evidence import ServerEvidence
-from zkbridge.model.text import duration
+from zkbridge.model.text import format_duration
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import NOT_SERVING_ROLES, VOTING_ROLES, Ensemble, ProcessState, Quorum, Role, Server
 
@@ -39,12 +39,12 @@ class Paces:
     """
 
     def __init__(self) -> None:
-        self._tallies: dict[str, tuple[Ms, Tally]] = {}
+        self._tallies: dict[str, tuple[Ms, MetricSummary]] = {}
         self._paces: dict[str, Pace] = {}
         self.untold: set[str] = set()
         """Servers that were asked and tell no sums: nothing but their averages since they began is known."""
 
-    def take(self, details: Details) -> None:
+    def take(self, details: ServerMetricsReport) -> None:
         server, now, told = details.server, details.at, details.requests
         before = self._tallies.get(server)
         if told is None:
@@ -56,10 +56,10 @@ class Paces:
         if before is None or not 0 < now - before[0] <= UNTOLD:
             self._paces.pop(server, None)
             return
-        count, total = told.count - before[1].count, told.total - before[1].total
+        count, total = told.count - before[1].count, told.total_ms - before[1].total_ms
         if count < 0 or total < 0:
             # The process is another, or somebody reset its figures: all that it counts was since.
-            count, total = told.count, told.total
+            count, total = told.count, told.total_ms
         self._paces[server] = Pace(now, count, total / count if count else None)
 
     def keep(self, servers: Iterable[str]) -> None:
@@ -126,7 +126,7 @@ class EnsembleState:
         """The latest epoch that was seen to be led, and when it last was."""
         self.answered = False
         """Whether any server ever answered as ZooKeeper, be it to the bridge's session."""
-        self.shift: Shift | None = None
+        self.shift: MembershipChange | None = None
         """What the latest round of probes found different about the members."""
         self.passing: set[str] = set()
         """Servers that have only a temporary name, because the configuration is not read yet."""
@@ -158,18 +158,18 @@ class EnsembleState:
     def take(self, probes: tuple[Probe, ...], now: Ms) -> list[tuple[str, Role, Role]]:
         """Take the answers of one round. A server that is not among them is no longer a member. Returns (id, before,
         after)."""
-        before = votes(probe.member for probe in self.probes)
+        before = voter_flags(probe.member for probe in self.probes)
         self._probes = {probe.member.id: probe for probe in probes}
         self._evidence.add_round(self._probes, now)
         self.paces.keep(self._probes)
         self.passing.clear()
-        self.passing.update(probe.member.id for probe in probes if not probe.member.named)
+        self.passing.update(probe.member.id for probe in probes if not probe.member.has_final_id)
         self._see(probes)
-        self.shift = shift(before, votes(probe.member for probe in probes))
+        self.shift = diff_membership(before, voter_flags(probe.member for probe in probes))
         self.answered = self.answered or any(probe.mode for probe in probes)
         return self.age(now)
 
-    def take_leader_report(self, details: Details) -> None:
+    def take_leader_report(self, details: ServerMetricsReport) -> None:
         """Use the leader's count of its followers as evidence about voters that do not answer."""
         if details.server == self.leader and details.followers is not None:
             roles = {server: self.role(server) for server in self.voters()}
@@ -268,7 +268,7 @@ class EnsembleState:
         """Whether a server did not answer in time, and nothing else shows that it does not run."""
         process = self._processes.get(f"server-{ident}")
         stands = process is not None and (process.exited_at is not None or process.state == "paused")
-        return self.role(ident) == "down" and self._probes[ident].late and not stands
+        return self.role(ident) == "down" and self._probes[ident].timed_out and not stands
 
     def _lasts(self, ident: str, now: Ms) -> bool:
         """Whether a server has had its role for so long that it is no mere delay."""
@@ -287,7 +287,9 @@ class EnsembleState:
             probe = self._probes[server]
             if self.role(server) == "unknown":
                 # An address that the user supplied refuses connections, and a voter confirms that it finds no quorum.
-                refuses = probe.member.where == "known" and not (probe.mode or probe.late or probe.at_limit)
+                refuses = probe.member.address_certainty == "known" and not (
+                    probe.mode or probe.timed_out or probe.at_connection_limit
+                )
                 return not (refuses and sought and not self.serving())
             return self._late(server) and self.quorum_lost is None and not (sought and self._lasts(server, now))
 
@@ -320,9 +322,9 @@ class EnsembleState:
         return None if is_outdated else epoch or None
 
     @property
-    def rule(self) -> Rule:
+    def rule(self) -> QuorumRule:
         """The rule for a quorum, from the known members."""
-        return Rule.of(probe.member for probe in self._probes.values())
+        return QuorumRule.from_members(probe.member for probe in self._probes.values())
 
     def voters(self) -> list[str]:
         return [ident for ident, probe in self._probes.items() if probe.member.voter]
@@ -340,7 +342,7 @@ class EnsembleState:
         # A server that follows or observes has a leader, even if that one does not answer or is not in the list. Until
         # the configuration is read, observers are among these "voters".
         follows = any(self.role(ident) in ("following", "observing") for ident in voters)
-        named = any(probe.member.named for probe in self._probes.values())
+        named = any(probe.member.has_final_id for probe in self._probes.values())
         roles = [self.role(ident) for ident in voters]
         unknown = roles.count("unknown")
         reason = "" if self.answered else "no server has responded yet"
@@ -351,7 +353,7 @@ class EnsembleState:
             text = f"is not known, because {reason}"
             return Quorum(
                 rule.size,
-                rule.needs,
+                rule.required,
                 0,
                 0,
                 False,
@@ -364,7 +366,7 @@ class EnsembleState:
             )
         led, doubted = self.leader in voters or follows, bool(self.doubted()) and not self._agrees
         evidence = QuorumEvidence(up, self.serving(), self._silent, led, self.vouched, doubted, self.unled, unknown)
-        quorum = verdict(rule, evidence)
+        quorum = evaluate_quorum(rule, evidence)
         # Below, the connect string names only a part of the ensemble, so a majority of this list says nothing.
         if follows and not self.leader and (len(up) == len(voters) or not (named or self.doubted())):
             text = "follows a leader that Zooscope does not know"
@@ -390,7 +392,9 @@ class EnsembleState:
     ) -> Ensemble:
         """``link_of`` gives the state of a process' links to other servers, and ``since`` gives its beginning."""
         lead, found = self._probes.get(self.leader), self.quorum()
-        decisive = frozenset(self.rule.decisive(self.serving()) if found.has_quorum and not found.lower_bound else ())
+        decisive = frozenset(
+            self.rule.critical_servers(self.serving()) if found.has_quorum and not found.lower_bound else ()
+        )
         return Ensemble(
             {
                 ident: self._server(
@@ -402,7 +406,7 @@ class EnsembleState:
             self.leader,
             self.epoch(),
             self.tick,
-            next((probe.missing for probe in self._probes.values() if probe.missing), ""),
+            next((probe.missing_hint for probe in self._probes.values() if probe.missing_hint), ""),
             self._beside(),
             self.answered,
             self.quorum_lost,
@@ -421,7 +425,7 @@ class EnsembleState:
         return {
             ident: process.state
             for who, process in self._processes.items()
-            if (ident := server_of(who)) not in ("", *self._probes) and process.state and not process.is_dismissed
+            if (ident := server_id_of(who)) not in ("", *self._probes) and process.state and not process.is_dismissed
         }
 
     def _reason(self, ident: str, probe: Probe, now: Ms) -> str:
@@ -443,14 +447,18 @@ class EnsembleState:
         if role == "down" and probe.mode:
             return "it responds but is not serving yet"
         if role == "unknown" and now - probe.at > STALE:
-            return f"not polled for {duration(now // 1000 * 1000 - probe.at)}"
+            return f"not polled for {format_duration(now // 1000 * 1000 - probe.at)}"
         if (
             role == "down"
             and self._evidence.contact(ident) == "never"
             and self._evidence.leader_counts(ident, now) is False
         ):
             return f"the leader reports it outside the quorum, and Zooscope cannot reach it: {probe.reason}"
-        if role == "unknown" and self._evidence.contact(ident) == "never" and probe.member.where != "nowhere":
+        if (
+            role == "unknown"
+            and self._evidence.contact(ident) == "never"
+            and probe.member.address_certainty != "nowhere"
+        ):
             return f"Zooscope has never reached it at this address: {probe.reason}"
         return probe.reason
 
@@ -506,7 +514,7 @@ class EnsembleState:
         return Server(
             id=ident,
             address=_address(probe.member),
-            guessed=probe.member.where == "guess",
+            guessed=probe.member.address_certainty == "guess",
             role=role,
             since=since,
             voter=probe.member.voter,
@@ -514,7 +522,7 @@ class EnsembleState:
             group=probe.member.group,
             weight=probe.member.weight,
             version=probe.version,
-            zxid=hexadecimal(probe.zxid) if probe.zxid is not None and role != "down" else "",
+            zxid=format_hex(probe.zxid) if probe.zxid is not None and role != "down" else "",
             behind=self._behind(probe, lead) if role in ("following", "observing") else None,
             latency=probe.latency,
             connections=probe.connections,
@@ -534,7 +542,7 @@ class EnsembleState:
 
 
 def _address(member: Member) -> str:
-    return member.address if member.where != "nowhere" else ""
+    return member.address if member.address_certainty != "nowhere" else ""
 
 
 def _actions(process: Process | None) -> list[str]:

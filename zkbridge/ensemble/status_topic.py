@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from zkbridge.model.observations import Costs, SessionFacts, hexadecimal
-from zkbridge.model.text import listing
+from zkbridge.model.observations import MirrorOverhead, SessionStatus, format_hex
+from zkbridge.model.text import format_list
 from zkbridge.protocol.base import Ms, Problem
 from zkbridge.protocol.ensemble import Quorum
 from zkbridge.protocol.status import SEPARATE_INSTALLATIONS_HINT, Overhead, Status
@@ -38,7 +38,7 @@ class Rates:
 
 
 def value(
-    facts: SessionFacts,
+    facts: SessionStatus,
     quorum: Quorum | None,
     quorum_lost: Ms | None,
     cluster: str,
@@ -80,15 +80,15 @@ def value(
         cluster=cluster,
         epoch=facts.epoch,
         lab=lab,
-        zxid=hexadecimal(facts.zxid) if facts.zxid else "",
+        zxid=format_hex(facts.zxid) if facts.zxid else "",
         server=facts.server,
-        session=hexadecimal(facts.session) if facts.session else "",
-        timeout=facts.timeout,
+        session=format_hex(facts.session) if facts.session else "",
+        timeout=facts.timeout_ms,
         znodes=znodes,
         rate=float(seconds[-1]) if seconds else 0.0,
         rates=seconds,
-        read=facts.read,
-        transactions=facts.transactions,
+        read=facts.znodes_read,
+        transactions=facts.uses_transaction_stream,
         overhead=cost,
         problem=problem,
     )
@@ -97,7 +97,8 @@ def value(
 def describe_foreign_addresses(addresses: Sequence[str]) -> str:
     verb = "leads" if len(addresses) == 1 else "lead"
     return (
-        f"The connect string names separate installations: {listing(list(addresses))} {verb} to servers that do not "
+        f"The connect string names separate installations: {format_list(list(addresses))} "
+        f"{verb} to servers that do not "
         "share the data shown here. Zooscope does not fail over to them."
     )
 
@@ -123,10 +124,10 @@ class Meter:
 
     def __init__(self) -> None:
         self.value: Overhead | None = None
-        self._before: Costs | None = None
+        self._before: MirrorOverhead | None = None
         self._since: Ms = 0.0
 
-    def take(self, costs: Costs, now: Ms) -> bool:
+    def take(self, costs: MirrorOverhead, now: Ms) -> bool:
         """Store the counts at ``now``, a few times a second. True if ``value`` has changed."""
         before, passed = self._before, now - self._since
         if before is not None and 0 <= passed < SECOND:
@@ -137,7 +138,7 @@ class Meter:
         value = Overhead(
             watches=costs.watches,
             requests=round((costs.requests - before.requests) * SECOND / passed, 1),
-            received_bytes=round((costs.received - before.received) * SECOND / passed),
+            received_bytes=round((costs.received_bytes - before.received_bytes) * SECOND / passed),
             checked=costs.checked,
             mismatches=costs.mismatches,
             last_mismatch_at=costs.last_mismatch,

@@ -21,10 +21,10 @@ from zkbridge.events.log import EventKey, EventLog, iter_causes, link_cause
 from zkbridge.events.names import ClientNames, put_bounded
 from zkbridge.events.process import Process
 from zkbridge.events.types import Event
-from zkbridge.model.members import Shift
-from zkbridge.model.observations import Probe, hexadecimal
-from zkbridge.model.process_log import TIME_LIMIT, Record, is_node
-from zkbridge.model.text import clean
+from zkbridge.model.members import MembershipChange
+from zkbridge.model.observations import Probe, format_hex
+from zkbridge.model.process_log import TIME_LIMIT, ProcessRecord, is_node
+from zkbridge.model.text import sanitize_name
 from zkbridge.model.znode import name_of, parent_of
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
 from zkbridge.protocol.ensemble import SERVING_ROLES, Quorum, Role
@@ -67,7 +67,7 @@ _ZNODE_EVENTS: dict[str, type[ev.ZnodeEvent]] = {
 EventT = TypeVar("EventT", bound=Event)
 
 
-def normalize_link_record(record: Record) -> Record:
+def normalize_link_record(record: ProcessRecord) -> ProcessRecord:
     """Rewrite a link record so that the node is its subject, and return other records unchanged.
 
     The action gets the suffix '-back' if the fault affects only traffic to the node.
@@ -178,7 +178,7 @@ class EventCorrelator:
 
     def name_of_session(self, session: int) -> str:
         """Return the name of the client that owns a session, or '' if it is unknown."""
-        return self.name_of_subject(self.subject_of(hexadecimal(session)))
+        return self.name_of_subject(self.subject_of(format_hex(session)))
 
     def display_name(self, subject: str) -> str:
         """Return the subject's name, falling back to its session ID."""
@@ -449,7 +449,7 @@ class EventCorrelator:
 
     # Process records
 
-    def on_record(self, record: Record) -> None:
+    def on_record(self, record: ProcessRecord) -> None:
         """Process one record of the lab's process log. Records must arrive in file order."""
         record = normalize_link_record(record)
         subject = record.who
@@ -481,7 +481,7 @@ class EventCorrelator:
     def _ensure_process(self, subject: str) -> Process:
         return self.processes.setdefault(subject, Process(subject))
 
-    def _on_node_record(self, record: Record, process: Process) -> None:
+    def _on_node_record(self, record: ProcessRecord, process: Process) -> None:
         subject = record.who
         at = record.at
         path = record.path
@@ -564,7 +564,7 @@ class EventCorrelator:
                 user = process.requested_by if process.requested_action == "stop" else ""
                 self._set_fault(self._log_record(ev.ProcessStopping, record, user=user), process)
 
-    def _record_start(self, record: Record, process: Process) -> Process:
+    def _record_start(self, record: ProcessRecord, process: Process) -> Process:
         """Record a process start. The process's own first record can arrive before the supervisor's."""
         if not process.is_running or process.pid not in (None, record.pid):
             process = self.processes[record.who] = Process(record.who, is_restart=bool(process.state))
@@ -575,7 +575,7 @@ class EventCorrelator:
             process.election = record.group
         return process
 
-    def _record_request(self, record: Record, process: Process) -> str:
+    def _record_request(self, record: ProcessRecord, process: Process) -> str:
         """Record an accepted user request, and return its action, such as 'stop', 'kill' or 'pause'."""
         action = record.action.rpartition(".")[2]
         if action == "dismiss":
@@ -589,7 +589,7 @@ class EventCorrelator:
             process.set_state("running", record.at)
         return action
 
-    def _on_node_connected(self, record: Record, process: Process) -> None:
+    def _on_node_connected(self, record: ProcessRecord, process: Process) -> None:
         subject = record.who
         previous_fault = process.fault
         cause = self._find_connection_cause(record, process)
@@ -617,7 +617,7 @@ class EventCorrelator:
             ("session", record.session),
         )
 
-    def _find_connection_cause(self, record: Record, process: Process) -> EventKey | None:
+    def _find_connection_cause(self, record: ProcessRecord, process: Process) -> EventKey | None:
         """Return the key of the current or very recent fault that explains a change of the connection state."""
         last_fault = self.log.get(("zombie", record.who))
         request = self.log.get(("expiry_requested", process.session))
@@ -631,12 +631,12 @@ class EventCorrelator:
             else None
         )
 
-    def _find_reaction_cause(self, record: Record, process: Process) -> EventKey | None:
+    def _find_reaction_cause(self, record: ProcessRecord, process: Process) -> EventKey | None:
         if record.at - process.fired_at <= _REACTION_WINDOW_MS:
             return ("fired", record.who)
         return ("joined", process.candidate) if record.at - process.joined_at <= _REACTION_WINDOW_MS else None
 
-    def _on_node_elected(self, record: Record, process: Process) -> None:
+    def _on_node_elected(self, record: ProcessRecord, process: Process) -> None:
         """Log a node's own report of its election, or confirm the election if the tree already showed it."""
         cause = self._find_reaction_cause(record, process)
         election = self.log.get(("elected", record.path))
@@ -666,7 +666,7 @@ class EventCorrelator:
         process.fault = None
         self.log.register(event, ("zombie", event.subject))
 
-    def _on_link_record(self, record: Record, process: Process) -> None:
+    def _on_link_record(self, record: ProcessRecord, process: Process) -> None:
         """Log that a link was partitioned, slowed down or healed."""
         if not record.action.startswith("link."):
             return
@@ -694,7 +694,7 @@ class EventCorrelator:
         if process.is_node and process.fault is None:
             self._set_fault(partition, process)
 
-    def _on_server_record(self, record: Record, process: Process) -> None:
+    def _on_server_record(self, record: ProcessRecord, process: Process) -> None:
         match record.kind:
             case "asked":
                 action = self._record_request(record, process)
@@ -718,7 +718,7 @@ class EventCorrelator:
             case "exited" if record.pid is None or process.pid in (None, record.pid):
                 self.log.register(self._log_exit(record, process), ("server_fault", record.who))
 
-    def _on_bridge_record(self, record: Record) -> None:
+    def _on_bridge_record(self, record: ProcessRecord) -> None:
         """Log the exit of the previous bridge process and the start of this one."""
         if record.kind == "exited" and record.at < self.started_at:
             self.previous_bridge_exit = self._log_exit(record, Process("bridge"))
@@ -728,7 +728,7 @@ class EventCorrelator:
             self._is_restart_logged = True
             self._log_record(ev.ProcessStarted, record, ("gap", ""), mode=ev.StartMode.RESTART)
 
-    def _log_exit(self, record: Record, process: Process, cause: EventKey | None = None) -> Event:
+    def _log_exit(self, record: ProcessRecord, process: Process, cause: EventKey | None = None) -> Event:
         """Log a process exit, with the user who requested it or the reason."""
         process.record_exit(record)
         action = process.requested_action if process.requested_action in ("kill", "stop", "wipe") else ""
@@ -823,7 +823,7 @@ class EventCorrelator:
                 self.losses.record_timer_reset(now)
             self._epoch = epoch
 
-    def on_reconfiguration(self, change: Shift, at: Ms) -> None:
+    def on_reconfiguration(self, change: MembershipChange, at: Ms) -> None:
         """Log a reconfiguration of the ensemble."""
         self._add(ev.EnsembleReconfigured, at, change=change)
 
@@ -859,7 +859,7 @@ class EventCorrelator:
                 session_end.reported_cause = reported_cause
         request = self._find_expiry_request(session, at)
         if request is not None:
-            return "ended", clean(request.user, 40)
+            return "ended", sanitize_name(request.user, 40)
         return (session_end_cause(session_end) if session_end is not None else "") or reported_cause, ""
 
     def expiry_requested_by(self, session: Hex) -> str:
@@ -940,7 +940,7 @@ class EventCorrelator:
     def _log_record(
         self,
         event_type: type[EventT],
-        record: Record,
+        record: ProcessRecord,
         cause: EventKey | None = None,
         key: EventKey | None = None,
         **fields: Any,

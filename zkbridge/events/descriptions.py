@@ -10,11 +10,11 @@ from zkbridge.events import types as ev
 from zkbridge.events.correlator import IMMEDIATE_REJOIN_MS, EventCorrelator, session_end_cause
 from zkbridge.events.sentence import Sentence, format_plain
 from zkbridge.events.types import Event
-from zkbridge.model.dynamic_config import told as format_quorum_change
-from zkbridge.model.members import Shift
+from zkbridge.model.dynamic_config import format_quorum_change as format_quorum_change
+from zkbridge.model.members import MembershipChange
 from zkbridge.model.process_log import format_slowdown, is_node
 from zkbridge.model.quorum import ENSEMBLE
-from zkbridge.model.text import clean, count, duration, listing, timeout
+from zkbridge.model.text import format_count, format_duration, format_list, format_timeout, sanitize_name
 from zkbridge.protocol.base import Ms, Path, Sources
 from zkbridge.protocol.events import Part, TimelineEventKind
 from zkbridge.protocol.groups import FailoverTiming, Group
@@ -220,7 +220,7 @@ def format_label(event: Event, correlator: EventCorrelator) -> str:
     template = get_template(event, correlator).singular.replace("{later}", "")
     if is_node(event.subject):
         template = re.sub(r"^\{(who|whose)\} (was )?", "", template)
-    return clean(format_plain(_render(template, event, correlator)), 200)
+    return sanitize_name(format_plain(_render(template, event, correlator)), 200)
 
 
 def format_short_label(event: Event) -> str:
@@ -274,11 +274,15 @@ def format_detail(event: Event) -> str:
             holder = f"{event.current_holder}'s" if event.current_holder else "the highest accepted token"
             return f"fencing token {event.token[:18]} is lower than {holder}, {event.current_token[:18]}"
         case ev.TasksInherited():
-            return count(event.task_count, "unfinished task")
+            return format_count(event.task_count, "unfinished task")
         case ev.MemberJoined() if event.absence_ms is not None:
-            return " again" if event.absence_ms < IMMEDIATE_REJOIN_MS else f" again after {duration(event.absence_ms)}"
+            return (
+                " again"
+                if event.absence_ms < IMMEDIATE_REJOIN_MS
+                else f" again after {format_duration(event.absence_ms)}"
+            )
         case ev.LeaderElected() if event.vacancy_ms is not None:
-            return f", which had none for {duration(event.vacancy_ms)}"
+            return f", which had none for {format_duration(event.vacancy_ms)}"
         case ev.MemberAbsent():
             return event.name
         case ev.ZnodeCreated():
@@ -288,7 +292,7 @@ def format_detail(event: Event) -> str:
                 if mode in _CREATE_MODES
             )
         case ev.ServerDown() if event.error:
-            return f": {clean(event.error)}"
+            return f": {sanitize_name(event.error)}"
         case ev.ServerLeading() if event.epoch is not None:
             return f", in epoch {event.epoch}"
         case ev.EnsembleReconfigured():
@@ -297,8 +301,8 @@ def format_detail(event: Event) -> str:
             return _format_rolling_restart(event.server_ids)
         case ev.QuorumLost() if event.duration_ms is not None:
             if event.is_unconfirmed:
-                return f"No quorum was seen for {duration(event.duration_ms)}, but the leader did not change."
-            return f"There was no quorum for {duration(event.duration_ms)}."
+                return f"No quorum was seen for {format_duration(event.duration_ms)}, but the leader did not change."
+            return f"There was no quorum for {format_duration(event.duration_ms)}."
         case ev.WorkloadUpdated():
             return _format_workload(event)
     return ""
@@ -308,49 +312,48 @@ def format_failover(timing: FailoverTiming) -> str:
     """Return the sentences that separate detection from election, or '' if the election time needs no qualification."""
     if timing.reason == "released" or (timing.reason == "unknown" and timing.election_ms < 1):
         return ""
-    election = f"The election took {duration(timing.election_ms)}. " if timing.election_ms >= 1 else ""
+    election = f"The election took {format_duration(timing.election_ms)}. " if timing.election_ms >= 1 else ""
     subject = "Detecting the failure" if timing.reason == "expired" else "If the previous leader crashed, detection"
     if timing.session_timeout_ms is None:
         return f"{election}{subject} took additional time, which is unknown and not included."
-    return (
-        f"{election}{subject} took up to about {timeout(timing.session_timeout_ms)} before that (the session timeout)."
-    )
+    timeout = format_timeout(timing.session_timeout_ms)
+    return f"{election}{subject} took up to about {timeout} before that (the session timeout)."
 
 
-def _format_reconfiguration(change: Shift) -> str:
-    are_observers = change.observers and set(change.joined) == change.observers
-    demoted = "became an observer" if len(change.lost) == 1 else "became observers"
+def _format_reconfiguration(change: MembershipChange) -> str:
+    are_observers = change.new_observers and set(change.joined) == change.new_observers
+    demoted = "became an observer" if len(change.demoted) == 1 else "became observers"
     clauses = (
         (change.joined, "joined without a vote" if are_observers else "joined"),
         (change.left, "left the ensemble"),
-        (change.gained, "became a voter" if len(change.gained) == 1 else "became voters"),
-        (change.lost, demoted),
+        (change.promoted, "became a voter" if len(change.promoted) == 1 else "became voters"),
+        (change.demoted, demoted),
     )
-    text = "; ".join(f"{listing([f'server {sid}' for sid in ids])} {verb}" for ids, verb in clauses if ids)
-    if change.before == change.after:
-        return f"{text}; {count(change.after, 'server')} still vote"
-    return f"{text}: {format_quorum_change(change.before, change.after)}"
+    text = "; ".join(f"{format_list([f'server {sid}' for sid in ids])} {verb}" for ids, verb in clauses if ids)
+    if change.voters_before == change.voters_after:
+        return f"{text}; {format_count(change.voters_after, 'server')} still vote"
+    return f"{text}: {format_quorum_change(change.voters_before, change.voters_after)}"
 
 
 def _format_rolling_restart(server_ids: Sequence[str]) -> str:
     if not server_ids:
         return "No server was restarted"
-    names = listing(sorted(server_ids, key=lambda sid: (len(sid), sid)))
+    names = format_list(sorted(server_ids, key=lambda sid: (len(sid), sid)))
     return f"Server {names} was restarted" if len(server_ids) == 1 else f"Servers {names} were restarted"
 
 
 def _format_workload(event: ev.WorkloadUpdated) -> str:
     report = event.report
-    created = count(report.created_tasks, "task")
+    created = format_count(report.created_tasks, "task")
     if event.leader and event.worker_count:
-        assignment = f"{event.leader} assigns them to {count(event.worker_count, 'worker')}"
+        assignment = f"{event.leader} assigns them to {format_count(event.worker_count, 'worker')}"
     elif event.leader:
         assignment = f"{event.leader} leads, but has no workers"
     else:
         assignment = "there is no leader to assign them"
     task_duration = f" of {report.task_duration_ms:,} ms each" if report.task_duration_ms else ""
     rate = f", {report.tasks_per_second:,} per second," if report.tasks_per_second else ""
-    subject = f"A workload of {count(report.requested_tasks, 'task')}{task_duration}{rate}"
+    subject = f"A workload of {format_count(report.requested_tasks, 'task')}{task_duration}{rate}"
     match report.phase:
         case "ordered":
             return f"{subject} was requested: {assignment}"
@@ -365,13 +368,13 @@ def _format_workload(event: ev.WorkloadUpdated) -> str:
             return f"The workload was cleared. At the last count, {progress}"
     text = f"All {created} of the workload are done"
     if report.requested_at is not None:
-        text += f", {duration(report.at - report.requested_at)} after the workload was requested"
+        text += f", {format_duration(report.at - report.requested_at)} after the workload was requested"
     if report.created_tasks < report.requested_tasks:
         text += f"; it was stopped before all {report.requested_tasks:,} were created"
     if reassigned := report.reassigned_tasks:
         text += f"; {reassigned:,} {_was_or_were(reassigned)} reassigned after a worker failed"
     if report.violations:
-        text += f"; {count(report.violations, 'task')} {_was_or_were(report.violations)} lost, duplicated or run twice"
+        text += f"; {format_count(report.violations, 'task')} {_was_or_were(report.violations)} lost, duplicated or run twice"
     elif report.verified_tasks >= report.created_tasks:
         text += "; each has one result"
     return text
@@ -385,7 +388,7 @@ def format_sentence(event: Event, correlator: EventCorrelator) -> str:
     """Describe a single event in one line."""
     sentence = Sentence()
     ClauseWriter(sentence, correlator).write(get_template(event, correlator).singular, [event])
-    return clean(format_plain(sentence.parts), 200)
+    return sanitize_name(format_plain(sentence.parts), 200)
 
 
 def has_role(group: Group) -> bool:
@@ -479,7 +482,7 @@ class ClauseWriter:
         if len(events) == 2:
             self.sentence.text(" and ").znode(events[1].path)
         elif len(events) > 2:
-            self.sentence.text(f" and {count(len(events) - 1, 'more znode')}")
+            self.sentence.text(f" and {format_count(len(events) - 1, 'more znode')}")
 
     def _path(self, events: Sequence[Event]) -> None:
         self.sentence.znode(events[0].path, full_path=True)
@@ -540,10 +543,10 @@ class ClauseWriter:
         if isinstance(action, ev.Action) and action.is_automatic:
             self.sentence.text(" automatically")
         elif isinstance(action, ev.Action) and action.user:
-            self.sentence.text(f" by {clean(action.user.partition(',')[0], 40)}")
+            self.sentence.text(f" by {sanitize_name(action.user.partition(',')[0], 40)}")
 
     def _since(self, events: Sequence[Event]) -> None:
-        self.sentence.text(duration(events[0].ms_since_cause))
+        self.sentence.text(format_duration(events[0].ms_since_cause))
 
     def _later(self, events: Sequence[Event]) -> None:
         """Append the time since the previous clause, or since the fault that this event ends."""
@@ -551,9 +554,11 @@ class ClauseWriter:
         if event.is_inferred:
             return
         if self._previous_at is not None and event.at - self._previous_at >= 1:
-            self.sentence.text(f" {duration(event.at - self._previous_at)} later")
+            self.sentence.text(f" {format_duration(event.at - self._previous_at)} later")
         elif self._previous_at is None and event.cause is not None and type(event.cause) in _FAULT_VERBS:
-            self.sentence.text(f" {duration(event.ms_since_cause)} after it was {_FAULT_VERBS[type(event.cause)]}")
+            self.sentence.text(
+                f" {format_duration(event.ms_since_cause)} after it was {_FAULT_VERBS[type(event.cause)]}"
+            )
 
 
 _PLACEHOLDERS: dict[str, Callable[[ClauseWriter, Sequence[Event]], None]] = {

@@ -11,8 +11,8 @@ from collections import deque
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass
 
-from zkbridge.model.observations import Probe, hexadecimal, signed
-from zkbridge.model.transactions import Missed, Transaction
+from zkbridge.model.observations import Probe, format_hex, parse_hex
+from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.groups import LossReason
 
@@ -52,13 +52,13 @@ class LossTracker:
         self._has_changed = False
 
     def record_loss(self, session: Hex, at: Ms) -> LeadershipLoss:
-        timeout_ms = self._timeouts_ms.get(signed(session))
+        timeout_ms = self._timeouts_ms.get(parse_hex(session))
         if timeout_ms is not None and at - self._timers_reset_at < timeout_ms + MAX_EVIDENCE_DELAY_MS:
             timeout_ms = None
         loss = LeadershipLoss(session, at, timeout_ms)
-        if signed(session) in self._closures:
-            loss.reason = self._closures[signed(session)]
-        elif at < self._earliest_expiries.get(signed(session), 0) - CORRELATION_WINDOW_MS:
+        if parse_hex(session) in self._closures:
+            loss.reason = self._closures[parse_hex(session)]
+        elif at < self._earliest_expiries.get(parse_hex(session), 0) - CORRELATION_WINDOW_MS:
             loss.reason = "released"  # The session was active too recently to have expired.
         else:
             self._pending.append(loss)
@@ -70,35 +70,35 @@ class LossTracker:
 
     def record_closure(self, session: Hex, reason: LossReason) -> None:
         """Record that a session has ended. The first evidence wins: the learner is both faster and more exact."""
-        self._closures.setdefault(signed(session), reason)
+        self._closures.setdefault(parse_hex(session), reason)
         _evict_oldest(self._closures)
         for loss in self._pending:
             if loss.session == session and loss.reason == "unknown":
                 self._resolve(loss, reason)
 
-    def add_transactions(self, transactions: Iterable[Transaction | Missed]) -> None:
+    def add_transactions(self, transactions: Iterable[Transaction | TransactionGap]) -> None:
         for transaction in transactions:
-            if isinstance(transaction, Missed):
+            if isinstance(transaction, TransactionGap):
                 continue
-            if transaction.opened:
-                self._timeouts_ms[transaction.session] = transaction.opened
+            if transaction.opened_timeout_ms:
+                self._timeouts_ms[transaction.session] = transaction.opened_timeout_ms
                 _evict_oldest(self._timeouts_ms)
-            elif transaction.closed:
-                self.record_closure(hexadecimal(transaction.session), "expired" if transaction.expired else "released")
+            elif transaction.closes_session:
+                self.record_closure(format_hex(transaction.session), "expired" if transaction.is_expiry else "released")
 
     def add_probes(self, probes: Iterable[Probe], leader_sessions: Iterable[Hex]) -> None:
         """Read the timeouts of current leaders, and signs of life of former ones, from the connection lists."""
-        leaders = {signed(session) for session in leader_sessions}
+        leaders = {parse_hex(session) for session in leader_sessions}
         self._earliest_expiries = {key: at for key, at in self._earliest_expiries.items() if key in leaders}
-        losses = {signed(loss.session): loss for loss in self._pending if loss.reason == "unknown"}
+        losses = {parse_hex(loss.session): loss for loss in self._pending if loss.reason == "unknown"}
         for probe in probes:
             for connection in probe.sessions or ():
-                if connection.session in leaders and connection.timeout:
+                if connection.session in leaders and connection.timeout_ms:
                     self._timeouts_ms.pop(connection.session, None)
-                    self._timeouts_ms[connection.session] = connection.timeout
+                    self._timeouts_ms[connection.session] = connection.timeout_ms
                     _evict_oldest(self._timeouts_ms)
-                    if connection.heard is not None:
-                        self._earliest_expiries[connection.session] = connection.heard + connection.timeout
+                    if connection.last_seen is not None:
+                        self._earliest_expiries[connection.session] = connection.last_seen + connection.timeout_ms
                 loss = losses.get(connection.session)
                 if loss is not None and probe.at - loss.at > CORRELATION_WINDOW_MS:
                     self._resolve(loss, "released")

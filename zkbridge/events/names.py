@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterable
 from itertools import islice
 from typing import NamedTuple, TypeVar, get_args
 
-from zkbridge.model.text import clean
+from zkbridge.model.text import sanitize_name
 from zkbridge.protocol.base import Hex, Path, Sources
 from zkbridge.protocol.groups import Group, GroupKind, Member
 
@@ -69,7 +69,7 @@ class ClientNames:
                 continue
             if member.session and member.label:
                 own_data = (member.path,) if member.path in data_sources else ()
-                name = _Name(rank, clean(member.label), member.path, own_data, group_data)
+                name = _Name(rank, sanitize_name(member.label), member.path, own_data, group_data)
                 self.version += current is not None and current.text != name.text
                 put_bounded(self._names, member.session, name, MAX_NAMES, self._get_ephemerals)
             elif current is not None and current.rank == rank:

@@ -9,7 +9,7 @@ import msgspec
 
 from zkbridge.events import types as ev
 from zkbridge.events.types import Event
-from zkbridge.model.process_log import Record, is_node
+from zkbridge.model.process_log import ProcessRecord, is_node
 from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.ensemble import ProcessState
 
@@ -90,7 +90,7 @@ class Process(msgspec.Struct):
             self.state = state
             self.state_since = at
 
-    def record_exit(self, record: Record) -> None:
+    def record_exit(self, record: ProcessRecord) -> None:
         """Classify an exit by the last requested action, and by the signal or exit code."""
         is_stopping = self.requested_action in ("stop", "wipe") or (isinstance(self.fault, ev.ProcessStopping))
         if self.requested_action == "kill" or record.signal == 9:

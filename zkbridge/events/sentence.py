@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Literal
 
-from zkbridge.model.text import begins, clean, short_name
+from zkbridge.model.text import capitalize_name, sanitize_name, shorten_name
 from zkbridge.model.znode import name_of
 from zkbridge.protocol.base import Ms, Sources
 from zkbridge.protocol.events import Mark, MarkerTarget, Part
@@ -60,10 +60,12 @@ class Sentence:
         return self._add_process_name(f"server {process_id}", "server", process_id)
 
     def znode(self, path: str, *, full_path: bool = False) -> Sentence:
-        return self._add_reference(clean(path) if full_path else short_name(name_of(path) or path), "znode", path)
+        return self._add_reference(
+            sanitize_name(path) if full_path else shorten_name(name_of(path) or path), "znode", path
+        )
 
     def system(self, path: str, name: str) -> Sentence:
-        return self._add_reference(clean(name), "system", path)
+        return self._add_reference(sanitize_name(name), "system", path)
 
     def extend(self, other: Sentence) -> Sentence:
         """Append the spans of ``other``, which must not have marks."""
@@ -86,11 +88,13 @@ class Sentence:
     ) -> Sentence:
         """Append the next number, which links the preceding clause to an element of the diagram."""
         number = len(self.marks) + 1
-        self.marks.append(Mark(number, at, on, ref, event_id, path, clean(label), list(other_refs)))
+        self.marks.append(Mark(number, at, on, ref, event_id, path, sanitize_name(label), list(other_refs)))
         return self.text(" ")._add_reference(str(number), "numeral", "")
 
     def _add_process_name(self, name: str, kind: Literal["node", "server"], process_id: str) -> Sentence:
-        return self._add_reference(clean(begins(name) if self._is_at_sentence_start() else name), kind, process_id)
+        return self._add_reference(
+            sanitize_name(capitalize_name(name) if self._is_at_sentence_start() else name), kind, process_id
+        )
 
     def _add_reference(
         self, text: str, kind: Literal["node", "server", "system", "znode", "numeral"], ref: str

@@ -12,7 +12,7 @@ from typing import Literal
 import msgspec
 
 from zkbridge.events.detection import LeadershipLoss
-from zkbridge.model.members import Shift
+from zkbridge.model.members import MembershipChange
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
 
 
@@ -294,7 +294,7 @@ class ServerServing(Event):
 
 
 class EnsembleReconfigured(Event, kw_only=True):
-    change: Shift
+    change: MembershipChange
 
 
 class ReconfigRolledBack(Event):

@@ -9,7 +9,7 @@ import msgspec
 
 from zkbridge.history.messages import AddedUp, AddUp, FoundSessions, PastSession, ReadSessions, Writes, Written
 from zkbridge.history.values import DATA_LENGTH
-from zkbridge.model.subtree_sizes import PART, Weights
+from zkbridge.model.subtree_sizes import HEAVY_FRACTION, SubtreeSizes
 from zkbridge.model.znode import parent_of
 
 MOST = 5
@@ -66,7 +66,7 @@ def add_up(database: duckdb.DuckDBPyConnection, wanted: AddUp) -> AddedUp:
     values: dict[str, Any] = {"first": since, "last": wanted.last}
     span = f"{_SPAN} AND session = {wanted.session:d}" if wanted.session else _SPAN
     database.execute(_BELOW.format(span=span), values)
-    writes, growth, sizes = Weights(), Weights(), Weights()
+    writes, growth, sizes = SubtreeSizes(), SubtreeSizes(), SubtreeSizes()
     words = "SELECT parent, sum(writes)::BIGINT, sum(created - deleted)::BIGINT FROM below GROUP BY parent"
     for parent, written, grown in database.execute(words).fetchall():
         writes.add(parent, written)
@@ -74,7 +74,7 @@ def add_up(database: duckdb.DuckDBPyConnection, wanted: AddUp) -> AddedUp:
     # A znode that was written so often is a place of its own.
     words = f"""SELECT any_value(path(parent, name)), sum(writes)::BIGINT AS writes FROM changes
         WHERE {span} AND kind = 'data' GROUP BY own HAVING sum(writes) >= $least"""
-    least = max(1.0, sum(writes.whole.values()) * PART)
+    least = max(1.0, sum(writes.totals.values()) * HEAVY_FRACTION)
     for path, written in database.execute(words, values | {"least": least}).fetchall():
         writes.add(path, written)
         writes.add(parent_of(path), -written)
@@ -84,9 +84,9 @@ def add_up(database: duckdb.DuckDBPyConnection, wanted: AddUp) -> AddedUp:
         for parent, grown in database.execute(words, sized).fetchall():
             sizes.add(parent, grown)
     for weights in (writes, growth, sizes):
-        for _ in weights.fold():
+        for _ in weights.aggregate():
             pass
-    heavy = {*writes.heavy, *growth.heavy, *sizes.heavy, *wanted.paths}
+    heavy = {*writes.heavy_paths, *growth.heavy_paths, *sizes.heavy_paths, *wanted.paths}
     paths = {"paths": list(heavy)}
     database.execute(_AT.format(span=span), values | paths)
     itself = dict[str, int]()
@@ -95,7 +95,7 @@ def add_up(database: duckdb.DuckDBPyConnection, wanted: AddUp) -> AddedUp:
         itself = dict(database.execute(words, sized | paths).fetchall())
     whole, *places = (
         msgspec.structs.replace(
-            _written(database, path), grown=sizes.whole.get(path, 0) + (itself.get(path, 0) if path != "/" else 0)
+            _written(database, path), grown=sizes.totals.get(path, 0) + (itself.get(path, 0) if path != "/" else 0)
         )
         for path in ("/", *sorted(heavy))
     )

@@ -14,7 +14,7 @@ import msgspec
 
 from zkbridge.history.messages import Row
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.hidden import Hidden
+from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import Znode, join
 
 
@@ -26,7 +26,7 @@ class ValueSource(Protocol):
     async def fetch_complete(self, paths: Sequence[str]) -> Mapping[str, Znode | None]: ...
 
 
-def with_value(row: Row, znode: Znode | None, hidden: Hidden) -> Row:
+def with_value(row: Row, znode: Znode | None, hidden: PathFilter) -> Row:
     """Return a write with its value, or with the reason why the value is missing.
 
     Args:
@@ -37,17 +37,17 @@ def with_value(row: Row, znode: Znode | None, hidden: Hidden) -> Row:
     replace = msgspec.structs.replace
     if hidden.redacts(join(row.parent, row.name)):
         return replace(row, missing="was-redacted")
-    if znode is not None and znode.locked:
+    if znode is not None and znode.is_unreadable:
         return replace(row, missing="was-unreadable")
     # Not `!=`: an inexact row has an upper bound as its zxid.
     if znode is None or znode.mzxid > row.zxid:
         return replace(row, missing="overwritten")
     if len(znode.data) < znode.data_length:
         return replace(row, missing="pending", size=znode.data_length)
-    return replace(row, data=None if znode.null else znode.data, missing="", size=znode.data_length)
+    return replace(row, data=None if znode.is_null else znode.data, missing="", size=znode.data_length)
 
 
-async def fetch_values(rows: Sequence[Row], tree: Tree, source: ValueSource, hidden: Hidden) -> list[Row]:
+async def fetch_values(rows: Sequence[Row], tree: Tree, source: ValueSource, hidden: PathFilter) -> list[Row]:
     """Return the rows with their values, or with the final reason why a value is missing.
 
     Raises:

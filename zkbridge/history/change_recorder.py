@@ -50,10 +50,10 @@ from zkbridge.history.messages import (
 )
 from zkbridge.history.values import MAX_INLINE_BYTES
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.hidden import Hidden
-from zkbridge.model.observations import hexadecimal, signed
-from zkbridge.model.transactions import Missed, Transaction, Unusual
-from zkbridge.model.znode import TTL_OWNER, Packed, join, kind_of, name_of, pack, parent_of, unpack
+from zkbridge.model.hidden import PathFilter
+from zkbridge.model.observations import format_hex, parse_hex
+from zkbridge.model.transactions import AclState, Transaction, TransactionGap
+from zkbridge.model.znode import TTL_OWNER, PackedZnode, join, kind_of, name_of, pack, parent_of, unpack
 from zkbridge.protocol.base import CommandError, Ms, Path, Problem
 from zkbridge.protocol.editing import HIDDEN_DIGEST_SUFFIX, OPEN_ACL, AclEntry
 from zkbridge.protocol.znodes import Change, MissingValue
@@ -140,7 +140,7 @@ class Recorder:
         kept: Kept,
         tree: Tree,
         values: ValueSource,
-        hidden: Hidden,
+        hidden: PathFilter,
         clock: Callable[[], Ms],
         known: Callable[[], Ms],
         name: Callable[[str], str],
@@ -208,30 +208,33 @@ class Recorder:
         return session in self._ours
 
     def on_transactions(
-        self, heard: Iterable[Transaction | Missed], chroot: Path, may_read: Callable[[tuple[AclEntry, ...]], bool]
+        self,
+        heard: Iterable[Transaction | TransactionGap],
+        chroot: Path,
+        may_read: Callable[[tuple[AclEntry, ...]], bool],
     ) -> None:
         """The leader told these, whose paths have the ``chroot``. ``may_read``: whether an ACL lets Zooscope read."""
         for one in heard:
-            if isinstance(one, Missed):
-                self._missed = self._last = one.until
+            if isinstance(one, TransactionGap):
+                self._missed = self._last = one.until_zxid
                 self._awaited = 0.0
-                if one.after == one.until:  # the leader continues where the history of an earlier run ends
+                if one.after_zxid == one.until_zxid:  # the leader continues where the history of an earlier run ends
                     self._due, self._complete, self._since = False, True, self._earlier.since
                 else:
                     self._since = int(self._clock())
-                if one.restored:
-                    self._rewind(one.until)
-                if one.unusual is not None:
+                if one.is_restore:
+                    self._rewind(one.until_zxid)
+                if one.custom_acls is not None:
                     owners = one.owners or {}
                     rules = {
-                        path[len(chroot) :] or "/": _rule(one.unusual.get(path, _USUAL), owners.get(path, 0))
-                        for path in one.unusual.keys() | owners.keys()
+                        path[len(chroot) :] or "/": _rule(one.custom_acls.get(path, _USUAL), owners.get(path, 0))
+                        for path in one.custom_acls.keys() | owners.keys()
                     }
-                    self._ruled = Ruled(one.until, int(self._clock()), rules)
+                    self._ruled = Ruled(one.until_zxid, int(self._clock()), rules)
                 continue
             self._lead()
             self._last = one.zxid
-            if one.closed or one.opened is not None:
+            if one.closes_session or one.opened_timeout_ms is not None:
                 self._turn(one)
             for number, write in enumerate(one.writes):
                 path = write.path[len(chroot) :] or "/"
@@ -248,9 +251,9 @@ class Recorder:
                     data=write.data,
                     acl="" if write.acl is None else _acl(write.acl),
                     znode_kind=write.znode_kind,
-                    ttl=write.ttl,
+                    ttl=write.ttl_ms,
                 )
-                if write.unread:
+                if write.is_data_unknown:
                     row = msgspec.structs.replace(row, missing=self._explain_unread(path), size=max(write.length, 0))
                 self._take(row)
         self._lead()
@@ -260,7 +263,7 @@ class Recorder:
         if self._hidden.redacts(path):
             return "was-redacted"
         # The learner also withholds values whose ACL it cannot evaluate, such as ip: entries. The server decides those.
-        return "was-unreadable" if path in self._tree.locked else "pending"
+        return "was-unreadable" if path in self._tree.unreadable else "pending"
 
     def _lead(self) -> None:
         """The leader is heard again. It tells everything after its last transaction, which replaces what watches told
@@ -279,14 +282,14 @@ class Recorder:
         leader_tells = self._leader_tells()
         self._leads = self._leads and leader_tells
         for gap in changes:
-            if gap.kind == "gap" and 0 < signed(gap.until) < signed(gap.zxid):
-                self._rewind(signed(gap.until))
+            if gap.kind == "gap" and 0 < parse_hex(gap.until) < parse_hex(gap.zxid):
+                self._rewind(parse_hex(gap.until))
             elif gap.kind == "gap" and not leader_tells:
                 self._due, self._complete = True, False  # the log has no room for all differences
         if self._due:  # the comparison finds them
             return
         for change in changes:
-            zxid = signed(change.zxid)
+            zxid = parse_hex(change.zxid)
             told = self._missed < zxid and (leader_tells or zxid <= self._last)
             if not told and change.kind not in ("children", "gap"):
                 self._number = (self._number + 1) % FOUND
@@ -296,9 +299,19 @@ class Recorder:
         """A session begins or ends."""
         if not self._kept or len(self._turns) == MOST_TURNS:
             return
-        client, by = self._client(one.session) if one.closed else ("", "")
-        name = self._name(hexadecimal(one.session)) if one.closed else ""
-        turn = Turn(one.session, one.zxid, int(one.at), one.closed, one.expired, one.opened or 0, name, client, by)
+        client, by = self._client(one.session) if one.closes_session else ("", "")
+        name = self._name(format_hex(one.session)) if one.closes_session else ""
+        turn = Turn(
+            one.session,
+            one.zxid,
+            int(one.at),
+            one.closes_session,
+            one.is_expiry,
+            one.opened_timeout_ms or 0,
+            name,
+            client,
+            by,
+        )
         self._turns.append(turn)
 
     def _rewind(self, zxid: int) -> None:
@@ -322,7 +335,7 @@ class Recorder:
 
     def _row(self, change: Change) -> Row:
         """Build the row for a change that a watch reported."""
-        zxid = signed(change.zxid)
+        zxid = parse_hex(change.zxid)
         kind = change.kind
         assert kind != "children" and kind != "gap"
         is_write = kind in ("created", "data")
@@ -332,7 +345,7 @@ class Recorder:
         size = -1
         if znode is not None:
             if kind == "acl" or znode.mzxid == zxid:
-                readable = not znode.locked
+                readable = not znode.is_unreadable
             if is_write and znode.mzxid == zxid:
                 stamp = znode.mtime
                 size = znode.data_length
@@ -347,17 +360,17 @@ class Recorder:
             name_of(change.path),
             version=-1 if change.version is None else change.version,
             writes=change.writes,
-            session=signed(change.owner) if kind == "created" else 0,
+            session=parse_hex(change.owner) if kind == "created" else 0,
             sure=change.certain,
             readable=readable,
             # Servers tell clients that containers and TTL znodes are persistent.
-            znode_kind="ephemeral" if kind == "created" and signed(change.owner) else "",
+            znode_kind="ephemeral" if kind == "created" and parse_hex(change.owner) else "",
             size=size,
             stamp=stamp,
         )
         if not is_write:
             return row
-        is_same_write = znode is not None and (znode.mzxid == zxid or znode.locked)
+        is_same_write = znode is not None and (znode.mzxid == zxid or znode.is_unreadable)
         return with_value(row, znode if is_same_write else None, self._hidden)
 
     async def earlier(self) -> Opened:
@@ -453,7 +466,7 @@ class Recorder:
     def _named(self, row: Row) -> Row:
         """With the name of who made the change, as far as it is known now."""
         who, session = self._people.get(row.zxid, ("", row.session))
-        who = who or row.who or (self._name(hexadecimal(session)) if session else "")
+        who = who or row.who or (self._name(format_hex(session)) if session else "")
         return (
             row if (who, session) == (row.who, row.session) else msgspec.structs.replace(row, who=who, session=session)
         )
@@ -566,7 +579,7 @@ class Recorder:
         self._flush()
         tree, now = self._tree, Compare(self._tree.zxid, int(self._known()))
         root = tree.get("/")
-        part: dict[str, Packed] = {"/": pack(root)} if root is not None else {}
+        part: dict[str, PackedZnode] = {"/": pack(root)} if root is not None else {}
         size, first = 0, True
         for parent in tree.parents():
             prefix = join(parent, "")
@@ -591,10 +604,10 @@ class Recorder:
             raise _Ended(ENDED)
         self._backfill_due.set()
 
-    def _listed(self, part: dict[str, Packed], *, first: bool) -> Listed:
+    def _listed(self, part: dict[str, PackedZnode], *, first: bool) -> Listed:
         redacted = frozenset(filter(self._hidden.redacts, part)) if self._hidden.redacted else frozenset[str]()
         part |= {path: _without_data(part[path]) for path in redacted}
-        locked = self._tree.locked
+        locked = self._tree.unreadable
         return Listed(part, frozenset(path for path in part if path in locked), self._tree.kinds, first, redacted)
 
     async def _ask(self, question: messages.Question) -> messages.Answer:
@@ -671,10 +684,10 @@ def _acl(acl: Iterable[AclEntry]) -> str:
     return msgspec.json.encode(list(map(_masked, acl))).decode()
 
 
-_USUAL = Unusual(OPEN_ACL, 0)
+_USUAL = AclState(OPEN_ACL, 0)
 
 
-def _rule(found: Unusual, owner: int) -> Rule:
+def _rule(found: AclState, owner: int) -> Rule:
     if kind_of(owner) == "ttl":
         return Rule(_acl(found.acl), found.aversion, "ttl", owner & ~TTL_OWNER)
     return Rule(_acl(found.acl), found.aversion, "container" if owner else "", 0)
@@ -687,5 +700,5 @@ def _masked(ace: AclEntry) -> AclEntry:
     return msgspec.structs.replace(ace, id=ace.id.partition(":")[0] + HIDDEN_DIGEST_SUFFIX)
 
 
-def _without_data(packed: Packed) -> Packed:
+def _without_data(packed: PackedZnode) -> PackedZnode:
     return pack(msgspec.structs.replace(unpack(packed), data=b""))

@@ -56,7 +56,7 @@ from zkbridge.history.time_series_store import Folder, UnusableFolder
 from zkbridge.history.tree_at import Moments
 from zkbridge.history.values import HAS_DIGEST, MAX_INLINE_BYTES, VALUES_FILE, ValueStore
 from zkbridge.model.visibility import with_ancestors
-from zkbridge.model.znode import join, kind_shown, name_of, owner_of, parent_of, unpack
+from zkbridge.model.znode import displayed_kind, join, name_of, owner_of, parent_of, unpack
 from zkbridge.protocol.editing import OPEN_ACL
 from zkbridge.protocol.znodes import MissingValue
 from zkbridge.sessions.registry import OWN
@@ -564,11 +564,11 @@ class Store:
             self._forget_listed()
         found = []
         for path, packed in part.znodes.items():
-            znode = unpack(packed, locked=path in part.locked)
+            znode = unpack(packed, is_unreadable=path in part.locked)
             missing: MissingValue = ""
             if path in part.redacted:
                 missing = "was-redacted"
-            elif znode.locked:
+            elif znode.is_unreadable:
                 missing = "was-unreadable"
             elif (
                 len(znode.data) < znode.data_length
@@ -592,9 +592,9 @@ class Store:
                     "cversion": znode.cversion,
                     "pzxid": znode.pzxid,
                     "session": znode.owner if znode.kind == "ephemeral" else 0,
-                    "znode_kind": "" if kind_shown(znode, part.kinds) == "unknown" else znode.kind,
-                    "readable": not znode.locked,
-                    "data": None if missing or znode.null else znode.data,
+                    "znode_kind": "" if displayed_kind(znode, part.kinds) == "unknown" else znode.kind,
+                    "readable": not znode.is_unreadable,
+                    "data": None if missing or znode.is_null else znode.data,
                     "missing": missing,
                     "size": znode.data_length,
                 }

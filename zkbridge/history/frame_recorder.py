@@ -21,7 +21,7 @@ import msgspec
 from zkbridge.history.change_recorder import CODE, HINT, SHARE, Kept
 from zkbridge.history.frame_store import Piece, Stretches
 from zkbridge.history.time_series_store import UnusableFolder
-from zkbridge.model.hidden import Hidden
+from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol.base import CommandError, Ms, Problem
 from zkbridge.protocol.patch import Json, create_patch
@@ -102,7 +102,7 @@ class Recording:
         self,
         kept: Kept,
         values: Values,
-        hidden: Hidden,
+        hidden: PathFilter,
         clock: Callable[[], Ms],
         tell: Callable[[Problem | None], None],
         marks: Callable[[Ms], Sequence[RecordedMark]] = lambda now: (),

@@ -10,7 +10,7 @@ from typing import Literal
 
 import msgspec
 
-from zkbridge.model.znode import Packed
+from zkbridge.model.znode import PackedZnode
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.znodes import MissingValue, ZnodeKind
 
@@ -112,7 +112,7 @@ class Add(msgspec.Struct, frozen=True, tag=True):
 class Listed(msgspec.Struct, frozen=True, tag=True):
     """Some znodes as they are now, by path."""
 
-    znodes: dict[Path, Packed]
+    znodes: dict[Path, PackedZnode]
     locked: frozenset[Path] = frozenset()
     """Those that Zooscope may not read."""
     kinds: int = 0
@@ -375,7 +375,7 @@ class Former(msgspec.Struct, frozen=True, gc=False):
     """A znode as it was. ``missing``: as in `Row`."""
 
     path: Path
-    packed: Packed
+    packed: PackedZnode
     missing: MissingValue
 
 

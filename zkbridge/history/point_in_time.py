@@ -17,7 +17,7 @@ from zkbridge.history.queries import CHECK, Rights
 from zkbridge.history.visible_history import VisibleHistory
 from zkbridge.mirror.change_log import ChangeLog, Entry
 from zkbridge.mirror.tree import Tree, TreeReader
-from zkbridge.model.observations import hexadecimal
+from zkbridge.model.observations import format_hex
 from zkbridge.model.transactions import Transaction, Write
 from zkbridge.model.znode import Znode, join, name_of, parent_of, unpack
 from zkbridge.protocol.base import CommandError, Hex, Message, Path
@@ -130,7 +130,7 @@ class MomentCommand:
     def _holder(self, log: Iterable[Logged]) -> Callable[[int], str]:
         """What a session is called now, or else what it was called then."""
         names = {one.owner: one.holder for one in log}
-        return lambda session: self._called(hexadecimal(session)) or names.get(session, "")
+        return lambda session: self._called(format_hex(session)) or names.get(session, "")
 
 
 def grown(znodes: dict[Path, Znode]) -> Tree:

@@ -11,8 +11,8 @@ import msgspec
 from zkbridge.history.messages import END, PastZnode, Place, Read, ReadDifferences, ReadSubtree, Row
 from zkbridge.history.visible_history import VisibleHistory
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.hidden import Hidden
-from zkbridge.model.observations import hexadecimal
+from zkbridge.model.hidden import PathFilter
+from zkbridge.model.observations import format_hex
 from zkbridge.model.visibility import Access, Visibility
 from zkbridge.model.znode import join
 from zkbridge.protocol import history as protocol
@@ -46,7 +46,7 @@ class Rights:
     """Decides which recorded data may be shown today. ``look`` reads znodes again, with the right to read them; False
     if there was no connection."""
 
-    def __init__(self, tree: Tree, hidden: Hidden, look: Callable[[Collection[Path]], Awaitable[bool]]) -> None:
+    def __init__(self, tree: Tree, hidden: PathFilter, look: Callable[[Collection[Path]], Awaitable[bool]]) -> None:
         self.hidden, self._look = hidden, look
         self._visibility = Visibility(hidden, tree)
 
@@ -173,8 +173,8 @@ class HistoryCommand:
             znode.version,
             -1,
             "",
-            hexadecimal(znode.zxid),
-            owner=hexadecimal(znode.owner) if ephemeral else "",
+            format_hex(znode.zxid),
+            owner=format_hex(znode.owner) if ephemeral else "",
             ttl=znode.ttl,
             data=None if locked else data,
             acl=None if locked else acl,
@@ -197,11 +197,11 @@ def past_change(row: Row, unseen: MissingDataReason) -> PastChange:
     gap = row.kind == "gap"
     return PastChange(
         _ident(row.zxid, row.number),
-        hexadecimal(row.zxid),
+        format_hex(row.zxid),
         row.ms,
         row.kind,
         "" if gap else join(row.parent, row.name) if row.name else "/",
-        hexadecimal(row.session) if row.session else "",
+        format_hex(row.session) if row.session else "",
         row.who,
         None if row.version == -1 else row.version,
         row.writes,

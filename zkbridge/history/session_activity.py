@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from zkbridge.history.messages import END, AddUp, PastSession, Read, ReadSessions
 from zkbridge.history.visible_history import VisibleHistory
-from zkbridge.model.hidden import Hidden
-from zkbridge.model.observations import hexadecimal
+from zkbridge.model.hidden import PathFilter
+from zkbridge.model.observations import format_hex
 from zkbridge.model.znode import join
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.history import MAX_CHANGES_PER_PAGE
@@ -27,7 +27,7 @@ WENT = 200
 
 
 class LifeCommands:
-    def __init__(self, recorder: VisibleHistory, shown: SessionTopics, hidden: Hidden) -> None:
+    def __init__(self, recorder: VisibleHistory, shown: SessionTopics, hidden: PathFilter) -> None:
         self._recorder, self._shown, self._hidden = recorder, shown, hidden
         self.calls: dict[str, Handler] = {"session.lives": self.lives, "session.life": self.life}
 
@@ -72,7 +72,7 @@ class LifeCommands:
         exists = True if known is not None else False if past.closed or self._shown.tells == "all" else None
         cause = "ended" if past.by else "expired" if past.expired else "closed"
         return SessionActivity(
-            hexadecimal(past.session),
+            format_hex(past.session),
             (known.name if known is not None else "") or past.name,
             (known.client if known is not None else "") or past.client,
             past.writes,

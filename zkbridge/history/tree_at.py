@@ -260,7 +260,7 @@ class Moments:
         znode = msgspec.structs.replace(
             znode,
             data=data or b"",
-            null=data is None and not missing,
+            is_null=data is None and not missing,
             cversion=cversion + more,
             aversion=max(aversion, znode.aversion),
             pzxid=last or max(pzxid, znode.czxid),

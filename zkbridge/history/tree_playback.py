@@ -24,8 +24,8 @@ from zkbridge.history.queries import past_change
 from zkbridge.history.tree_at import kinds_of, last_write, znode_of
 from zkbridge.mirror.change_log import ChangeLog, Entry
 from zkbridge.mirror.tree import Tree, TreeReader
-from zkbridge.model.hidden import Hidden
-from zkbridge.model.observations import hexadecimal
+from zkbridge.model.hidden import PathFilter
+from zkbridge.model.observations import format_hex
 from zkbridge.model.visibility import ancestors, is_world_readable
 from zkbridge.model.znode import Znode, join, name_of, parent_of, unpack
 from zkbridge.protocol.base import CommandError, Hex, Path, Sources
@@ -73,7 +73,7 @@ class PastTreeCommand:
         self,
         recorder: Recorder,
         asker: CommandClient,
-        hidden: Hidden,
+        hidden: PathFilter,
         lines: Callable[[TreeReader], Lines],
         called: Callable[[Hex], str],
         name_sources: Callable[[Hex], Sources],
@@ -98,7 +98,7 @@ class PastTreeCommand:
                 words = f"This time range has {count:,} {what}. The limit for a recording file is {most:,}."
                 raise CommandError("too-large", words, "Choose a shorter time range." if what != "znodes" else "")
         verdicts = await self._judge(span, last)
-        sessions = {row.session: hexadecimal(row.session) for row in (*span.tree, *span.rows) if row.session}
+        sessions = {row.session: format_hex(row.session) for row in (*span.tree, *span.rows) if row.session}
         names = {session: (self._called(key), self._name_sources(key)) for session, key in sessions.items()}
         # So it delays nothing else that the bridge does.
         return await asyncio.to_thread(self._played, span, verdicts, names, first)
@@ -113,7 +113,7 @@ class PastTreeCommand:
         verdicts: dict[Path, Verdict] = {}
         for at in range(0, len(paths), PART):
             part = paths[at : at + PART]
-            answers = await self._asker.read(*(ReadAcl(self._asker.session.hosts.absolute(path)) for path in part))
+            answers = await self._asker.read(*(ReadAcl(self._asker.session.hosts.to_absolute(path)) for path in part))
             for path, answer in zip(part, answers, strict=True):
                 verdicts[path] = CLOSED if self._hidden.redacts(path) else _judge_path(histories[path], answer)
         return verdicts
@@ -137,7 +137,7 @@ class PastTreeCommand:
                 _path(row) for row in (*tree, *rows, *(entry.row for entry in before)) if row.kind != "gap"
             ),
             readable_paths=frozenset(map(_path, readable)),
-            sessions=frozenset(hexadecimal(row.session) for row in readable if row.znode_kind == "ephemeral"),
+            sessions=frozenset(format_hex(row.session) for row in readable if row.znode_kind == "ephemeral"),
             excluded_roots=frozenset(path for path in closed if closed.isdisjoint(ancestors(path))),
         )
         public_names = {session: name for session, (name, sources) in names.items() if scope.allows(sources)}
@@ -385,7 +385,7 @@ class _Player:
         return msgspec.structs.replace(
             found,
             data=written.data or b"",
-            null=written.data is None and not written.missing,
+            is_null=written.data is None and not written.missing,
             cversion=cversion,
             aversion=max(aversion, found.aversion),
             pzxid=pzxid,

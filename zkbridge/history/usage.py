@@ -13,10 +13,10 @@ import msgspec
 from zkbridge.history.messages import AddUp, Writes, Written
 from zkbridge.history.visible_history import VisibleHistory
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.hidden import Hidden
-from zkbridge.model.observations import hexadecimal
-from zkbridge.model.subtree_sizes import SLICE, Weights
-from zkbridge.model.znode import Znode, join, length_of, next_number
+from zkbridge.model.hidden import PathFilter
+from zkbridge.model.observations import format_hex
+from zkbridge.model.subtree_sizes import PATHS_PER_STEP, SubtreeSizes
+from zkbridge.model.znode import Znode, join, length_of, next_sequence_number
 from zkbridge.protocol.base import CommandError, Ms, Path
 from zkbridge.protocol.sessions import Session
 from zkbridge.protocol.usage import MAX_USAGE_HOURS, ReadUsage, SubtreeUsage, Usage, Writer
@@ -48,7 +48,7 @@ class UsageCommand:
         self,
         recorder: VisibleHistory,
         tree: Tree,
-        hidden: Hidden,
+        hidden: PathFilter,
         clock: Callable[[], Ms],
         known: Callable[[set[int]], dict[int, Session]],
         chroot: Path,
@@ -66,7 +66,7 @@ class UsageCommand:
         if not 0 <= hours <= MAX_USAGE_HOURS:
             raise CommandError("bad-request", f"'hours' must be from 0 to {MAX_USAGE_HOURS:,}.")
         async with self._turn:  # many may ask at once
-            access_version = (self._tree.readings, len(self._tree.locked))
+            access_version = (self._tree.readings, len(self._tree.unreadable))
             if access_version != self._access_version:  # Cached answers may name znodes that are protected now.
                 self._access_version = access_version
                 self._kept.clear()
@@ -105,7 +105,7 @@ class UsageCommand:
         place = SubtreeUsage(path, exists=False)
         if znode is not None:
             children = self._tree.count_children(path)
-            made = next_number(znode.cversion, znode.num_children)
+            made = next_sequence_number(znode.cversion, znode.num_children)
             told = path not in self._hidden.parents and made >= children
             place = SubtreeUsage(path, True, *sizes.of(path, znode), children, made if told else None)
         if written is None:
@@ -123,7 +123,7 @@ class UsageCommand:
 
 def _writer(writes: Writes, session: Session | None) -> Writer:
     name, client = (session.name, session.client) if session is not None else ("", "")
-    ident = hexadecimal(writes.session) if writes.session else ""
+    ident = format_hex(writes.session) if writes.session else ""
     return Writer(ident, writes.writes, name or writes.name, client)
 
 
@@ -133,14 +133,14 @@ class Sizes:
 
     def __init__(self, tree: Tree, chroot: int) -> None:
         self._tree, self._chroot = tree, chroot
-        self._bytes, self._znodes = Weights(), Weights()
+        self._bytes, self._znodes = SubtreeSizes(), SubtreeSizes()
         self._apart: set[Path] = set()
         """Large znodes. Of others, only what is below them is added up."""
         self.heavy: set[Path] = set()
 
     def of(self, path: Path, znode: Znode) -> tuple[int, int]:
         """Its bytes and its znodes."""
-        size, znodes = self._bytes.whole.get(path, 0), self._znodes.whole.get(path, 0)
+        size, znodes = self._bytes.totals.get(path, 0), self._znodes.totals.get(path, 0)
         return (size, znodes) if path in self._apart else (size + self._weight(path, znode.data_length), znodes + 1)
 
     def _weight(self, path: Path, length: int) -> int:
@@ -153,14 +153,14 @@ class Sizes:
             children = tree.children(parent)
             names, packed = list(children), list(children.values())
             before = RECORD + self._chroot + len(join(parent, "").encode())
-            for first in range(0, len(names), SLICE):
-                part = names[first : first + SLICE]
-                lengths = list(map(length_of, packed[first : first + SLICE]))
+            for first in range(0, len(names), PATHS_PER_STEP):
+                part = names[first : first + PATHS_PER_STEP]
+                lengths = list(map(length_of, packed[first : first + PATHS_PER_STEP]))
                 self._bytes.add(parent, sum(lengths) + len("".join(part).encode()) + len(part) * before)
                 if len(large) < LARGE or max(lengths) > large[-1][0]:
                     large = nlargest(LARGE, [*large, *zip(lengths, repeat(parent), part, strict=False)])
                 seen += len(part)
-                if seen >= SLICE:
+                if seen >= PATHS_PER_STEP:
                     seen = 0
                     await asyncio.sleep(0)
             self._znodes.add(parent, len(names))
@@ -173,6 +173,6 @@ class Sizes:
                 weights.add(path, weight)
                 weights.add(parent, -weight)
         for weights in (self._bytes, self._znodes):
-            for _ in weights.fold():
+            for _ in weights.aggregate():
                 await asyncio.sleep(0)
-        self.heavy = {*self._bytes.heavy, *self._znodes.heavy, *(path for _, path in wide)}
+        self.heavy = {*self._bytes.heavy_paths, *self._znodes.heavy_paths, *(path for _, path in wide)}

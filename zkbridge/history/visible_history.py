@@ -19,7 +19,7 @@ from zkbridge.history import messages
 from zkbridge.history.change_recorder import Recorder
 from zkbridge.history.messages import Logged, Row, Written
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.observations import hexadecimal
+from zkbridge.model.observations import format_hex
 from zkbridge.model.visibility import ANY_ZXID, CURRENT_ZXID, Access, Visibility, ancestors, with_ancestors
 from zkbridge.model.znode import czxid_of, join
 from zkbridge.protocol.base import Hex, Path
@@ -102,7 +102,7 @@ class VisibleHistory:
                 for row in result.rows
             }
             excluded = {
-                path: CURRENT_ZXID - 1 if path in self._tree.locked else policy.protected_until[path]
+                path: CURRENT_ZXID - 1 if path in self._tree.unreadable else policy.protected_until[path]
                 for path in concealing
                 if path is not None
             }
@@ -185,7 +185,7 @@ class VisibleHistory:
             for session, path, zxid in protection.ephemerals
             if not self._visibility.access(path, zxid, protection.protected_until).shows_acl
         }
-        current_names = {session: self._current_name(hexadecimal(session)) for session in withheld}
+        current_names = {session: self._current_name(format_hex(session)) for session in withheld}
         return _Filter(self._visibility, protection.protected_until, current_names)
 
 

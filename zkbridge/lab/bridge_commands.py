@@ -9,8 +9,8 @@ from typing import Any, Literal
 from zkbridge.cluster_state import ClusterState
 from zkbridge.lab.client import LabClient, LabError
 from zkbridge.lab.server_commands import LabServerCommands
-from zkbridge.model.process_log import Record
-from zkbridge.model.quorum import Pair, Rule, cost, pairs, ways
+from zkbridge.model.process_log import ProcessRecord
+from zkbridge.model.quorum import QuorumRule, ServerPair, describe_quorum_loss, directed_links, server_pairs
 from zkbridge.protocol.base import CommandError, Ms
 from zkbridge.protocol.ensemble import VOTING_ROLES, Ensemble, Server
 from zkbridge.protocol.frames import Call
@@ -102,7 +102,7 @@ class LabCommands:
         self,
         cluster_state: ClusterState,
         lab: LabClient | None,
-        write_record: Callable[[Record], None],
+        write_record: Callable[[ProcessRecord], None],
         clock: Callable[[], Ms],
         servers: LabServerCommands | None = None,
     ) -> None:
@@ -291,19 +291,19 @@ class LabCommands:
         serving = self._serving_voters(ensemble)
         partitions = self._partitioned_pairs()
         leader = ensemble.leader
-        rule = Rule.of(ensemble.servers.values())
+        rule = QuorumRule.from_members(ensemble.servers.values())
         others = serving - {server.id}
-        remaining = rule.together(others, leader, partitions)
+        remaining = rule.largest_connected_set(others, leader, partitions)
         if (
             server.id in serving
-            and rule.holds(rule.together(serving, leader, partitions))
-            and not rule.holds(remaining)
+            and rule.has_quorum(rule.largest_connected_set(serving, leader, partitions))
+            and not rule.has_quorum(remaining)
         ):
-            qualifier = " and connected to each other" if rule.holds(others) else ""
+            qualifier = " and connected to each other" if rule.has_quorum(others) else ""
             raise CommandError(
                 "would-lose-quorum",
-                f"Without server {server.id}, only {rule.counted(remaining)} of {rule.size} {rule.unit} "
-                f"would be up{qualifier}, and a quorum needs {rule.needs}. "
+                f"Without server {server.id}, only {rule.count_units(remaining)} of {rule.size} {rule.unit} "
+                f"would be up{qualifier}, and a quorum needs {rule.required}. "
                 "Writes would fail until a server is restarted.",
                 "Start another server first, or confirm to proceed anyway.",
             )
@@ -312,10 +312,12 @@ class LabCommands:
         """Raise `Refused` if partitioning this link would lose the quorum."""
         ensemble = self._cluster_state.value(_ENSEMBLE, self._clock())
         assert isinstance(ensemble, Ensemble)
-        rule = Rule.of(ensemble.servers.values())
+        rule = QuorumRule.from_members(ensemble.servers.values())
         servers = [f"server-{server_id}" for server_id in ensemble.servers]
-        new_partitions = pairs(ways(origin, to, both, servers))
-        warning = cost(rule, self._serving_voters(ensemble), ensemble.leader, self._partitioned_pairs(), new_partitions)
+        new_partitions = server_pairs(directed_links(origin, to, both, servers))
+        warning = describe_quorum_loss(
+            rule, self._serving_voters(ensemble), ensemble.leader, self._partitioned_pairs(), new_partitions
+        )
         if warning:
             raise CommandError("would-lose-quorum", warning, "Heal another link first, or confirm to proceed anyway.")
 
@@ -331,11 +333,11 @@ class LabCommands:
             if server.voter and server.role in VOTING_ROLES and server.id not in down
         }
 
-    def _partitioned_pairs(self) -> frozenset[Pair]:
+    def _partitioned_pairs(self) -> frozenset[ServerPair]:
         """Return the pairs of servers that a network partition separates."""
         lab = self._cluster_state.value(_LAB, self._clock())
         links = lab.links.values() if isinstance(lab, LabTopic) else ()
-        return pairs((link.origin, link.to) for link in links if link.state == "cut")
+        return server_pairs((link.origin, link.to) for link in links if link.state == "cut")
 
     def _require_lab(self) -> LabClient:
         if self._lab is None:
@@ -348,7 +350,7 @@ class LabCommands:
 
     def _record_request(self, process_name: str, call: Call, to: str = "") -> None:
         """Record the request in the process log. If that fails, raise `Refused` so that the action does not run."""
-        record = Record(
+        record = ProcessRecord(
             self._clock(), process_name or "lab", "asked", action=call.method, by=sanitize_username(call.by), to=to
         )
         try:

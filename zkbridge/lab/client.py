@@ -16,9 +16,9 @@ import psutil
 from zkbridge.lab import credentials, description
 from zkbridge.lab.description import LabDescription
 from zkbridge.launcher.process_log import Tail, Writer
-from zkbridge.model.connect_string import BadHosts, Hosts, parse
-from zkbridge.model.observations import LabFacts, Member, Usage
-from zkbridge.model.process_log import Record
+from zkbridge.model.connect_string import ConnectString, ConnectStringError, parse_connect_string
+from zkbridge.model.observations import LabInfo, Member, ResourceUsage
+from zkbridge.model.process_log import ProcessRecord
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.classroom import Classroom
 from zkbridge.zookeeper.sasl import DigestMd5
@@ -157,13 +157,13 @@ class UsageMeter:
         self._pids: dict[str, int] = {}
         self._cpu_samples: dict[str, tuple[float, float]] = {}
 
-    def apply_record(self, record: Record) -> None:
+    def apply_record(self, record: ProcessRecord) -> None:
         if record.kind == "spawned" and record.pid is not None:
             self._pids[record.who] = record.pid
         elif record.kind == "exited" and self._pids.get(record.who) == record.pid:
             del self._pids[record.who]
 
-    def read(self) -> Usage:
+    def read(self) -> ResourceUsage:
         """Measure all processes, skipping any that has just exited. This takes about 0.1 ms per process."""
         usage: dict[str, tuple[int, float]] = {}
         for name in self._cpu_samples.keys() - self._pids.keys():
@@ -189,7 +189,7 @@ class UsageMeter:
                 (cpu_seconds - previous_cpu_seconds) / (now - previous_time) if now > previous_time else 0.0,
             )
         system_memory = psutil.virtual_memory()
-        return Usage(usage, system_memory.total, system_memory.available, psutil.cpu_count() or 1)
+        return ResourceUsage(usage, system_memory.total, system_memory.available, psutil.cpu_count() or 1)
 
 
 RECONNECT_DELAY_SECONDS = 0.5
@@ -205,9 +205,9 @@ class BridgeLab:
     ``on_hosts`` is called when the set of servers may have changed. Call `close` when done.
     """
 
-    def __init__(self, lab: LabDescription, on_hosts: Callable[[Hosts], None]) -> None:
+    def __init__(self, lab: LabDescription, on_hosts: Callable[[ConnectString], None]) -> None:
         self.client = LabClient(lab.endpoint)
-        self.facts = LabFacts(lab.tick_ms, most=lab.max_nodes, network=lab.network)
+        self.facts = LabInfo(lab.tick_ms, max_nodes=lab.max_nodes, has_network_faults=lab.network)
         self._records_path = lab.records
         self._members = lab.members
         self._on_hosts = on_hosts
@@ -226,7 +226,7 @@ class BridgeLab:
             else None
         )
 
-    def read_new(self) -> list[Record]:
+    def read_new(self) -> list[ProcessRecord]:
         """Return the records written since the last call."""
         records = self._tail.read_new()
         for record in records:
@@ -235,7 +235,7 @@ class BridgeLab:
             self._usage_meter.apply_record(record)
         return records
 
-    def write(self, record: Record) -> None:
+    def write(self, record: ProcessRecord) -> None:
         """Append a record to the process log. Raise `OSError` on failure."""
         writer = Writer(self._records_path)
         try:
@@ -274,7 +274,7 @@ class BridgeLab:
             await asyncio.sleep(RECONNECT_DELAY_SECONDS)
         await asyncio.Event().wait()
 
-    def usage(self) -> Usage:
+    def usage(self) -> ResourceUsage:
         """Measure the current resource usage of the lab's processes."""
         return self._usage_meter.read()
 
@@ -289,8 +289,8 @@ class BridgeLab:
     def _reload_description(self) -> None:
         try:
             lab = description.read(Path(self._records_path).parent)
-            hosts = parse(lab.hosts)
-        except (description.NoLabError, BadHosts) as error:
+            hosts = parse_connect_string(lab.hosts)
+        except (description.NoLabError, ConnectStringError) as error:
             logger.warning("%s", error)
             return
         self._members = lab.members

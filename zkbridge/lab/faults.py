@@ -18,7 +18,7 @@ import msgspec
 
 from zkbridge.lab.links import SLOW_LINK_LIMITS, LinkState, link_key, parse_process_number
 from zkbridge.lab.network import Network, RelayError
-from zkbridge.model.process_log import TIME_LIMIT, Record
+from zkbridge.model.process_log import TIME_LIMIT, ProcessRecord
 from zkbridge.protocol.base import CommandError
 
 DEFAULT_FAULT_SECONDS = 60.0
@@ -82,7 +82,7 @@ class ProcessControl(Protocol):
     def signal(self, name: str, number: signal.Signals) -> int: ...
     def is_running(self, name: str) -> bool: ...
     def names(self, kind: str) -> list[str]: ...
-    def write(self, record: Record) -> None: ...
+    def write(self, record: ProcessRecord) -> None: ...
     async def start_server(self, name: str) -> str: ...
 
 
@@ -328,7 +328,7 @@ class FaultInjector:
     def _activate(self, fault: Fault) -> None:
         self._faults[fault.id] = fault
         self._processes.write(
-            Record(
+            ProcessRecord(
                 at=_now_ms(),
                 who=fault.subject,
                 kind="fault",
@@ -386,7 +386,7 @@ class FaultInjector:
 
     def _record_request(self, subject: str, verb: str, by: str) -> None:
         kind = "server" if subject.startswith("server-") else "node"
-        self._processes.write(Record(at=_now_ms(), who=subject, kind="asked", action=f"{kind}.{verb}", by=by))
+        self._processes.write(ProcessRecord(at=_now_ms(), who=subject, kind="asked", action=f"{kind}.{verb}", by=by))
 
     def _deactivate_matching(self, name: str, verbs: tuple[str, ...], by: str) -> None:
         for fault in self.active:
@@ -399,7 +399,7 @@ class FaultInjector:
             timer.cancel()
         if self._faults.pop(fault.id, None) is not None:
             self._processes.write(
-                Record(
+                ProcessRecord(
                     at=_now_ms(),
                     who=fault.subject,
                     kind="healed",

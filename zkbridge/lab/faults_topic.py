@@ -6,9 +6,9 @@ from collections.abc import Iterable, Mapping
 
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.events import process
-from zkbridge.model.observations import LabFacts, Usage
-from zkbridge.model.process_log import Record, server_of, slowness
-from zkbridge.model.quorum import ENSEMBLE, cost, pairs, ways
+from zkbridge.model.observations import LabInfo, ResourceUsage
+from zkbridge.model.process_log import ProcessRecord, format_record_slowdown, server_id_of
+from zkbridge.model.quorum import ENSEMBLE, describe_quorum_loss, directed_links, server_pairs
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.lab import EndedNode, Fault, FaultKind, Lab, Link, Machine, Process
 
@@ -27,19 +27,19 @@ class LabTopicState:
     """Build the ``lab`` topic from fault records. ``processes`` maps names to the lab's processes."""
 
     def __init__(
-        self, ensemble_state: EnsembleState, processes: Mapping[str, process.Process], lab: LabFacts | None
+        self, ensemble_state: EnsembleState, processes: Mapping[str, process.Process], lab: LabInfo | None
     ) -> None:
         self._ensemble_state = ensemble_state
         self._processes = processes
         self._lab = lab
-        self._active_faults: dict[str, Record] = {}
-        self._usage: Usage | None = None
+        self._active_faults: dict[str, ProcessRecord] = {}
+        self._usage: ResourceUsage | None = None
         self._links: dict[tuple[str, str], Link] = {}
         self._links_cache_key: tuple[list[str], list[str]] = ([], [])
         self._quorum_warnings: dict[str, str] = {}
         self._warnings_cache_key: object = None
 
-    def apply_record(self, record: Record) -> bool:
+    def apply_record(self, record: ProcessRecord) -> bool:
         """Apply a record and return whether the topic may have changed."""
         if record.kind == "fault":
             self._active_faults[record.fault] = record
@@ -47,16 +47,16 @@ class LabTopicState:
             return self._active_faults.pop(record.fault, None) is not None
         return record.kind in ("fault", "spawned", "exited") or record.action == "node.dismiss"
 
-    def set_usage(self, usage: Usage) -> None:
+    def set_usage(self, usage: ResourceUsage) -> None:
         self._usage = usage
 
     def servers(self) -> list[str]:
         """Return the servers' endpoint names."""
         return [f"server-{probe.member.id}" for probe in self._ensemble_state.probes]
 
-    def list_directions(self, fault: Record) -> list[tuple[str, str]]:
+    def list_directions(self, fault: ProcessRecord) -> list[tuple[str, str]]:
         """Return the one-way links that a fault affects."""
-        return ways(fault.who, fault.to, fault.both, self.servers())
+        return directed_links(fault.who, fault.to, fault.both, self.servers())
 
     def links(self) -> dict[tuple[str, str], Link]:
         """Return the faulty links. A link that is both partitioned and slow is reported as partitioned."""
@@ -75,7 +75,12 @@ class LabTopicState:
             for origin, to in self.list_directions(record):
                 existing = links.get((origin, to))
                 if existing is None or existing.state != "cut":
-                    links[origin, to] = Link(origin, to, state, "" if state == "cut" else slowness(record))  # type: ignore[arg-type]
+                    links[origin, to] = Link(
+                        origin,
+                        to,
+                        state,  # type: ignore[arg-type]
+                        "" if state == "cut" else format_record_slowdown(record),
+                    )
         return links
 
     def describe_links(self, process_name: str) -> str:
@@ -123,9 +128,9 @@ class LabTopicState:
             {f"{link.origin}>{link.to}": link for link in links.values()},
             {name: Process(memory, round(cpu, 3)) for name, (memory, cpu) in usage.processes.items()} if usage else {},
             nodes=sum(lab_process.is_running for lab_process in nodes),
-            max_nodes=self._lab.most if self._lab else 0,
-            network=self._lab.network if self._lab else False,
-            machine=Machine(usage.total, usage.free, usage.cores) if usage else None,
+            max_nodes=self._lab.max_nodes if self._lab else 0,
+            network=self._lab.has_network_faults if self._lab else False,
+            machine=Machine(usage.total_bytes, usage.free_bytes, usage.cores) if usage else None,
             ended={name: ended[name] for name in newest},
             quorum_warnings=self.get_quorum_warnings(),
         )
@@ -134,7 +139,7 @@ class LabTopicState:
         """Return a warning for each link between servers whose partition would lose the quorum."""
         ensemble_state = self._ensemble_state
         servers = self.servers()
-        partitions = pairs(way for way, link in self.links().items() if link.state == "cut")
+        partitions = server_pairs(way for way, link in self.links().items() if link.state == "cut")
         cache_key = (
             ensemble_state.leader,
             ensemble_state.serving(),
@@ -144,10 +149,14 @@ class LabTopicState:
         if cache_key != self._warnings_cache_key:
             rule = ensemble_state.rule
             serving = ensemble_state.serving()
-            has_quorum = rule.holds(rule.together(serving, ensemble_state.leader, partitions))
+            has_quorum = rule.has_quorum(rule.largest_connected_set(serving, ensemble_state.leader, partitions))
             warnings = {
-                f"{origin}>{to}": cost(
-                    rule, serving, ensemble_state.leader, partitions, pairs(ways(origin, to, True, servers))
+                f"{origin}>{to}": describe_quorum_loss(
+                    rule,
+                    serving,
+                    ensemble_state.leader,
+                    partitions,
+                    server_pairs(directed_links(origin, to, True, servers)),
                 )
                 for origin in servers
                 for to in (ENSEMBLE, *servers)
@@ -173,11 +182,11 @@ class LabTopicState:
                 record.both,
                 record.until or None,
                 record.by,
-                slowness(record) if kind == "link.slow" else "",
+                format_record_slowdown(record) if kind == "link.slow" else "",
             )
         for name, lab_process in self._processes.items():
             if (
-                server_of(name)
+                server_id_of(name)
                 and lab_process.exited_at is not None
                 and not lab_process.is_dismissed
                 and name not in reported_servers

@@ -31,7 +31,7 @@ import msgspec
 
 from zkbridge.lab import credentials
 from zkbridge.launcher.process_log import Tail, Writer
-from zkbridge.model.process_log import Record
+from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol.base import Hex
 
@@ -73,7 +73,7 @@ class Storage:
         self._write_record = write_record
         self._lock = threading.Lock()
 
-    def restore(self, records: Iterable[Record]) -> None:
+    def restore(self, records: Iterable[ProcessRecord]) -> None:
         """Restore the highest tokens from the process log, so that a restarted service rejects the same writes."""
         for record in records:
             if record.kind == "stored" and _TOKEN.fullmatch(record.token):
@@ -110,7 +110,7 @@ class Storage:
 
     def _record(self, kind: Any, request: WriteRequest, stored: StoredValue) -> None:
         self._write_record(
-            Record(
+            ProcessRecord(
                 time.time() * 1000,
                 "storage",
                 kind,

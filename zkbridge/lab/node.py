@@ -53,8 +53,8 @@ from zkbridge.lab.links import HOST
 from zkbridge.lab.variants import CHAIN, VARIANTS, Variant
 from zkbridge.lab.workload.worker import FileJournal, NodeTasks
 from zkbridge.launcher.process_log import Writer
-from zkbridge.model.observations import hexadecimal
-from zkbridge.model.process_log import Record, RecordKind
+from zkbridge.model.observations import format_hex
+from zkbridge.model.process_log import ProcessRecord, RecordKind
 from zkbridge.model.znode import join, name_of
 from zkbridge.protocol.base import Hex
 from zkbridge.protocol.znodes import get_sequence_number
@@ -317,7 +317,7 @@ class Node:
             self.session = self.client.client_id[0]
             self.say(
                 "connected",
-                session=hexadecimal(self.session),
+                session=format_hex(self.session),
                 server=self.server(),
                 again=again,
                 timeout=self.client._session_timeout,
@@ -449,7 +449,7 @@ class Node:
         stat = self.client.exists(self.candidate)
         if stat is None:
             raise NoNodeError
-        return hexadecimal(stat.czxid)
+        return format_hex(stat.czxid)
 
     def on_fenced(self, what: tuple[Token, Hex]) -> None:
         """The storage refused a write, so there is a later leader. Find the place of this node again."""
@@ -492,7 +492,7 @@ class Node:
         return f"{HOST if host.startswith('127.') else host}:{port}"
 
     def say(self, kind: RecordKind, **fields: Any) -> None:
-        self.records.write(Record(at=time.time() * 1000, who=self.name, kind=kind, **fields))
+        self.records.write(ProcessRecord(at=time.time() * 1000, who=self.name, kind=kind, **fields))
 
     def stop(self, *_: object) -> None:
         """For SIGTERM. If the ensemble does not answer, the session expires later."""

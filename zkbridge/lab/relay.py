@@ -30,7 +30,7 @@ from pathlib import Path
 import msgspec
 
 from zkbridge.lab.links import HEALTHY_LINK, HOST, LinkState, RelayPlan, Route, link_key
-from zkbridge.model.observations import spell_address
+from zkbridge.model.observations import format_address
 from zkbridge.tracing.client import Reader
 from zkbridge.tracing.feed import SeenClients
 
@@ -228,7 +228,7 @@ class RelayedConnection:
         self.client_transport = self.upstream.source = client_transport
         self.downstream.sink = client_transport
         if self._reader is not None:
-            self._reader.address = spell_address(*client_transport.get_extra_info("peername")[:2])
+            self._reader.address = format_address(*client_transport.get_extra_info("peername")[:2])
         self._connect_task = asyncio.create_task(self._connect_to_server())
 
     def on_client_data(self, data: bytes) -> None:

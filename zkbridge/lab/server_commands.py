@@ -12,7 +12,7 @@ from typing import Any
 
 from zkbridge.ensemble.reconfig import JoiningServer, ReconfigCommands
 from zkbridge.lab.client import LabClient, LabError
-from zkbridge.model.dynamic_config import Configuration, read
+from zkbridge.model.dynamic_config import DynamicConfig, parse_config
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.ensemble import Ensemble, Reconfigure, ServerSpec
 
@@ -59,7 +59,7 @@ class LabServerCommands:
             record_request()
             lines = [f"server.{server_id}={text}" for server_id, text in config.texts.items()]
             name, line = await self._lab.add_server(role, lines)
-            (spec,) = read(line).specs.values()
+            (spec,) = parse_config(line).specs.values()
             try:
                 self._record_progress(name, "started")
                 await self._wait_until_serving(name, spec)
@@ -79,7 +79,7 @@ class LabServerCommands:
             name = f"server-{server_id}"
             result = None
             if server_id in config.specs:
-                request = Reconfigure(config.hex, remove=[server_id])
+                request = Reconfigure(config.version_hex, remove=[server_id])
                 problem = (await self._reconfig_commands.preview(request)).refused
                 if problem is not None:
                     raise CommandError(problem.code, problem.message, problem.hint)
@@ -130,7 +130,7 @@ class LabServerCommands:
             self._record_progress(f"server-{server_id}", "caught-up")
             return {"serving": True}
 
-    async def _read_configuration(self) -> Configuration:
+    async def _read_configuration(self) -> DynamicConfig:
         """Read the current configuration, waiting for the bridge to reconnect after a previous change."""
         loop = asyncio.get_running_loop()
         deadline = loop.time() + RECONNECT_TIMEOUT_SECONDS

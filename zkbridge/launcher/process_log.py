@@ -9,7 +9,7 @@ from typing import BinaryIO
 
 import msgspec
 
-from zkbridge.model.process_log import Record, read, write
+from zkbridge.model.process_log import ProcessRecord, decode_record, encode_record
 
 log = logging.getLogger(__name__)
 
@@ -27,8 +27,8 @@ class Writer:
     def __init__(self, path: Path | str) -> None:
         self._file = os.open(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_CLOEXEC, 0o600)
 
-    def write(self, record: Record) -> None:
-        os.write(self._file, write(record))
+    def write(self, record: ProcessRecord) -> None:
+        os.write(self._file, encode_record(record))
 
     def close(self) -> None:
         os.close(self._file)
@@ -42,7 +42,7 @@ class Tail:
         self._file: BinaryIO | None = None
         self._rest = b""
 
-    def read_new(self) -> list[Record]:
+    def read_new(self) -> list[ProcessRecord]:
         """The records since the last call; [] if there are none. Never blocks.
 
         A last line without a newline waits for the next call. A line that is not a record is logged and skipped.
@@ -63,9 +63,9 @@ class Tail:
             self._file.close()
             self._file = None
 
-    def _decode(self, line: bytes) -> Record | None:
+    def _decode(self, line: bytes) -> ProcessRecord | None:
         try:
-            return read(line)
+            return decode_record(line)
         except (msgspec.DecodeError, UnicodeDecodeError) as error:
             log.warning("%s: skipped an invalid record: %s", self._path, error)
             return None

@@ -23,7 +23,7 @@ from zkbridge.launcher import readiness
 from zkbridge.launcher.readiness import statuses
 from zkbridge.launcher.supervisor import Ended, Program, Supervisor
 from zkbridge.launcher.terminal import Terminal
-from zkbridge.model.observations import spell_address
+from zkbridge.model.observations import format_address
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.clusters import Cluster, list_cluster_variables
 from zkbridge.protocol.status import Status
@@ -251,7 +251,7 @@ class Site(ABC):
             self._clients = readiness.listen_from(self.address.host, self._trace_port)
         except readiness.NoFreePort as error:
             raise Failed(f"{error} Choose another one with --trace-port.") from None
-        self.clients_at = spell_address(self.address.name, self._clients.getsockname()[1])
+        self.clients_at = format_address(self.address.name, self._clients.getsockname()[1])
         feed_socket = str(self.run_dir.sockets / "trace.sock")
         command = [sys.executable, "-m", "zkbridge.tracing.proxy", "--fd", str(self._clients.fileno())]
         command += ["--zookeeper", hosts, "--socket", feed_socket]
@@ -395,4 +395,4 @@ def _outward() -> str:
 
 
 def _origin(name: str, port: int) -> str:
-    return f"http://{spell_address(name, port)}"
+    return f"http://{format_address(name, port)}"

@@ -20,7 +20,7 @@ import msgspec
 
 from zkbridge.launcher.process_log import Writer
 from zkbridge.launcher.run_dir import RunDirectory, end
-from zkbridge.model.process_log import Record
+from zkbridge.model.process_log import ProcessRecord
 from zkbridge.protocol.base import CommandError
 
 log = logging.getLogger(__name__)
@@ -105,7 +105,7 @@ class Supervisor:
         self.run.registry.add(program.name, process.pid)
         self._programs[program.name], self._running[program.name] = program, process
         self._ends[program.name] = asyncio.get_running_loop().create_future()
-        self.write(Record(at=_now(), who=program.name, kind="spawned", pid=process.pid, group=program.group))
+        self.write(ProcessRecord(at=_now(), who=program.name, kind="spawned", pid=process.pid, group=program.group))
 
     async def ended(self, name: str) -> Ended:
         """Wait for the end of the last process with this ``name``."""
@@ -119,7 +119,7 @@ class Supervisor:
         known = self._running if kind == "node" else self._programs
         return [name for name in known if self._programs[name].kind == kind]
 
-    def write(self, record: Record) -> None:
+    def write(self, record: ProcessRecord) -> None:
         """Add a record to the file. If the disk is full, the action is still carried out."""
         try:
             self.records.write(record)
@@ -184,7 +184,7 @@ class Supervisor:
     def _note_end(self, program: Program, pid: int, code: int) -> None:
         name = program.name
         ended = Ended(name, code=code) if code >= 0 else Ended(name, signal=-code)
-        self.write(Record(at=_now(), who=name, kind="exited", pid=pid, code=ended.code, signal=ended.signal))
+        self.write(ProcessRecord(at=_now(), who=name, kind="exited", pid=pid, code=ended.code, signal=ended.signal))
         self._ends[name].set_result(ended)
         if not self._stopping:
             self.exited(name)

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 
 from zkbridge.mirror.walk import AIM, MOST_CHARACTERS, MOST_PATHS, NO_AUTH, OVERHEAD, PER_NAME
 from zkbridge.model.observations import WatchEvent
-from zkbridge.model.znode import STAT, Packed, Znode, parent_of, unpack
+from zkbridge.model.znode import STAT, PackedZnode, Znode, parent_of, unpack
 
 UNKNOWN = 10_000
 """Bytes that a new znode is assumed to have."""
@@ -34,9 +34,9 @@ class Batch:
         """Whether it only compares znodes of which no change is known."""
         self.then = then
         """Functions to call when the tree has what was read."""
-        self.states: dict[str, Packed | None] = {}
+        self.states: dict[str, PackedZnode | None] = {}
         """The packed znodes that were read. None if there is no such znode."""
-        self.complete: dict[str, Packed] = {}
+        self.complete: dict[str, PackedZnode] = {}
         """The complete form of znodes whose values are truncated in `states`."""
         self._complete_bytes = 0
         self.locks: set[str] = set()
@@ -94,7 +94,7 @@ class Batch:
                 self.complete[path] = packed
                 self._complete_bytes += len(packed)
 
-    def locked(self, path: str, packed: Packed | None) -> None:
+    def locked(self, path: str, packed: PackedZnode | None) -> None:
         """Store the Stat of a locked znode; None if it no longer exists."""
         self._asked -= 1
         self.states[path] = packed
@@ -113,7 +113,7 @@ class Batch:
 
     def znodes(self) -> dict[str, Znode | None]:
         return {
-            path: None if packed is None else unpack(packed, locked=path in self.locks)
+            path: None if packed is None else unpack(packed, is_unreadable=path in self.locks)
             for path, packed in self.states.items()
         }
 

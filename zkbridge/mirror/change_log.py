@@ -12,7 +12,7 @@ from typing import Literal
 
 import msgspec
 
-from zkbridge.model.observations import hexadecimal
+from zkbridge.model.observations import format_hex
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.znodes import Change
@@ -73,15 +73,15 @@ class ChangeLog:
             at=entry.at,
             kind=entry.kind,
             path=entry.path,
-            zxid=hexadecimal(entry.zxid) if entry.zxid else "",
+            zxid=format_hex(entry.zxid) if entry.zxid else "",
             certain=entry.sure,
             version=entry.version,
             writes=entry.writes,
-            owner=hexadecimal(entry.owner) if entry.owner else "",
+            owner=format_hex(entry.owner) if entry.owner else "",
             delta=None if self._last_at is None else max(0.0, entry.at - self._last_at),
             inferred=entry.found,
             gap_ms=entry.lost,
-            until=hexadecimal(entry.until) if entry.until else "",
+            until=format_hex(entry.until) if entry.until else "",
             overloaded=entry.held,
         )
         self._last_at = entry.at

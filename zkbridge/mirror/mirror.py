@@ -38,10 +38,10 @@ from zkbridge.mirror.transactions import NEVER, Heard, Update
 from zkbridge.mirror.tree import Difference, Tree
 from zkbridge.mirror.unlisted import Revocation, UnlistedNames
 from zkbridge.mirror.walk import Walk
-from zkbridge.model.members import members
-from zkbridge.model.observations import Costs, Member, SessionFacts, WatchEvent, hexadecimal
-from zkbridge.model.transactions import Missed, Transaction
-from zkbridge.model.znode import Packed, Znode, name_of, pack, parent_of, unpack
+from zkbridge.model.members import resolve_members
+from zkbridge.model.observations import Member, MirrorOverhead, SessionStatus, WatchEvent, format_hex
+from zkbridge.model.transactions import Transaction, TransactionGap
+from zkbridge.model.znode import PackedZnode, Znode, name_of, pack, parent_of, unpack
 from zkbridge.protocol.base import Ms, Problem
 from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES
 from zkbridge.protocol.editing import AclEntry
@@ -97,7 +97,7 @@ class Mirror:
         leader_tells: Callable[[], bool] = lambda: False,
         may_read: Callable[[tuple[AclEntry, ...]], bool] = lambda acl: True,
         on_changes: Callable[[list[Change]], None] = lambda changes: None,
-        on_session: Callable[[SessionFacts], None] = lambda facts: None,
+        on_session: Callable[[SessionStatus], None] = lambda facts: None,
         on_protected: Callable[[Revocation], None] = lambda revocation: None,
     ) -> None:
         self.on_changes = on_changes
@@ -106,7 +106,7 @@ class Mirror:
         """Text of /zookeeper/config, once it was read."""
         self.self_check = SelfCheck(tree)
         self._session, self._tree, self._log, self._clock = session, tree, changes, clock
-        self._facts = SessionFacts("connecting", clock())
+        self._facts = SessionStatus("connecting", clock())
         self._parents = parents
         self._reconciler = Reconciler(parents)
         self._published = 0
@@ -117,7 +117,7 @@ class Mirror:
         self._walk: Walk | None = None
         self._reader = Reader(session, self._fine, preview, tree.get)
         self._batch: Batch | None = None
-        self._complete: Mapping[str, Packed] = {}
+        self._complete: Mapping[str, PackedZnode] = {}
         self._backlog = Backlog()
         self._flushing: asyncio.Handle | None = None
         self._flushed = 0.0
@@ -141,21 +141,21 @@ class Mirror:
         session.listener = self
 
     @property
-    def facts(self) -> SessionFacts:
+    def facts(self) -> SessionStatus:
         """The current state of the session."""
         return self._facts
 
     @property
-    def costs(self) -> Costs:
+    def costs(self) -> MirrorOverhead:
         """What the mirror has cost the ensemble so far."""
         traffic, self_check = self._session.traffic, self.self_check
         found = self_check.checked, self_check.mismatches, self_check.last_mismatch
-        return Costs(traffic.watches, traffic.requests, traffic.received, *found)
+        return MirrorOverhead(traffic.watches, traffic.requests, traffic.received, *found)
 
     @property
     def members(self) -> tuple[Member, ...]:
         """The servers of the ensemble that are known."""
-        return members(self.config, self._session.hosts.servers, secure=self._session.secure)
+        return resolve_members(self.config, self._session.hosts.servers, secure=self._session.secure)
 
     @property
     def live(self) -> bool:
@@ -209,7 +209,7 @@ class Mirror:
         `Session.ask`. For ``paths``, it also reads what no event reports; see `check`."""
         # A server sends the events of what it has applied before it answers a sync.
         if not self._session.read_only:
-            await self._session.ask(Sync(self._session.hosts.absolute("/")))
+            await self._session.ask(Sync(self._session.hosts.to_absolute("/")))
         if paths:
             await self.check(paths)
         await self.handled()
@@ -284,7 +284,7 @@ class Mirror:
     # ── the session's listener ──────────────────────────────────────────────
 
     def opened(self) -> None:
-        session, root = self._session, self._session.hosts.absolute("/")
+        session, root = self._session, self._session.hosts.to_absolute("/")
         self._named, self._misses = NEVER, 0
         if session.read_only:  # it has no leader
             self._leave()
@@ -329,7 +329,7 @@ class Mirror:
 
     # ── the leader ──────────────────────────────────────────────────────────
 
-    def hear(self, heard: Sequence[Transaction | Missed], until: int) -> None:
+    def hear(self, heard: Sequence[Transaction | TransactionGap], until: int) -> None:
         """The leader told these, and has told everything up to ``until``."""
         if not self._heard.take(heard, until) and self._following:
             self._read_again()
@@ -487,14 +487,14 @@ class Mirror:
         for path in self._special():
             siblings = walk.fresh_tree.directories.get(parent_of(path), {})
             if packed := siblings.get(name_of(path)):
-                siblings[name_of(path)] = pack(self._heard.correct(session.hosts.absolute(path), unpack(packed)))
+                siblings[name_of(path)] = pack(self._heard.correct(session.hosts.to_absolute(path), unpack(packed)))
         tree.kinds = self._heard.kinds
         before, first = tree.zxid, self._published == 0
         zxid = max(0 if self._accepted else before, self._backlog.reflected(session.zxid))
         entries: list[Entry] = []
         if first:
             tree.adopt(walk.fresh_tree, session.epoch, zxid)
-            self._unlisted.prune(tree.locked)  # Events during the walk may have named their children.
+            self._unlisted.prune(tree.unreadable)  # Events during the walk may have named their children.
             self._reconciler.begin(tree, self._backlog.waiting.events)
         else:
             differences = self._unlisted.after_walk(tree.replace(walk.fresh_tree, session.epoch, zxid))
@@ -558,7 +558,7 @@ class Mirror:
         if self._following:
             # The server may show more than the leader has told. It notes the zxid of a reply before it reads, so only
             # that of the next reply is sure to cover what it has shown.
-            root = self._session.hosts.absolute("/")
+            root = self._session.hosts.to_absolute("/")
             self._session.send(ReadStat(root), lambda stat, error: self._once_known(partial(self._take, batch)))
         else:
             self._take(batch)
@@ -601,7 +601,7 @@ class Mirror:
         # ip entry or a super user. That is not an ACL change, so observers refresh the znode but nothing is logged.
         readable = {difference.path for difference in differences if _is_readable_with_same_acl(difference)}
         changes = self._logged([entry for entry in entries if entry.kind != "acl" or entry.path not in readable])
-        changes += [Change(self._log.last, now, "acl", path, hexadecimal(zxid), inferred=True) for path in readable]
+        changes += [Change(self._log.last, now, "acl", path, format_hex(zxid), inferred=True) for path in readable]
         self._tell()
         if changes:
             self._complete = {path: packed for path, packed in batch.complete.items() if states.get(path) is not None}
@@ -615,7 +615,7 @@ class Mirror:
 
     def _correct(self, states: Mapping[str, Znode | None]) -> dict[str, Znode | None]:
         """What was read, with the true kinds: servers tell clients that containers and TTL znodes are persistent."""
-        absolute = self._session.hosts.absolute
+        absolute = self._session.hosts.to_absolute
         return {
             path: None if znode is None else self._heard.correct(absolute(path), znode)
             for path, znode in states.items()
@@ -700,7 +700,13 @@ class Mirror:
 
 def _is_readable_with_same_acl(difference: Difference) -> bool:
     old, new = difference.old, difference.new
-    return old is not None and new is not None and old.locked and not new.locked and old.aversion == new.aversion
+    return (
+        old is not None
+        and new is not None
+        and old.is_unreadable
+        and not new.is_unreadable
+        and old.aversion == new.aversion
+    )
 
 
 def _tell_all(waiting: Iterable[Callable[[], None]]) -> None:

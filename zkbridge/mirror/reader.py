@@ -13,7 +13,7 @@ import msgspec
 
 from zkbridge.mirror.batch import Batch
 from zkbridge.mirror.walk import Plan, Walk
-from zkbridge.model.znode import Packed, Znode, pack, unpack
+from zkbridge.model.znode import PackedZnode, Znode, pack, unpack
 from zkbridge.protocol.editing import MAX_DATA_BYTES
 from zkbridge.zookeeper.requests import NO_AUTH, NO_NODE, MultiRead, ReadData, ReadStat
 from zkbridge.zookeeper.session import Session, ZooKeeperError
@@ -40,7 +40,7 @@ class Reader:
         self, session: Session, fine: Callable[..., bool], preview: int, get: Callable[[str], Znode | None]
     ) -> None:
         self._session, self._fine, self._preview, self._get = session, fine, preview, get
-        self._absolute = session.hosts.absolute
+        self._absolute = session.hosts.to_absolute
         self._prefix = len(session.hosts.chroot)
         self._reading: Walk | Batch | None = None
         self._in_flight = 0
@@ -64,17 +64,17 @@ class Reader:
             znode = unpack(packed)
             return znode, znode.data
         try:
-            return unpack(await self._session.ask(ReadStat(name)), locked=True), b""
+            return unpack(await self._session.ask(ReadStat(name)), is_unreadable=True), b""
         except ZooKeeperError as refusal:
             if refusal.code == NO_NODE:
                 return None
             if refusal.code != NO_AUTH:
                 raise
-            return unpack(self._known(path), locked=True), b""
+            return unpack(self._known(path), is_unreadable=True), b""
 
-    def _known(self, path: str) -> Packed:
+    def _known(self, path: str) -> PackedZnode:
         """What was last known of a locked znode, without its data. Servers since 3.8.4 tell only that it exists."""
-        return pack(msgspec.structs.replace(self._get(path) or Znode(), data=b"", null=False))
+        return pack(msgspec.structs.replace(self._get(path) or Znode(), data=b"", is_null=False))
 
     # ── a walk ──────────────────────────────────────────────────────────────
 

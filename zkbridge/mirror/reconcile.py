@@ -18,8 +18,8 @@ import msgspec
 
 from zkbridge.mirror.change_log import Entry
 from zkbridge.mirror.tree import Difference, Tree
-from zkbridge.model.observations import EventKind, WatchEvent, hexadecimal
-from zkbridge.model.znode import Znode, ahead, parent_of
+from zkbridge.model.observations import WatchEvent, WatchEventKind, format_hex
+from zkbridge.model.znode import Znode, parent_of, version_distance
 from zkbridge.protocol.base import Ms, Problem
 from zkbridge.protocol.status import ACCEPT_HINT
 
@@ -222,7 +222,7 @@ class Reconciler:
         ``later``: events of the new connection that are not handled yet. A difference at the path of such an event may
         come from this event. Then it is left out here, and is logged with the event.
         """
-        first: dict[str, EventKind] = {}
+        first: dict[str, WatchEventKind] = {}
         for event in later:
             first.setdefault(event.path, event.kind)
         told = []
@@ -286,7 +286,7 @@ class Reconciler:
                     continue
                 shown = final if last else None
                 entry, state = _written(event, run, state, exact, shown)
-                exact, run = exact or (shown is not None and not shown.locked), 0
+                exact, run = exact or (shown is not None and not shown.is_unreadable), 0
             elif event.kind == "created":
                 only_writes_follow = reborn[path] == index and not later.moved(path)
                 entry, state = _created(event, final if only_writes_follow else None)
@@ -309,13 +309,17 @@ def _written(
     """The entry for ``run`` writes in a row. ``final``: the znode that was read, if it shows the last of these
     writes. If ``state`` is not ``exact``, it may already have some of them, or lack some that a gap hid."""
     entry = Entry("data", event.path, event.at, event.zxid, sure=event.zxid != 0, writes=run)
-    if final is None or final.locked:
+    if final is None or final.is_unreadable:
         if state is not None:
-            entry.version = ahead(state.version + run, 0)
+            entry.version = version_distance(state.version + run, 0)
             entry.owner = state.session
             state = msgspec.structs.replace(state, version=entry.version)
         return entry, state
-    if state is not None and state.czxid == final.czxid and (writes := ahead(final.version, state.version)) > 0:
+    if (
+        state is not None
+        and state.czxid == final.czxid
+        and (writes := version_distance(final.version, state.version)) > 0
+    ):
         entry.writes = writes if exact else max(run, writes)
     entry.zxid, entry.sure = final.mzxid, True
     entry.version, entry.owner = final.version, final.session
@@ -326,7 +330,7 @@ def _created(event: WatchEvent, final: Znode | None) -> tuple[Entry, Znode | Non
     """The entry for a creation. ``final``: the znode that was read, if it is the one that was created. Later writes do
     not matter."""
     entry = Entry("created", event.path, event.at, event.zxid, sure=event.zxid != 0, version=0)
-    if final is None or final.locked:
+    if final is None or final.is_unreadable:
         return entry, final
     entry.zxid, entry.sure, entry.owner = final.czxid, True, final.session
     return entry, msgspec.structs.replace(final, version=0)
@@ -338,7 +342,7 @@ def _deleted(event: WatchEvent, state: Znode | None, parent: Znode | None, final
     unseen = again and state is not None and final is not None and state.czxid == final.czxid
     if state is not None and not unseen:
         entry.owner, entry.version = state.session, state.version
-    if not event.zxid and parent is not None and not parent.locked:
+    if not event.zxid and parent is not None and not parent.is_unreadable:
         entry.zxid, entry.sure = parent.pzxid, True
     return entry
 
@@ -350,7 +354,7 @@ def found(gap: Entry, differences: Sequence[Difference]) -> list[Entry]:
     moved = {parent_of(d.path) for d in differences if d.old is None or d.new is None or d.old.czxid != d.new.czxid}
     for difference in differences:
         old, new = difference.old, difference.new
-        if old is not None and (new is None or new.czxid != old.czxid and not new.locked):
+        if old is not None and (new is None or new.czxid != old.czxid and not new.is_unreadable):
             result.append(Entry("deleted", difference.path, gap.at, sure=False, owner=old.session, lost=gap.lost))
         entry = _explain(difference, gap.at, children=difference.path not in moved)
         if entry is not None and entry.kind != "deleted":
@@ -390,12 +394,12 @@ def _explain(difference: Difference, now: Ms, *, children: bool) -> Entry | None
         gone = old or Znode()
         return Entry("deleted", path, now, sure=False, version=gone.version, owner=gone.session)
     owner = new.session
-    if old is None or (old.czxid != new.czxid and not old.locked and not new.locked):
+    if old is None or (old.czxid != new.czxid and not old.is_unreadable and not new.is_unreadable):
         return Entry("created", path, now, new.czxid, sure=new.czxid != 0, version=new.version, owner=owner)
-    if old.locked != new.locked or old.aversion != new.aversion:
+    if old.is_unreadable != new.is_unreadable or old.aversion != new.aversion:
         return Entry("acl", path, now, sure=False, owner=owner)
     if old.mzxid != new.mzxid:
-        writes = max(1, ahead(new.version, old.version))
+        writes = max(1, version_distance(new.version, old.version))
         return Entry("data", path, now, new.mzxid, version=new.version, writes=writes, owner=owner)
     if children and old.pzxid != new.pzxid:
         return Entry("children", path, now, new.pzxid)
@@ -434,11 +438,11 @@ def rewound(differences: Sequence[Difference], get: Callable[[str], Znode | None
     old, new = first.old, first.new
     assert old is not None
     more = f" ({len(lost) - 1:,} more affected)" if len(lost) > 1 else ""
-    was = f"written at zxid {hexadecimal(old.mzxid)}"
+    was = f"written at zxid {format_hex(old.mzxid)}"
     now = (
         "missing, with no evidence of a deletion"
         if new is None
-        else f"a different znode at zxid {hexadecimal(new.mzxid)}"
+        else f"a different znode at zxid {format_hex(new.mzxid)}"
     )
     text = (
         f"The ensemble has lost changes that Zooscope had already seen: {first.path[:200]} was {was}, and is "

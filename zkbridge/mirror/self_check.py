@@ -94,7 +94,7 @@ class SelfCheck:
         gone: dict[str, None] = {}
         for path, names in batch.names.items():
             known = set(self._tree.names(path))
-            if path in self._tree.locked:  # it was locked, but its children could be listed now
+            if path in self._tree.unreadable:  # it was locked, but its children could be listed now
                 self._unread.add(path)
             gone.update((child, None) for name in known.difference(names) if (child := join(path, name)) not in later)
             self._unread.update(join(path, name) for name in set(names) - known)
@@ -108,7 +108,7 @@ class SelfCheck:
         """
         moved = {each.path for each in unseen if each.old and each.new and each.old.pzxid != each.new.pzxid}
         for path, znode in states.items():
-            if znode is None or znode.locked or path in later:
+            if znode is None or znode.is_unreadable or path in later:
                 continue
             if path in moved or znode.num_children != len(self._tree.names(path)):
                 self._doubtful.add(path)
@@ -134,10 +134,12 @@ class SelfCheck:
         no event reports them."""
         old, new = difference.old, difference.new
         if old is not None and new is not None:
-            return (old.czxid, old.mzxid) != (new.czxid, new.mzxid) and not (old.locked or new.locked)
+            return (old.czxid, old.mzxid) != (new.czxid, new.mzxid) and not (old.is_unreadable or new.is_unreadable)
         path, found = difference.path, old or new or Znode()
-        locked = found.locked or (old is None and found.aversion > 0)  # it may have been locked when it was created
+        locked = found.is_unreadable or (
+            old is None and found.aversion > 0
+        )  # it may have been locked when it was created
         while path != "/" and not locked:
             path = parent_of(path)
-            locked = path in self._tree.locked
+            locked = path in self._tree.unreadable
         return not locked

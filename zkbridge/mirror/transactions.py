@@ -13,9 +13,9 @@ import msgspec
 
 from zkbridge.mirror.change_log import Entry
 from zkbridge.model.observations import WatchEvent
-from zkbridge.model.transactions import Missed, Transaction, Write
+from zkbridge.model.transactions import Transaction, TransactionGap, Write
 from zkbridge.model.visibility import ancestors
-from zkbridge.model.znode import Znode, ahead, owner_of, parent_of
+from zkbridge.model.znode import Znode, owner_of, parent_of, version_distance
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.editing import AclEntry
 
@@ -45,24 +45,24 @@ class Heard:
         """Whether that is so for the next transactions too."""
         self._size = 0
 
-    def take(self, heard: Sequence[Transaction | Missed], until: int) -> bool:
+    def take(self, heard: Sequence[Transaction | TransactionGap], until: int) -> bool:
         """Returns False if some transactions are missing."""
         complete = True
         for one in heard:
-            if isinstance(one, Missed):
-                self._forget(one.until)
+            if isinstance(one, TransactionGap):
+                self._forget(one.until_zxid)
                 complete = False
                 if one.owners is not None:
-                    self.special = {path: (one.until, owner) for path, owner in one.owners.items()}
-                    self.kinds, self._whole = one.until, True
-                elif one.after != one.until:
+                    self.special = {path: (one.until_zxid, owner) for path, owner in one.owners.items()}
+                    self.kinds, self._whole = one.until_zxid, True
+                elif one.after_zxid != one.until_zxid:
                     self._whole = False
             else:
                 self.waiting.append(one)
                 self._size += _size(one)
                 for write in one.writes:
                     if write.kind == "created" and write.znode_kind in ("container", "ttl"):
-                        self.special[write.path] = one.zxid, owner_of(write.znode_kind, 0, write.ttl)
+                        self.special[write.path] = one.zxid, owner_of(write.znode_kind, 0, write.ttl_ms)
                     elif write.kind == "deleted":
                         self.special.pop(write.path, None)
                 if self._whole:
@@ -161,7 +161,7 @@ class Update:
         """Return whether the name of a znode that is not in the tree is unlistable. Its parent still counts it."""
         ancestor = next((one for one in ancestors(path) if self._znode(one) is not None), "/")
         znode = self._znode(ancestor)
-        if znode is None or not znode.locked:
+        if znode is None or not znode.is_unreadable:
             return False
         if write.kind in ("created", "deleted") and ancestor == parent_of(path):
             self._count(ancestor, 1 if write.kind == "created" else -1, zxid, counted)
@@ -171,32 +171,32 @@ class Update:
     def _created(self, write: Write, transaction: Transaction) -> Znode:
         zxid, at = transaction.zxid, int(transaction.at)
         locked = write.acl is not None and not self._may_read(write.acl)
-        owner = owner_of(write.znode_kind, transaction.session, write.ttl)
-        return Znode(zxid, zxid, zxid, at, at, owner=owner, locked=locked)
+        owner = owner_of(write.znode_kind, transaction.session, write.ttl_ms)
+        return Znode(zxid, zxid, zxid, at, at, owner=owner, is_unreadable=locked)
 
     def _set(self, path: Path, znode: Znode, write: Write) -> None:
         """Store a znode with the data of ``write``."""
         data = write.data
-        length = write.length if write.unread else -1 if data is None else len(data)
-        if write.unread and (write.kind == "created" or not znode.locked):
+        length = write.length if write.is_data_unknown else -1 if data is None else len(data)
+        if write.is_data_unknown and (write.kind == "created" or not znode.is_unreadable):
             self.doubtful.append(path)
         self.states[path] = msgspec.structs.replace(
             znode,
-            data=b"" if znode.locked or data is None else data[: self._preview],
+            data=b"" if znode.is_unreadable or data is None else data[: self._preview],
             data_length=max(length, 0),
-            null=length < 0 and not znode.locked,
+            is_null=length < 0 and not znode.is_unreadable,
         )
 
     def _protect(self, path: Path, znode: Znode, write: Write) -> None:
         """Store a znode with another ACL."""
-        if ahead(write.version, znode.aversion) <= 0:
+        if version_distance(write.version, znode.aversion) <= 0:
             return
-        locked = znode.locked
+        locked = znode.is_unreadable
         if write.acl is not None and self._may_read(write.acl) == locked:
             self.doubtful.append(path)
             locked = True
-        znode = msgspec.structs.replace(znode, aversion=write.version, locked=locked)
-        self.states[path] = msgspec.structs.replace(znode, data=b"", null=False) if locked else znode
+        znode = msgspec.structs.replace(znode, aversion=write.version, is_unreadable=locked)
+        self.states[path] = msgspec.structs.replace(znode, data=b"", is_null=False) if locked else znode
 
     def _count(self, parent: Path, more: int, zxid: int, counted: set[Path]) -> None:
         """A child came or went."""
@@ -204,7 +204,7 @@ class Update:
         if znode is None or (znode.pzxid >= zxid and parent not in counted):
             return
         counted.add(parent)
-        cversion = ahead(znode.cversion + 1, 0)
+        cversion = version_distance(znode.cversion + 1, 0)
         children = znode.num_children + more
         self.states[parent] = msgspec.structs.replace(znode, pzxid=zxid, cversion=cversion, num_children=children)
 

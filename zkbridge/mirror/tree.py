@@ -12,7 +12,7 @@ from typing import Protocol
 
 import msgspec
 
-from zkbridge.model.znode import STAT, Packed, Znode, join, name_of, pack, parent_of, unpack
+from zkbridge.model.znode import STAT, PackedZnode, Znode, join, name_of, pack, parent_of, unpack
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.znodes import Change
 
@@ -22,7 +22,7 @@ _BRACE = ord("{")
 _ADDRESS = b'"address"'
 _SERVICE = (_ADDRESS, b'"name"', b'"id"')
 _MOST_SERVICES = 20_000
-_NOTHING: Mapping[str, Packed] = {}
+_NOTHING: Mapping[str, PackedZnode] = {}
 
 
 class Difference(msgspec.Struct, frozen=True, gc=False):
@@ -36,9 +36,9 @@ class Difference(msgspec.Struct, frozen=True, gc=False):
 class FreshTree(msgspec.Struct):
     """A whole tree that was just read: children by the path of their parent."""
 
-    root: Packed | None = None
-    directories: dict[str, dict[str, Packed]] = {}
-    locked: set[str] = set()
+    root: PackedZnode | None = None
+    directories: dict[str, dict[str, PackedZnode]] = {}
+    unreadable: set[str] = set()
 
 
 class Tree:
@@ -53,8 +53,8 @@ class Tree:
         self.kinds = 0
         """Up to which transaction the kind of each new znode is known. Of those that were created later, and that no
         session owns, it is not: clients cannot tell containers and TTL znodes from persistent ones."""
-        self._root: Packed | None = None
-        self._directories: dict[str, dict[str, Packed]] = {}
+        self._root: PackedZnode | None = None
+        self._directories: dict[str, dict[str, PackedZnode]] = {}
         self._locked: set[str] = set()
         self._owners: dict[int, set[str]] = {}
         self._services: set[str] = set()
@@ -68,13 +68,13 @@ class Tree:
 
     def get(self, path: str) -> Znode | None:
         packed = self._find(path)
-        return None if packed is None else unpack(packed, locked=path in self._locked)
+        return None if packed is None else unpack(packed, is_unreadable=path in self._locked)
 
     def names(self, path: str) -> Collection[str]:
         """The names of the children of ``path``, in no order; empty if there are none."""
         return self._directories.get(path, _NOTHING).keys()
 
-    def children(self, path: str) -> Mapping[str, Packed]:
+    def children(self, path: str) -> Mapping[str, PackedZnode]:
         """The children of ``path`` by name, in their packed form, for code that looks at very many."""
         return self._directories.get(path, _NOTHING)
 
@@ -94,7 +94,7 @@ class Tree:
         return self._services
 
     @property
-    def locked(self) -> Collection[str]:
+    def unreadable(self) -> Collection[str]:
         """Paths that the session may not read."""
         return self._locked
 
@@ -109,7 +109,7 @@ class Tree:
             parent = pending.pop()
             for name, packed in self._directories.get(parent, _NOTHING).items():
                 child = join(parent, name)
-                yield child, unpack(packed, locked=child in self._locked)
+                yield child, unpack(packed, is_unreadable=child in self._locked)
                 if child in self._directories:
                     pending.append(child)
 
@@ -143,11 +143,11 @@ class Tree:
         self.adopt(fresh_tree, epoch, zxid)
         differences: list[Difference] = []
 
-        def differ(path: str, old: Packed | None, new: Packed | None) -> None:
+        def differ(path: str, old: PackedZnode | None, new: PackedZnode | None) -> None:
             was_locked, is_locked = path in old_locked, path in self._locked
             if old != new or was_locked != is_locked:
-                before = None if old is None else unpack(old, locked=was_locked)
-                after = None if new is None else unpack(new, locked=is_locked)
+                before = None if old is None else unpack(old, is_unreadable=was_locked)
+                after = None if new is None else unpack(new, is_unreadable=is_locked)
                 differences.append(Difference(path, before, after))
 
         locks = old_locked ^ self._locked
@@ -166,11 +166,11 @@ class Tree:
         """Replace the whole tree without looking for differences. Znodes whose parents are missing are ignored. The
         caller must not use ``fresh_tree`` afterwards."""
         self._root, self._directories = fresh_tree.root, _reachable(fresh_tree)
-        self._locked = {path for path in fresh_tree.locked if self._find(path) is not None}
+        self._locked = {path for path in fresh_tree.unreadable if self._find(path) is not None}
         self.epoch, self.zxid, self.readings = epoch, zxid, self.readings + 1
         self._count()
 
-    def _find(self, path: str) -> Packed | None:
+    def _find(self, path: str) -> PackedZnode | None:
         if path == "/":
             return self._root
         return self._directories.get(parent_of(path), _NOTHING).get(name_of(path))
@@ -186,7 +186,7 @@ class Tree:
             return
         else:
             self._directories.setdefault(parent, {})[name_of(path)] = pack(znode)
-        if znode.locked:
+        if znode.is_unreadable:
             self._locked.add(path)
         else:
             self._locked.discard(path)
@@ -242,15 +242,15 @@ class Tree:
         else:
             self._services.discard(path)
 
-    def _own(self, path: str, packed: Packed) -> None:
+    def _own(self, path: str, packed: PackedZnode) -> None:
         znode = unpack(packed)
         if znode.kind == "ephemeral":
             self._owners.setdefault(znode.owner, set()).add(path)
 
 
-def _reachable(fresh_tree: FreshTree) -> dict[str, dict[str, Packed]]:
+def _reachable(fresh_tree: FreshTree) -> dict[str, dict[str, PackedZnode]]:
     """The directories that are not empty, and whose ancestors were all read."""
-    found: dict[str, dict[str, Packed]] = {}
+    found: dict[str, dict[str, PackedZnode]] = {}
     if fresh_tree.root is None:
         return found
     for path in sorted(fresh_tree.directories, key=len):
@@ -269,7 +269,7 @@ class TreeReader(Protocol):
         """Names of the children; empty for a path that has none or does not exist."""
         ...
 
-    def children(self, path: str) -> Mapping[str, Packed]:
+    def children(self, path: str) -> Mapping[str, PackedZnode]:
         """The same children, packed (`zkbridge.model.znode.unpack`), by name."""
         ...
 
@@ -294,7 +294,7 @@ class TreeReader(Protocol):
         ...
 
     @property
-    def locked(self) -> Collection[str]:
+    def unreadable(self) -> Collection[str]:
         """Paths that the session may not read."""
         ...
 

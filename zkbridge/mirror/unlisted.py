@@ -14,7 +14,7 @@ from typing import NamedTuple
 from zkbridge.mirror.change_log import Entry
 from zkbridge.mirror.reconcile import Waiting
 from zkbridge.mirror.tree import Difference, Tree
-from zkbridge.model.hidden import NOTHING
+from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.transactions import Write
 from zkbridge.model.visibility import CURRENT_ZXID, Visibility, ancestors, with_ancestors
@@ -51,7 +51,7 @@ class UnlistedNames:
 
     def __init__(self, tree: Tree, may_read: Callable[[Acl], bool], on_protected: Callable[[Revocation], None]) -> None:
         self._tree = tree
-        self._visibility = Visibility(NOTHING, tree)
+        self._visibility = Visibility(NO_FILTER, tree)
         self._may_read = may_read
         self._on_protected = on_protected
         self._requested = Counter[Path]()
@@ -84,7 +84,7 @@ class UnlistedNames:
         settled = {
             path: self._unconfirmed.pop(path)
             for path in changed
-            if path in self._unconfirmed and path not in self._tree.locked
+            if path in self._unconfirmed and path not in self._tree.unreadable
         }
         # No verdict will come for a znode that was protected and deleted at once, so assume the worst.
         self._revoke([path for path, write in settled.items() if write.kind == "acl" and path not in self._tree])
@@ -97,13 +97,13 @@ class UnlistedNames:
         """
         tree = self._tree
         protected = {path for path in read if path in self._unconfirmed and self._confirm(path)}
-        if not tree.locked and not protected:
+        if not tree.unreadable and not protected:
             return list(differences)
         for difference in differences:
             old, new, path = difference.old, difference.new, difference.path
-            if old is not None and not old.locked and new is not None and new.locked:
+            if old is not None and not old.is_unreadable and new is not None and new.is_unreadable:
                 protected.add(path)
-            if old is None and path != "/" and parent_of(path) in tree.locked and path not in self._requested:
+            if old is None and path != "/" and parent_of(path) in tree.unreadable and path not in self._requested:
                 tree.apply({path: None})
         self._revoke(protected)
         return [
@@ -143,7 +143,7 @@ class UnlistedNames:
     def _confirm(self, path: Path) -> bool:
         """Take the server's verdict on an ACL. Return whether it has revoked Zooscope's access."""
         write, znode = self._unconfirmed.pop(path), self._tree.get(path)
-        if znode is None or znode.locked:
+        if znode is None or znode.is_unreadable:
             return write.kind == "acl"
         # Otherwise a super user would miss the first children of every znode with such an ACL.
         if write.acl is not None and znode.aversion == write.version and len(self._confirmed_acls) < MAX_CONFIRMED_ACLS:

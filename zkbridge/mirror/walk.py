@@ -16,7 +16,7 @@ from itertools import accumulate
 import msgspec
 
 from zkbridge.mirror.tree import FreshTree
-from zkbridge.model.znode import Packed, join, name_of, parent_of
+from zkbridge.model.znode import PackedZnode, join, name_of, parent_of
 
 AIM = 1_000_000
 """The intended size of a reply, in bytes."""
@@ -121,7 +121,7 @@ class Walk:
     that two trees need little more memory than one.
     """
 
-    def __init__(self, before: Callable[[str], Mapping[str, Packed]] = lambda path: {}) -> None:
+    def __init__(self, before: Callable[[str], Mapping[str, PackedZnode]] = lambda path: {}) -> None:
         self._before = before
         self.fresh_tree = FreshTree(None, {}, set())
         self.read = 0
@@ -174,7 +174,7 @@ class Walk:
         return not self._begun or bool(self._lists or self._known)
 
     def answered(self, plan: Plan, results: Sequence[object]) -> list[str]:
-        """Store the answer to a plan. For each of its parts there is a `Packed`, a list of names, or an error code.
+        """Store the answer to a plan. Each part has a `PackedZnode`, a list of names, or an error code.
         Returns the paths that may not be read. Read their Stat, and give it to `locked`."""
         locked: list[str] = []
         at = 0
@@ -198,13 +198,13 @@ class Walk:
 
     def changed(self, paths: Iterable[str]) -> None:
         """``paths`` have changed. The walk must read them again only if it has already read them."""
-        listed, locked = self.fresh_tree.directories, self.fresh_tree.locked
+        listed, locked = self.fresh_tree.directories, self.fresh_tree.unreadable
         for path in paths:
             parent = parent_of(path)
             if parent in listed or parent in locked or path == "/":
                 self.doubtful[path] = None
 
-    def took(self, states: Mapping[str, Packed | None]) -> None:
+    def took(self, states: Mapping[str, PackedZnode | None]) -> None:
         """Store states that were read outside a plan; None for a deleted znode."""
         for path, packed in states.items():
             self._take(parent_of(path), (name_of(path),), (packed,), [])
@@ -250,14 +250,14 @@ class Walk:
             self._known[path] = directory
             self._directories.append(directory)
 
-    def locked(self, path: str, packed: Packed | None) -> None:
+    def locked(self, path: str, packed: PackedZnode | None) -> None:
         """Store the Stat of a znode that may not be read; None if it no longer exists. Its children cannot be listed
         either, so the walk asks for the ones that were known before."""
         if packed is None:
             self._lose(path)
             return
         self.read += 1
-        self.fresh_tree.locked.add(path)
+        self.fresh_tree.unreadable.add(path)
         if path == "/":
             self.fresh_tree.root = packed
         else:
@@ -266,7 +266,7 @@ class Walk:
             self.listed(path, list(known))
 
     def _lose(self, path: str) -> None:
-        self.fresh_tree.locked.discard(path)
+        self.fresh_tree.unreadable.discard(path)
         if path == "/":
             self.fresh_tree.root = None
         else:

@@ -1,1 +1,5 @@
-"""Plain values that all rooms can use."""
+"""Value types and I/O-free helpers that every other package may use.
+
+`znode`, `transactions` and `observations` hold the data that the bridge collects. `quorum`, `members` and
+`server_evidence` interpret it. `visibility` decides what viewers may see.
+"""

@@ -1,7 +1,7 @@
-"""Finds the client addresses of the servers in a configuration. Pure.
+"""Match the servers of a configuration with the client addresses that reach them.
 
-A configuration often has no client address (``server.1=host:2888:3888``), or has one for another network, such as that
-of containers. The connect string has addresses that work here, but does not say which server is at which.
+A configuration often has no client address (``server.1=host:2888:3888``), or has one for another network, such as a
+container network. The connect string has addresses that work from here, but does not say which server is at which.
 """
 
 from __future__ import annotations
@@ -11,95 +11,110 @@ from collections.abc import Mapping, Sequence
 
 import msgspec
 
-from zkbridge.model.observations import Where
+from zkbridge.model.observations import AddressCertainty
 
 Address = tuple[str, int]
-Placed = dict[str, tuple[Address, Where]]
+AddressAssignments = dict[str, tuple[Address, AddressCertainty]]
 
-# What can be found at an address instead of a single server of the ensemble.
-SEVERAL = -1
-FOREIGN = -2
+# Used in place of an id byte if an address does not lead to exactly one server of this ensemble.
+MULTIPLE_SERVERS = -1
+FOREIGN_SERVER = -2
 
 
 class Endpoint(msgspec.Struct, frozen=True):
-    """A server in the configuration: its host for clients, its host for other servers, and its client port, if the
-    configuration has one."""
+    """A server in the configuration. ``host`` is for clients, and ``port`` is None if no client port is configured."""
 
     id: str
     host: str
-    peer: str
+    peer_host: str
     port: int | None
     voter: bool
 
     @property
-    def mark(self) -> int:
-        """The lowest byte of its id, which is also in the ids of the sessions that it opens."""
+    def id_byte(self) -> int:
+        """The lowest byte of the server id, which is also the highest byte of the session ids that it issues."""
         return int(self.id) & 0xFF
 
-    def strange(self, address: Address) -> bool:
-        return address[0] not in (self.host, self.peer)
+    def is_other_host(self, address: Address) -> bool:
+        return address[0] not in (self.host, self.peer_host)
 
-    def at(self, address: Address) -> bool:
-        return self.port == address[1] and not self.strange(address)
+    def advertises(self, address: Address) -> bool:
+        return self.port == address[1] and not self.is_other_host(address)
 
 
-def placed(servers: Sequence[Endpoint], connect: Sequence[Address], found: Mapping[Address, int]) -> Placed:
-    """The address of each server by id, and how certain it is. ``found``: the `Endpoint.mark` that answered at each
-    address, or `SEVERAL` or `FOREIGN`. An address that only the configuration names is a guess until it is found."""
-    at: Placed = {}
-    free = dict.fromkeys(connect)
+def assign_addresses(
+    servers: Sequence[Endpoint], connect_addresses: Sequence[Address], discovered: Mapping[Address, int]
+) -> AddressAssignments:
+    """Return the address of each server and how certain it is, by server id.
 
-    def put(server: Endpoint, address: Address, where: Where = "known") -> None:
-        at[server.id] = (address, where)
-        free.pop(address, None)
+    An address that appears only in the configuration is a guess until the server answers there.
 
-    marks = Counter(server.mark for server in servers)
+    Args:
+        discovered: The `Endpoint.id_byte` of the server that answered at each address, or `MULTIPLE_SERVERS` or
+            `FOREIGN_SERVER`.
+    """
+    assignments: AddressAssignments = {}
+    available = dict.fromkeys(address for address in connect_addresses if address not in discovered)
+
+    def assign(server: Endpoint, address: Address, certainty: AddressCertainty = "known") -> None:
+        assignments[server.id] = (address, certainty)
+        available.pop(address, None)
+
+    id_byte_counts = Counter(server.id_byte for server in servers)
     for server in servers:
-        # By its own name rather than by one that may stand for several, such as that of a load balancer.
-        for address in sorted((one for one, mark in found.items() if mark == server.mark), key=server.strange):
-            if marks[server.mark] == 1 and server.id not in at:
-                put(server, address)
-    translated = any(
-        server.port is not None and server.id in at and not server.at(at[server.id][0]) for server in servers
+        matches = [address for address, id_byte in discovered.items() if id_byte == server.id_byte]
+        if matches and id_byte_counts[server.id_byte] == 1:
+            # Prefer the server's own host name to one that may be shared, such as that of a load balancer.
+            assign(server, min(matches, key=server.is_other_host))
+    uses_address_translation = any(
+        server.port is not None and server.id in assignments and not server.advertises(assignments[server.id][0])
+        for server in servers
     )
-    for server in _without(servers, at):
-        for address in [one for one in free if server.at(one) and one not in found]:
-            if server.id not in at:
-                put(server, address)
-    for server in _without(servers, at):
-        alone = _alone(server, servers, connect) if server.port is None else None
-        if alone is not None and alone in free and alone not in found:
-            put(server, alone)
-    rest, left = _without(servers, at), [one for one in free if one not in found]
-    if len(rest) == len(left) == 1 and len(servers) == len(connect) and (rest[0].port is None or translated):
-        put(rest[0], left[0])
-    for server in _without(servers, at):
-        guess = _guessed(server, servers, connect)
-        if guess is not None and guess not in found:
-            put(server, guess, "guess")
+    for server in _unassigned(servers, assignments):
+        if matches := [address for address in available if server.advertises(address)]:
+            assign(server, matches[0])
+    for server in _unassigned(servers, assignments):
+        sole_address = _sole_address_on_host(server, servers, connect_addresses) if server.port is None else None
+        if sole_address is not None and sole_address in available:
+            assign(server, sole_address)
+    remaining = _unassigned(servers, assignments)
+    is_last_pair = len(remaining) == len(available) == 1 and len(servers) == len(connect_addresses)
+    if is_last_pair and (remaining[0].port is None or uses_address_translation):
+        assign(remaining[0], next(iter(available)))
+    for server in _unassigned(servers, assignments):
+        guess = _guess_address(server, servers, connect_addresses)
+        if guess is not None and guess not in discovered:
+            assign(server, guess, "guess")
         else:
-            put(server, (server.host, 0), "nowhere")
-    return at
+            assign(server, (server.host, 0), "nowhere")
+    return assignments
 
 
-def _without(servers: Sequence[Endpoint], at: Placed) -> list[Endpoint]:
-    return [server for server in servers if server.id not in at]
+def _unassigned(servers: Sequence[Endpoint], assignments: AddressAssignments) -> list[Endpoint]:
+    return [server for server in servers if server.id not in assignments]
 
 
-def _alone(server: Endpoint, servers: Sequence[Endpoint], connect: Sequence[Address]) -> Address | None:
-    """The one address at its host, where it is the only server there."""
-    names = {server.host, server.peer}
-    there = [address for address in connect if address[0] in names]
-    others = [one for one in servers if names & {one.host, one.peer}]
-    return there[0] if len(there) == len(others) == 1 else None
+def _sole_address_on_host(
+    server: Endpoint, servers: Sequence[Endpoint], connect_addresses: Sequence[Address]
+) -> Address | None:
+    """Return the address on the server's host, if that host has exactly one server and one address."""
+    hosts = {server.host, server.peer_host}
+    addresses = [address for address in connect_addresses if address[0] in hosts]
+    servers_on_host = [other for other in servers if hosts & {other.host, other.peer_host}]
+    return addresses[0] if len(addresses) == len(servers_on_host) == 1 else None
 
 
-def _guessed(server: Endpoint, servers: Sequence[Endpoint], connect: Sequence[Address]) -> Address | None:
-    """What the configuration says, which holds elsewhere; or else the one port that all of the connect string shares,
-    on a host that no other server has."""
+def _guess_address(
+    server: Endpoint, servers: Sequence[Endpoint], connect_addresses: Sequence[Address]
+) -> Address | None:
+    """Return the configured client address, which may work only from another network.
+
+    Without one, combine the host with the port of the connect string, if all its addresses use the same port and no
+    other server shares the host.
+    """
     if server.port is not None:
         return server.host, server.port
-    ports = {port for _, port in connect}
-    if len(ports) == 1 and sum(one.host == server.host for one in servers) == 1:
+    ports = {port for _, port in connect_addresses}
+    if len(ports) == 1 and sum(other.host == server.host for other in servers) == 1:
         return server.host, ports.pop()
     return None

@@ -1,5 +1,4 @@
-"""Reads the text of ``/zookeeper/config``: the members of an ensemble, their roles and the weights of their votes.
-Pure."""
+"""Parse and format ``/zookeeper/config``: the members of an ensemble, their roles and their vote weights."""
 
 from __future__ import annotations
 
@@ -7,103 +6,106 @@ import re
 
 import msgspec
 
-from zkbridge.model.observations import hexadecimal, spell_address
+from zkbridge.model.observations import format_address, format_hex
 from zkbridge.protocol.base import Hex
 from zkbridge.protocol.ensemble import PeerType, ServerSpec
 
-_LINE = re.compile(r"^server\.(\d{1,19})=(.{1,2000})$", re.MULTILINE)
-_VERSION = re.compile(r"^version=([0-9a-f]{1,16})$", re.MULTILINE)
-_GROUP = re.compile(r"^group\.(\d{1,19})=([\d:]{1,2000})$", re.MULTILINE)
-_WEIGHT = re.compile(r"^weight\.(\d{1,19})=(\d{1,18})$", re.MULTILINE)
+_SERVER_LINE = re.compile(r"^server\.(\d{1,19})=(.{1,2000})$", re.MULTILINE)
+_VERSION_LINE = re.compile(r"^version=([0-9a-f]{1,16})$", re.MULTILINE)
+_GROUP_LINE = re.compile(r"^group\.(\d{1,19})=([\d:]{1,2000})$", re.MULTILINE)
+_WEIGHT_LINE = re.compile(r"^weight\.(\d{1,19})=(\d{1,18})$", re.MULTILINE)
 
 
-class Configuration(msgspec.Struct, frozen=True):
-    """``texts``: the text after ``server.N=``, by N. It can have several addresses, and a spec has the first one."""
+class DynamicConfig(msgspec.Struct, frozen=True):
+    """A parsed ``/zookeeper/config``. All dictionaries are keyed by server id."""
 
     version: int
     specs: dict[str, ServerSpec]
+    # The raw text after "server.N=". It can list several addresses, whereas the spec has only the first.
     texts: dict[str, str]
     groups: dict[str, str] = {}
-    """The group of each server."""
     weights: dict[str, int] = {}
-    """The weights of votes, if the configuration has any."""
 
     @property
-    def grouped(self) -> bool:
-        """Whether the quorum has groups or weights. ZooKeeper then refuses to change single members."""
+    def is_hierarchical(self) -> bool:
+        """Whether the quorum has groups or weights, in which case ZooKeeper rejects incremental reconfiguration."""
         return bool(self.groups or self.weights)
 
     @property
-    def hex(self) -> Hex:
-        return hexadecimal(self.version)
+    def version_hex(self) -> Hex:
+        return format_hex(self.version)
 
     @property
     def voters(self) -> list[str]:
-        return [ident for ident, spec in self.specs.items() if spec.role == "participant"]
+        return [server_id for server_id, spec in self.specs.items() if spec.role == "participant"]
 
 
-def read(text: str) -> Configuration:
-    """The configuration in this text. A server that runs alone has a text without servers, so there are no specs."""
-    version = _VERSION.search(text)
-    texts = {str(int(number)): line.strip() for number, line in _LINE.findall(text)}
-    specs = {ident: spec for ident, line in sorted(texts.items(), key=_number) if (spec := _spec(ident, line))}
-    groups = {number: group for group, numbers in _GROUP.findall(text) for number in numbers.split(":")}
-    weights = {number: int(weight) for number, weight in _WEIGHT.findall(text)}
-    return Configuration(int(version[1], 16) if version else 0, specs, texts, groups, weights)
+def parse_config(text: str) -> DynamicConfig:
+    """Parse a configuration. That of a standalone server lists no servers."""
+    version = _VERSION_LINE.search(text)
+    texts = {str(int(number)): line.strip() for number, line in _SERVER_LINE.findall(text)}
+    specs = {
+        server_id: spec
+        for server_id, line in sorted(texts.items(), key=_numeric_id)
+        if (spec := _parse_server_spec(server_id, line))
+    }
+    groups = {number: group for group, numbers in _GROUP_LINE.findall(text) for number in numbers.split(":")}
+    weights = {number: int(weight) for number, weight in _WEIGHT_LINE.findall(text)}
+    return DynamicConfig(int(version[1], 16) if version else 0, specs, texts, groups, weights)
 
 
-def spell(spec: ServerSpec) -> str:
-    """The text after ``server.N=``."""
-    client = spell_address(spec.client_host, spec.client) if spec.client_host else spec.client
-    return f"{spell_address(spec.host, spec.quorum)}:{spec.election}:{spec.role};{client}"
+def format_server_spec(spec: ServerSpec) -> str:
+    """Return the text that follows ``server.N=``."""
+    client = format_address(spec.client_host, spec.client) if spec.client_host else spec.client
+    return f"{format_address(spec.host, spec.quorum)}:{spec.election}:{spec.role};{client}"
 
 
 def with_role(text: str, role: PeerType) -> str:
-    """The same text with another role."""
-    peer, mark, client = text.partition(";")
+    """Replace the role in the text that follows ``server.N=``."""
+    peer, separator, client = text.partition(";")
     addresses = (re.sub(r":(?:participant|observer)$", "", address) for address in peer.split("|"))
-    return "|".join(f"{address}:{role}" for address in addresses) + mark + client
+    return "|".join(f"{address}:{role}" for address in addresses) + separator + client
 
 
-def tolerance(voters: int) -> int:
-    """How many servers can fail."""
+def fault_tolerance(voters: int) -> int:
+    """Return how many voters can fail without losing the quorum."""
     return max(0, (voters - 1) // 2)
 
 
-def told(before: int, after: int) -> str:
-    """A sentence such as '4 voters, quorum of 3, fault tolerance stays at 1'."""
-    servers = "1 voter" if after == 1 else f"{after} voters"
-    had, has = tolerance(before), tolerance(after)
-    if before == after or not before:
-        change = str(has)
-    elif had == has:
-        change = f"stays at {has}"
+def format_quorum_change(voters_before: int, voters_after: int) -> str:
+    """Return a description such as '4 voters, quorum of 3, fault tolerance stays at 1'."""
+    servers = "1 voter" if voters_after == 1 else f"{voters_after} voters"
+    old_tolerance, new_tolerance = fault_tolerance(voters_before), fault_tolerance(voters_after)
+    if voters_before == voters_after or not voters_before:
+        change = str(new_tolerance)
+    elif old_tolerance == new_tolerance:
+        change = f"stays at {new_tolerance}"
     else:
-        change = f"{'rises' if has > had else 'drops'} from {had} to {has}"
-    return f"{servers}, quorum of {after // 2 + 1}, fault tolerance {change}"
+        change = f"{'rises' if new_tolerance > old_tolerance else 'drops'} from {old_tolerance} to {new_tolerance}"
+    return f"{servers}, quorum of {voters_after // 2 + 1}, fault tolerance {change}"
 
 
-def _number(item: tuple[str, str]) -> int:
+def _numeric_id(item: tuple[str, str]) -> int:
     return int(item[0])
 
 
-def _spec(ident: str, text: str) -> ServerSpec | None:
+def _parse_server_spec(server_id: str, text: str) -> ServerSpec | None:
     peer, _, client = text.partition(";")
-    addresses = [_split(address) for address in peer.split("|")]
+    addresses = [_split_address(address) for address in peer.split("|")]
     host, fields = addresses[0]
-    ports = [_port(field) for field in fields[:2]]
+    ports = [_parse_port(field) for field in fields[:2]]
     if not host or len(ports) < 2:
         return None
-    client_host, client_fields = _split(client) if ":" in client else ("", [client])
-    # ZooKeeper writes the role once, behind the last address, and takes it behind any.
+    client_host, client_fields = _split_address(client) if ":" in client else ("", [client])
+    # ZooKeeper writes the role once, after the last address, but accepts it after any of them.
     role: PeerType = "observer" if any("observer" in fields[2:] for _, fields in addresses) else "participant"
     return ServerSpec(
-        ident, host, ports[0], ports[1], _port(client_fields[0] if client_fields else ""), role, client_host
+        server_id, host, ports[0], ports[1], _parse_port(client_fields[0] if client_fields else ""), role, client_host
     )
 
 
-def _split(address: str) -> tuple[str, list[str]]:
-    """Host and the fields after it. IPv6 hosts stand in brackets."""
+def _split_address(address: str) -> tuple[str, list[str]]:
+    """Return the host and the fields that follow it. IPv6 hosts are enclosed in brackets."""
     if address.startswith("["):
         host, _, rest = address[1:].partition("]")
         return host, rest.lstrip(":").split(":")
@@ -111,7 +113,7 @@ def _split(address: str) -> tuple[str, list[str]]:
     return host, rest.split(":")
 
 
-def _port(text: str) -> int:
-    """0 for what is none."""
+def _parse_port(text: str) -> int:
+    """Return the port, or 0 if the text is not a valid port."""
     text = text.strip()
     return int(text) if text.isascii() and text.isdigit() and len(text) < 6 and 0 < int(text) < 65_536 else 0

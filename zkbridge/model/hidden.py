@@ -1,6 +1,6 @@
-"""What the configuration of a cluster hides from everybody. Pure.
+"""The paths that a cluster's configuration conceals from all users.
 
-*Hidden* znodes never reach the bridge (`zkbridge.zookeeper.filter`). *Redacted* znodes come without their data.
+*Hidden* znodes never reach the bridge (`zkbridge.zookeeper.filter`). *Redacted* znodes arrive without their data.
 """
 
 from __future__ import annotations
@@ -9,24 +9,24 @@ from collections.abc import Sequence
 
 import msgspec
 
-from zkbridge.model.observations import Details, LabFacts, Probe
+from zkbridge.model.observations import LabInfo, Probe, ServerMetricsReport
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.ensemble import MissingMetrics
 
 
-class Hidden:
-    """``hidden`` and ``redacted`` are paths, and include everything below them. The root cannot be hidden."""
+class PathFilter:
+    """Match paths against the hidden and redacted subtrees. The root cannot be hidden."""
 
     def __init__(self, hidden: Sequence[Path] = (), redacted: Sequence[Path] = ()) -> None:
-        apart = dict.fromkeys(hidden)
+        unique = dict.fromkeys(hidden)
         self.hidden = tuple(
-            one for one in apart if not prefixes.is_covered((other for other in apart if other != one), one)
+            path for path in unique if not prefixes.is_covered((other for other in unique if other != path), path)
         )
         self.redacted = tuple(redacted)
+        # Znodes that may have a hidden child.
         self.parents = frozenset(map(parent_of, self.hidden))
-        """Znodes that have, or may have, a child that is hidden."""
 
     def __bool__(self) -> bool:
         return bool(self.hidden or self.redacted)
@@ -37,23 +37,26 @@ class Hidden:
     def redacts(self, path: Path) -> bool:
         return prefixes.is_covered(self.redacted, path)
 
-    def probes(self, probes: tuple[Probe, ...]) -> tuple[Probe, ...]:
-        """The answers of servers without their number of znodes, which includes hidden ones."""
+    def filter_probes(self, probes: tuple[Probe, ...]) -> tuple[Probe, ...]:
+        """Remove the servers' znode counts, which include hidden znodes."""
         return tuple(msgspec.structs.replace(probe, znodes=None) for probe in probes) if self.hidden else probes
 
-    def details(self, details: Details) -> Details:
-        """The same for the other counts that include hidden znodes."""
+    def filter_details(self, details: ServerMetricsReport) -> ServerMetricsReport:
+        """Remove the metrics that include hidden znodes."""
         if not self.hidden:
             return details
-        lacks = (*details.lacks, MissingMetrics("hidden", "server counts include hidden znodes"))
-        return msgspec.structs.replace(details, watches=None, ephemerals=None, data_size=None, lacks=lacks)
+        missing = (*details.missing_metrics, MissingMetrics("hidden", "server counts include hidden znodes"))
+        return msgspec.structs.replace(details, watches=None, ephemerals=None, data_size=None, missing_metrics=missing)
 
-    def lab(self, lab: LabFacts | None) -> LabFacts | None:
-        """The facts about a lab, without its groups if these are hidden."""
+    def filter_lab_info(self, lab: LabInfo | None) -> LabInfo | None:
+        """Remove the paths of the lab's election and registry if they are hidden."""
         if lab is None:
             return None
-        shown = {name: "" for name in ("election", "registry") if self.hides(getattr(lab, name))}
-        return msgspec.structs.replace(lab, **shown)
+        return msgspec.structs.replace(
+            lab,
+            election="" if self.hides(lab.election) else lab.election,
+            registry="" if self.hides(lab.registry) else lab.registry,
+        )
 
 
-NOTHING = Hidden()
+NO_FILTER = PathFilter()

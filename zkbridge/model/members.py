@@ -1,4 +1,4 @@
-"""The members of the ensemble, from ``/zookeeper/config``. Pure."""
+"""Determine the members of the ensemble from ``/zookeeper/config``."""
 
 from __future__ import annotations
 
@@ -7,102 +7,111 @@ from collections.abc import Iterable, Mapping, Sequence
 
 import msgspec
 
-from zkbridge.model.client_addresses import Address, Endpoint, placed
-from zkbridge.model.dynamic_config import read
-from zkbridge.model.observations import Member, spell_address
+from zkbridge.model.client_addresses import Address, Endpoint, assign_addresses
+from zkbridge.model.dynamic_config import parse_config
+from zkbridge.model.observations import Member, format_address
 from zkbridge.protocol import ensemble
 
-_EVERYWHERE = {"", "0.0.0.0", "::", "0:0:0:0:0:0:0:0"}
-_MOST = 100
+_WILDCARD_HOSTS = {"", "0.0.0.0", "::", "0:0:0:0:0:0:0:0"}
+_MAX_MEMBERS = 100
 
 
-def members(
-    config: str | None, connect: Sequence[Address], *, secure: bool = False, found: Mapping[Address, int] | None = None
+def resolve_members(
+    config: str | None,
+    connect_addresses: Sequence[Address],
+    *,
+    secure: bool = False,
+    discovered: Mapping[Address, int] | None = None,
 ) -> tuple[Member, ...]:
-    """The servers in the configuration. If there is no configuration (standalone, or not read yet), the servers in the
-    connect string.
+    """Return the configured servers, or those of the connect string if there is no configuration.
 
-    The addresses in the connect string are known to work. ``found`` says which server answered at which address. For
-    the others, `zkbridge.model.client_addresses` uses the configuration. With ``secure`` connections, the ports in the
-    configuration are not used, because they are plain ones.
+    Args:
+        config: The text of ``/zookeeper/config``. It is None until it has been read, and empty on a standalone server.
+        connect_addresses: The addresses of the connect string, which are known to work.
+        secure: Whether connections use TLS. The configured ports are plaintext, so they are ignored in that case.
+        discovered: Which server answered at which address (see `zkbridge.model.client_addresses`).
     """
-    told = read(config or "")
-    endpoints = [_endpoint(spec, secure) for spec in list(told.specs.values())[:_MOST]]
+    parsed = parse_config(config or "")
+    endpoints = [_to_endpoint(spec, secure) for spec in list(parsed.specs.values())[:_MAX_MEMBERS]]
     if not endpoints:
         return tuple(
-            Member(spell_address(host, port), host, port, named=config is not None)
-            for host, port in dict.fromkeys(connect)
+            Member(format_address(host, port), host, port, has_final_id=config is not None)
+            for host, port in dict.fromkeys(connect_addresses)
         )
-    at = placed(endpoints, tuple(dict.fromkeys(connect)), found or {})
-    named = (Member(one.id, *at[one.id][0], one.voter, where=at[one.id][1]) for one in endpoints)
-    if not told.groups:
-        return tuple(named)
-    # A voter's vote weighs 1 where it says nothing.
-    return tuple(
-        msgspec.structs.replace(one, group=told.groups.get(one.id, ""), weight=told.weights.get(one.id, int(one.voter)))
-        for one in named
-    )
+    assignments = assign_addresses(endpoints, tuple(dict.fromkeys(connect_addresses)), discovered or {})
+    members = []
+    for endpoint in endpoints:
+        (host, port), certainty = assignments[endpoint.id]
+        member = Member(endpoint.id, host, port, endpoint.voter, address_certainty=certainty)
+        if parsed.groups:
+            # A voter without a configured weight has weight 1.
+            weight = parsed.weights.get(member.id, int(member.voter))
+            member = msgspec.structs.replace(member, group=parsed.groups.get(member.id, ""), weight=weight)
+        members.append(member)
+    return tuple(members)
 
 
-def lists_every_server(config: str, connect: Sequence[Address]) -> bool:
+def lists_every_server(config: str, connect_addresses: Sequence[Address]) -> bool:
     """Return whether the connect string consists of exactly the client addresses that the configuration advertises."""
-    endpoints = [_endpoint(spec, secure=False) for spec in read(config).specs.values()]
-    matches = [[endpoint.id for endpoint in endpoints if endpoint.at(address)] for address in set(connect)]
+    endpoints = [_to_endpoint(spec, secure=False) for spec in parse_config(config).specs.values()]
+    matches = [
+        [endpoint.id for endpoint in endpoints if endpoint.advertises(address)] for address in set(connect_addresses)
+    ]
     return sorted(matches) == sorted([endpoint.id] for endpoint in endpoints)
 
 
-def on_admin_port(known: Sequence[Member], port: int | None) -> tuple[Member, ...]:
-    """Add the port of AdminServer, which is the same on every server. If several servers run on one host, only one of
-    them can have the port, and it is not known which one. So none of them gets it, and neither does a server without a
-    known address."""
-    hosts = Counter(member.host for member in known)
+def with_admin_port(members: Sequence[Member], port: int | None) -> tuple[Member, ...]:
+    """Set the AdminServer port, which is configured once for all servers.
 
-    def asked(member: Member) -> bool:
-        return hosts[member.host] == 1 and member.where != "nowhere"
+    If several servers share a host, only one of them can own the port and there is no way to know which, so they are
+    skipped. So are servers without an address.
+    """
+    hosts = Counter(member.host for member in members)
 
-    return tuple(msgspec.structs.replace(one, admin_port=port) if asked(one) else one for one in known)
+    def can_use_port(member: Member) -> bool:
+        return hosts[member.host] == 1 and member.address_certainty != "nowhere"
 
-
-def _endpoint(spec: ensemble.ServerSpec, secure: bool) -> Endpoint:
-    host = spec.host if spec.client_host in _EVERYWHERE else spec.client_host
-    return Endpoint(spec.id, host, spec.host, None if secure else spec.client or None, spec.role == "participant")
-
-
-class Shift(msgspec.Struct, frozen=True):
-    """The difference between two configurations: ids, and the number of voters before and after."""
-
-    joined: tuple[str, ...]
-    left: tuple[str, ...]
-    gained: tuple[str, ...]
-    """Members that got a vote."""
-    lost: tuple[str, ...]
-    """Members that lost their vote."""
-    before: int
-    after: int
-    observers: frozenset[str]
-    """New members without a vote."""
-
-
-def shift(before: Mapping[str, bool], after: Mapping[str, bool]) -> Shift | None:
-    """The difference; None if there is none, or if the ids are not from a configuration. The arguments say for each id
-    whether it has a vote."""
-    if before == after or not before or not all(ident.isdigit() for ident in (*before, *after)):
-        return None
-    both = before.keys() & after.keys()
-    return Shift(
-        _ids(after.keys() - before.keys()),
-        _ids(before.keys() - after.keys()),
-        _ids(ident for ident in both if after[ident] and not before[ident]),
-        _ids(ident for ident in both if before[ident] and not after[ident]),
-        sum(before.values()),
-        sum(after.values()),
-        frozenset(ident for ident in after.keys() - before.keys() if not after[ident]),
+    return tuple(
+        msgspec.structs.replace(member, admin_port=port) if can_use_port(member) else member for member in members
     )
 
 
-def votes(members: Iterable[Member]) -> dict[str, bool]:
+def _to_endpoint(spec: ensemble.ServerSpec, secure: bool) -> Endpoint:
+    host = spec.host if spec.client_host in _WILDCARD_HOSTS else spec.client_host
+    return Endpoint(spec.id, host, spec.host, None if secure else spec.client or None, spec.role == "participant")
+
+
+class MembershipChange(msgspec.Struct, frozen=True):
+    """The difference between two configurations. The collections hold server ids."""
+
+    joined: tuple[str, ...]
+    left: tuple[str, ...]
+    promoted: tuple[str, ...]  # From observer to voter.
+    demoted: tuple[str, ...]
+    voters_before: int
+    voters_after: int
+    new_observers: frozenset[str]
+
+
+def diff_membership(before: Mapping[str, bool], after: Mapping[str, bool]) -> MembershipChange | None:
+    """Compare two results of `voter_flags`. Return None if they are equal, or if their ids are still addresses."""
+    if before == after or not before or not all(server_id.isdigit() for server_id in (*before, *after)):
+        return None
+    common = before.keys() & after.keys()
+    return MembershipChange(
+        _sort_ids(after.keys() - before.keys()),
+        _sort_ids(before.keys() - after.keys()),
+        _sort_ids(server_id for server_id in common if after[server_id] and not before[server_id]),
+        _sort_ids(server_id for server_id in common if before[server_id] and not after[server_id]),
+        sum(before.values()),
+        sum(after.values()),
+        frozenset(server_id for server_id in after.keys() - before.keys() if not after[server_id]),
+    )
+
+
+def voter_flags(members: Iterable[Member]) -> dict[str, bool]:
     return {member.id: member.voter for member in members}
 
 
-def _ids(found: Iterable[str]) -> tuple[str, ...]:
-    return tuple(sorted(found, key=int))
+def _sort_ids(server_ids: Iterable[str]) -> tuple[str, ...]:
+    return tuple(sorted(server_ids, key=int))

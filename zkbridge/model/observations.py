@@ -1,7 +1,7 @@
-"""Plain values with what was observed, from the rooms with I/O for the pure rooms. Pure.
+"""Value types that carry observations from the packages that do I/O to those that do not.
 
-Session ids and zxids are Python ints here, like ZooKeeper's signed 64-bit numbers. Only messages have them as text
-(`hexadecimal`).
+Session ids and zxids are signed 64-bit integers here, as in ZooKeeper. Only wire messages have them as text
+(`format_hex`).
 """
 
 from __future__ import annotations
@@ -19,29 +19,34 @@ from zkbridge.protocol.status import SERVED_STATES
 _HEXADECIMAL = re.compile(r"0x[0-9a-fA-F]{1,16}")
 
 
-def hexadecimal(number: int) -> str:
-    """A 64-bit number as in messages: '0x…', with the two's complement for negative numbers."""
+def format_hex(number: int) -> str:
+    """Format a 64-bit number as '0x…', using two's complement for negative numbers."""
     return f"0x{number & 0xFFFFFFFFFFFFFFFF:x}"
 
 
-def signed(text: str) -> int:
-    """The reverse of `hexadecimal`, as a signed 64-bit number; 0 if the text is not valid."""
+def parse_hex(text: str) -> int:
+    """Parse the output of `format_hex` into a signed 64-bit number. Return 0 if the text is invalid."""
     if not _HEXADECIMAL.fullmatch(text):
         return 0
     number = int(text, 16)
     return number - (1 << 64) if number >> 63 else number
 
 
-def spell_address(host: str, port: int) -> str:
-    """host:port for a connect string. An IPv6 address gets brackets."""
+def format_address(host: str, port: int) -> str:
+    """Return ``host:port`` as in a connect string, with brackets around an IPv6 address."""
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
-class SessionFacts(msgspec.Struct, frozen=True):
-    """The state of the bridge's own session. ``epoch`` rises with each connection. ``state``: 'connecting' until the
-    first tree is complete; 'live' if the tree is up to date; 'catching-up' if there is a connection but the tree is
-    behind; 'stale' without a connection; 'read-only' on a server that has no quorum but allows reads. (The probes
-    decide whether there is a quorum.)"""
+class SessionStatus(msgspec.Struct, frozen=True):
+    """The state of the bridge's own ZooKeeper session.
+
+    Attributes:
+        state: 'connecting' until the first sync is complete; 'live' while the tree is up to date; 'catching-up' while
+            connected but behind; 'stale' while disconnected; 'read-only' on a server that allows reads without a
+            quorum. The probes, not this state, determine whether the ensemble has a quorum.
+        epoch: Increases with each connection.
+        uses_transaction_stream: Whether changes arrive from the leader's transaction stream rather than from watches.
+    """
 
     state: Literal["connecting", "live", "catching-up", "stale", "read-only"]
     since: Ms
@@ -49,38 +54,32 @@ class SessionFacts(msgspec.Struct, frozen=True):
     zxid: int = 0
     server: str = ""
     session: int = 0
-    timeout: int = 0
-    read: int = 0
+    timeout_ms: int = 0
+    znodes_read: int = 0
     problem: Problem | None = None
-    transactions: bool = False
-    """Whether the tree follows the leader's transactions. Otherwise watches tell what has changed."""
+    uses_transaction_stream: bool = False
 
     @property
-    def served(self) -> bool:
-        """Whether a server answers and a complete tree is shown."""
+    def is_serving(self) -> bool:
+        """Whether a server is connected and the tree is complete."""
         return self.state in SERVED_STATES
 
 
-class Costs(msgspec.Struct, frozen=True):
-    """What the bridge's session has cost the ensemble so far, and the results of the self-check."""
+class MirrorOverhead(msgspec.Struct, frozen=True):
+    """The load that the bridge's session has put on the ensemble, and the results of the self-check."""
 
-    watches: int = 0
-    """Watches that are set now."""
-    requests: int = 0
-    """Requests sent, with pings."""
-    received: int = 0
-    """Bytes."""
-    checked: int = 0
-    """Znodes that the self-check compared."""
-    mismatches: int = 0
-    """Of these, the ones that the tree had wrong. They were put right at once."""
+    watches: int = 0  # Currently set.
+    requests: int = 0  # Including pings.
+    received_bytes: int = 0
+    checked: int = 0  # Znodes that the self-check has compared.
+    mismatches: int = 0  # Each one was repaired immediately.
     last_mismatch: Ms | None = None
-    """When the last of them was found."""
 
 
-Where = Literal["known", "guess", "nowhere"]
-"""How certain a member's address is. 'known': it was given, or the server answered there. 'guess': it may answer there,
-so a missing answer means nothing. 'nowhere': there is no address, so the server cannot be asked."""
+# known: the address is in the connect string, or the server has answered there.
+# guess: the address may be wrong, so a failed probe proves nothing.
+# nowhere: there is no address, so the server cannot be probed.
+AddressCertainty = Literal["known", "guess", "nowhere"]
 
 
 class Member(msgspec.Struct, frozen=True):
@@ -91,158 +90,146 @@ class Member(msgspec.Struct, frozen=True):
     port: int
     voter: bool = True
     admin_port: int | None = None
-    """The port of its AdminServer, if known from the lab or the configuration."""
+    # The group in a hierarchical quorum, and the weight within that group.
     group: str = ""
-    """Of a hierarchical quorum, where the ensemble has one."""
     weight: int = 1
-    """In its group."""
-    where: Where = "known"
-    named: bool = True
-    """False until the configuration was read. Until then its address is used as id, and the id will change."""
+    address_certainty: AddressCertainty = "known"
+    # Until the configuration has been read, the address serves as a temporary id.
+    has_final_id: bool = True
 
     @property
     def address(self) -> str:
-        return spell_address(self.host, self.port)
+        return format_address(self.host, self.port)
 
 
-class SessionSeen(msgspec.Struct, frozen=True):
-    """A client connection from a server's list (AdminServer ``connections``)."""
+class ClientConnection(msgspec.Struct, frozen=True):
+    """A client connection, as listed by ``cons`` or the AdminServer command ``connections``."""
 
     session: int
     client: str
-    timeout: int = 0
-    heard: Ms | None = None
-    requests: int | None = None
-    """How many it has sent on this connection, with heartbeats."""
+    timeout_ms: int = 0
+    last_seen: Ms | None = None
+    requests: int | None = None  # On this connection, including pings.
 
 
 class Probe(msgspec.Struct, frozen=True):
-    """The answer of one server at ``at``. ``mode`` is '' if there was none."""
+    """The result of probing one server.
+
+    Attributes:
+        mode: Empty if the server did not answer. 'looking' if it answers but does not serve requests. 'mute' if it is
+            up but reports nothing else.
+        reason: Why ``mode`` is empty or 'mute', or why it came from a source other than ``srvr``.
+        sessions: None if neither AdminServer nor ``cons`` is available.
+        expiries: When each session expires unless its client sends a request. Only the leader reports this.
+        missing_hint: Describes the unavailable information and the server setting that would enable it.
+        at_connection_limit: The server resets each connection immediately, as it does at ``maxClientCnxns``.
+        timed_out: The server was too slow or unreachable, so it may still be serving other clients.
+    """
 
     member: Member
     at: Ms
     mode: Literal["", "leader", "follower", "observer", "standalone", "read-only", "looking", "mute"] = ""
-    """'looking': it answers, but does not serve requests. 'mute': it is up, but says nothing else."""
     reason: str = ""
-    """Why ``mode`` is '' or 'mute', or came from another source than ``srvr``."""
     version: str = ""
     zxid: int | None = None
     latency: float | None = None
     connections: int | None = None
     outstanding: int | None = None
     znodes: int | None = None
-    sessions: tuple[SessionSeen, ...] | None = None
-    """None if neither AdminServer nor `cons` tells of them."""
+    sessions: tuple[ClientConnection, ...] | None = None
     expiries: dict[int, Ms] | None = None
-    """When sessions expire unless they are heard, by session id. Only the ensemble's leader reports this."""
-    missing: str = ""
-    """What it does not report, and the setting that would help."""
+    missing_hint: str = ""
     latency_min: float | None = None
     latency_max: float | None = None
-    at_limit: bool = False
-    """Without a mode: it resets each connection at once, as a running server does at ``maxClientCnxns``."""
-    late: bool = False
-    """Without a mode: it did not answer in time, or could not be reached, so it may serve others."""
+    at_connection_limit: bool = False
+    timed_out: bool = False
 
 
 class ListedWatches(msgspec.Struct, frozen=True):
-    """The watches of clients, from the last lists of the servers."""
+    """The watches of all clients, as the servers last listed them."""
 
     at: Ms = 0
+    # The highest zxid known before the query. If a znode has changed since, its watches may have fired.
     zxid: int = 0
-    """The highest known zxid before the servers were asked. If a znode changed later, its watches may have fired."""
+    # One mapping per responding server, from absolute path to watching sessions.
     lists: tuple[Mapping[str, Collection[int]], ...] = ()
-    """For each server that answered: the sessions that watch a znode, by its full path."""
     chroot: str = ""
 
     def watchers(self, path: str) -> set[int]:
-        """The sessions that watch the znode at ``path``, which begins at the chroot."""
-        return {session for listed in self.lists for session in listed.get(self.chroot + path, ())}
+        """Return the sessions that watch ``path``, which is relative to the chroot."""
+        return {session for watch_list in self.lists for session in watch_list.get(self.chroot + path, ())}
 
 
-class Tally(msgspec.Struct, frozen=True):
-    """How often a server measured something, and the sum in ms, since its process started."""
+class MetricSummary(msgspec.Struct, frozen=True):
+    """The count and sum of a duration metric since the server process started."""
 
     count: int
-    total: float
+    total_ms: float
 
 
 class SessionCounters(msgspec.Struct, frozen=True):
     """The session metrics of one server. ``opened`` and ``closed`` are cumulative; the counts are current values."""
 
-    is_leader: bool
-    """Whether it is the leader or a standalone server."""
+    is_leader: bool  # Also true for a standalone server.
+    # Requests for a new session on this server, excluding reconnects and four-letter words.
     opened: int
-    """Requests for a new session on this server. Reconnects and four-letter words are not included."""
+    # Global sessions that were closed or expired anywhere in the ensemble. Only the leader counts them.
     closed: int
-    """Global sessions of the whole ensemble that were closed or expired. Only the leader counts them."""
     global_count: int
     local_count: int
 
 
-class Details(msgspec.Struct, frozen=True):
-    """What a server reports besides ``srvr``. None: it does not report this."""
+class ServerMetricsReport(msgspec.Struct, frozen=True):
+    """The metrics of a server beyond those in ``srvr``. None means that the server does not report the metric."""
 
     server: str
     at: Ms
     source: Literal["", "mntr", "AdminServer"] = ""
     watches: int | None = None
     ephemerals: int | None = None
-    data_size: int | None = None
-    """Bytes of data and paths, approximately."""
-    serving: Ms | None = None
-    """Since when it serves in its role."""
+    data_size: int | None = None  # Approximate bytes of data and paths.
+    serving_since: Ms | None = None  # In its current role.
     open_files: int | None = None
     max_files: int | None = None
-    followers: int | None = None
-    """Of the leader: voters that follow it, in sync."""
+    followers: int | None = None  # Synced followers. Leader only.
     observers: int | None = None
-    leading: Ms | None = None
-    """Of the leader: since when it leads."""
-    elections: Tally | None = None
-    """The number of elections in which it took part."""
-    outages: Tally | None = None
-    """For the leader: how often it ended a time without a leader."""
-    requests: Tally | None = None
-    """The number of requests since its process started or its counters were reset, with their latencies in ms."""
+    leading_since: Ms | None = None  # Leader only.
+    elections: MetricSummary | None = None  # Elections that this server took part in.
+    outages: MetricSummary | None = None  # Leaderless periods that ended with this server as the leader.
+    requests: MetricSummary | None = None  # Request latencies. Resetting the server's statistics clears them.
     snapshot_zxid: int | None = None
-    snapshot_at: Ms | None = None
-    """By the server's own clock."""
-    lacks: tuple[MissingMetrics, ...] = ()
+    snapshot_at: Ms | None = None  # On the server's clock.
+    missing_metrics: tuple[MissingMetrics, ...] = ()
     session_counters: SessionCounters | None = None
 
 
-class LabFacts(msgspec.Struct, frozen=True):
-    """The fixed facts about a lab."""
+class LabInfo(msgspec.Struct, frozen=True):
+    """The settings of a lab, which do not change while it runs."""
 
-    tick: int
-    """tickTime of its servers, ms."""
+    tick_ms: int
     election: str = "/election"
     registry: str = "/service_registry"
-    most: int = 0
-    """Nodes that may run at a time."""
-    network: bool = False
-    """Whether its links can be cut."""
+    max_nodes: int = 0
+    has_network_faults: bool = False
 
 
-class Usage(msgspec.Struct, frozen=True):
-    """Memory and processor time of the lab's processes."""
+class ResourceUsage(msgspec.Struct, frozen=True):
+    """The memory and CPU usage of the lab's processes, and the capacity of the machine."""
 
+    # By process name: bytes of memory, and fraction of a core.
     processes: dict[str, tuple[int, float]]
-    """By name: bytes of memory, and share of a core."""
-    total: int
-    """Bytes of memory."""
-    free: int
+    total_bytes: int
+    free_bytes: int
     cores: int
 
 
-EventKind = Literal["created", "deleted", "data", "children"]
+WatchEventKind = Literal["created", "deleted", "data", "children"]
 
 
 class WatchEvent(msgspec.Struct, frozen=True):
     """A watch event. ``zxid`` is 0 if the server did not send it."""
 
-    kind: EventKind
+    kind: WatchEventKind
     path: str
     at: Ms
     zxid: int = 0

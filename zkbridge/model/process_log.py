@@ -1,8 +1,7 @@
-"""What the lab's processes say of themselves, one JSON line each. Pure values.
+"""The lab's process log, which has one JSON record per line.
 
-Nodes, the supervisor and the bridge's actions append to one file, so its
-order is the order of writing. It is apart from what the tree says: a node may
-be elected in the tree and not know it yet.
+Nodes, the supervisor and the bridge append to the same file, so records are in the order they were written. The log is
+independent of the tree: a node can be the leader according to the tree before it knows that itself.
 """
 
 from __future__ import annotations
@@ -14,17 +13,17 @@ import msgspec
 from zkbridge.protocol.base import Hex, Ms, Path
 
 RecordKind = Literal[
-    # the supervisor's word on a process
+    # Written by the supervisor.
     "spawned",
     "exited",
-    # an action that a person asked for, written just before it is carried out
+    # An action that a user requested, written just before it is performed.
     "asked",
-    # how far a server has come that joins the ensemble, leaves it or begins anew
+    # The progress of adding, removing or wiping a server.
     "shaped",
-    # the supervisor's word on a fault that it keeps, and on its end
+    # Written by the supervisor when a fault begins and ends.
     "fault",
     "healed",
-    # a node's own word
+    # Written by a node.
     "starting",
     "connected",
     "suspended",
@@ -39,56 +38,56 @@ RecordKind = Literal[
     "members",
     "stopping",
     "fenced",
-    # the storage's word on a leader's write
+    # The outcome of a leader's write to the fenced storage.
     "stored",
     "refused",
-    # the bridge's word on a scenario: it begins, and everything was put back after it
+    # Written by the bridge when a scenario starts, and after the lab has been restored.
     "playing",
     "played",
-    # a leader's word on the workload: unfinished tasks that it found; those of a dead worker that it handed out again
+    # Written by the workload's leader: unfinished tasks that it took over, and tasks of a dead worker.
     "inherited",
     "reassigned",
 ]
 
+# The value of `ProcessRecord.by` for a fault that was reverted because its time limit passed.
 TIME_LIMIT = "its time limit"
-"""The value of `Record.by` for a fault that was reverted because its time limit passed."""
 
 
 class LabState(msgspec.Struct, frozen=True, omit_defaults=True):
-    """How a lab stood before a scenario: what is to be put back after it."""
+    """The state of a lab before a scenario, which is restored afterward."""
 
-    servers: list[str] = []
-    """Ids of the ensemble's members."""
-    nodes: int = 0
-    """Nodes that were alive."""
-    herd: int = 0
-    """The same, of those that all watch their leader."""
-    kept: list[Path] = []
-    """Znodes that were there, of those that scenarios make and delete."""
+    servers: list[str] = []  # Server ids.
+    nodes: int = 0  # Running nodes.
+    herd: int = 0  # Running nodes of the election in which every candidate watches the leader.
+    kept: list[Path] = []  # Znodes that already existed, among those that scenarios create and delete.
 
 
-class Record(msgspec.Struct, frozen=True, omit_defaults=True):
-    """One line. Which fields are set depends on ``kind``:
+class ProcessRecord(msgspec.Struct, frozen=True, omit_defaults=True):
+    """One line of the log. Which fields are set depends on ``kind``.
 
-    ``spawned``: pid, and of a node the path of its election in ``group`` where it is not the usual one.
-    ``exited``: pid, and code or signal. ``asked``: action, by.
-    ``shaped``: action, one of 'started', 'caught-up', 'joined', 'left', 'wiped', 'undone'.
-    ``connected``: session, server (host:port), timeout (negotiated ms), asked (ms), again (True when the
-    session is a new one after a loss, False after a mere reconnect).
-    ``joined``: path. ``watching``: path. ``fired``: path (its watch on it fired). ``elected``: path (its own).
-    ``acknowledged``: path of the candidate that leads. ``registered`` / ``unregistered``: path.
-    ``members``: count. ``fenced``: path (its candidate), token, held: its write was refused.
-    ``stored``: path, by, token: the first write of a leader. ``refused``: path, by, token, held: a write of ``by`` with
-    a token lower than the one ``held``.
-    ``fault``: fault (its name), action, by, since, until (0: it does not end by itself); of a link, whose bytes come
-    from ``who``: to, both, latency, jitter, rate, loss. ``healed``: fault, action, by, to, both.
-    ``inherited``: path (its candidate), count. ``reassigned``: path (of the dead worker's assignments), count.
-    ``playing``: action (the scenario's name), by, run, before. ``played``: action, run.
+    - spawned: ``pid``, and ``group`` (the election path) for a node that is not in the default election.
+    - exited: ``pid``, and ``code`` or ``signal``.
+    - asked: ``action``, ``by``.
+    - shaped: ``action``, which is 'started', 'caught-up', 'joined', 'left', 'wiped' or 'undone'.
+    - connected: ``session``, ``server`` (host:port), ``timeout`` (negotiated, ms), ``asked`` (requested timeout, ms),
+      ``again`` (true if the session replaces an expired one).
+    - joined, watching, fired, elected, registered, unregistered: ``path``.
+    - acknowledged: ``path`` of the leader's candidate znode.
+    - members: ``count``.
+    - stored (a leader's first write): ``path``, ``by``, ``token``.
+    - refused (a write with a stale token): ``path``, ``by``, ``token``, ``held``.
+    - fenced (the node learned that its write was refused): ``path`` of its candidate znode, ``token``, ``held``.
+    - fault: ``fault`` (its id), ``action``, ``by``, ``since``, ``until`` (0 if there is no time limit). A fault on the
+      link from ``who`` also has ``to``, ``both``, ``latency``, ``jitter``, ``rate`` and ``loss``.
+    - healed: ``fault``, ``action``, ``by``, ``to``, ``both``.
+    - inherited: ``path`` of the leader's candidate znode, ``count``.
+    - reassigned: ``path`` of the dead worker's assignments, ``count``.
+    - playing: ``action`` (the scenario's name), ``by``, ``run``, ``before``.
+    - played: ``action``, ``run``.
     """
 
     at: Ms
-    who: str
-    """Id of the process: 'node-2', 'server-1', 'bridge', 'web'."""
+    who: str  # Process id: 'node-2', 'server-1', 'bridge' or 'web'.
     kind: RecordKind
     pid: int | None = None
     code: int | None = None
@@ -103,52 +102,48 @@ class Record(msgspec.Struct, frozen=True, omit_defaults=True):
     path: str = ""
     count: int | None = None
     group: str = ""
-    token: Hex = ""
-    """A fencing token: the czxid of the candidate that a leader was elected as."""
-    held: Hex = ""
+    token: Hex = ""  # Fencing token: the czxid of the leader's candidate znode.
+    held: Hex = ""  # The highest token that the storage has seen.
     fault: str = ""
-    to: str = ""
-    """The other end of a link: 'server-1', 'node-2', or 'ensemble' for all servers."""
-    both: bool = True
-    """False: only what goes from ``who`` to ``to``."""
+    to: str = ""  # The other end of a link: 'server-1', 'node-2', or 'ensemble' for all servers.
+    both: bool = True  # If false, only traffic from ``who`` to ``to`` is affected.
     since: Ms = 0
     until: Ms = 0
-    latency: float = 0
-    """ms"""
-    jitter: float = 0
-    """ms"""
-    rate: float = 0
-    """Kilobytes a second; 0 for no limit."""
-    loss: float = 0
-    """Percent."""
-    run: str = ""
-    """Names one run of a scenario."""
+    latency: float = 0  # Milliseconds.
+    jitter: float = 0  # Milliseconds.
+    rate: float = 0  # Kilobytes per second, or 0 for no limit.
+    loss: float = 0  # Percent.
+    run: str = ""  # The id of one run of a scenario.
     before: LabState | None = None
 
 
-def is_node(who: str) -> bool:
-    return who.startswith("node-")
+def is_node(process_id: str) -> bool:
+    return process_id.startswith("node-")
 
 
-def server_of(who: str) -> str:
-    """The id of the server whose process ``who`` is, '' for other processes."""
-    return who.removeprefix("server-") if who.startswith("server-") else ""
+def server_id_of(process_id: str) -> str:
+    """Return the server id in a process id such as 'server-1', or '' for other processes."""
+    return process_id.removeprefix("server-") if process_id.startswith("server-") else ""
 
 
-_decoder = msgspec.json.Decoder(Record)
+_decoder = msgspec.json.Decoder(ProcessRecord)
 
 
-def read(line: bytes) -> Record:
-    """Decode one line; raise `msgspec.ValidationError` or `msgspec.DecodeError` for one that is not a record."""
+def decode_record(line: bytes) -> ProcessRecord:
+    """Decode one line.
+
+    Raises:
+        msgspec.DecodeError: If the line is not a valid record.
+    """
     return _decoder.decode(line)
 
 
-def write(record: Record) -> bytes:
-    """Encode as one line, its newline included. Shorter than PIPE_BUF, so that appends never mix."""
+def encode_record(record: ProcessRecord) -> bytes:
+    """Encode a record as a line. Lines are shorter than PIPE_BUF, so concurrent appends never interleave."""
     return msgspec.json.encode(record) + b"\n"
 
 
-def slowness(record: Record) -> str:
+def format_record_slowdown(record: ProcessRecord) -> str:
     return format_slowdown(record.latency, record.jitter, record.rate, record.loss)
 
 

@@ -1,7 +1,7 @@
-"""Quorums: which servers make one, how many may fail, what a cut link costs, and all of it in words. Pure.
+"""Quorum arithmetic: which servers form a quorum, how many can fail, and what a partition would do.
 
-ZooKeeper has two rules. Majority: more than half of the voters. With groups (``group.N=``, ``weight.N=`` in
-``/zookeeper/config``): in more than half of the groups that weigh anything, more than half of the group's weight.
+ZooKeeper has two rules. By default, a quorum is a majority of the voters. A hierarchical quorum (``group.N=`` and
+``weight.N=`` in ``/zookeeper/config``) needs a majority of the weight in a majority of the groups with nonzero weight.
 """
 
 from __future__ import annotations
@@ -11,18 +11,17 @@ from typing import Literal, Protocol
 
 import msgspec
 
-from zkbridge.model.text import count, listing
+from zkbridge.model.text import format_count, format_list
 from zkbridge.protocol.ensemble import Quorum, QuorumGroup, QuorumSummary
 
 Unit = Literal["servers", "groups", "votes"]
 
 
-Pair = frozenset[str]
-"""Two servers, by their ids."""
+ServerPair = frozenset[str]  # Two server ids.
 
 
 class Voter(Protocol):
-    """A server in the configuration of its ensemble, or in the topic."""
+    """The attributes that quorum arithmetic needs, shared by members and by servers in the ensemble topic."""
 
     @property
     def id(self) -> str: ...
@@ -35,362 +34,398 @@ class Voter(Protocol):
 
 
 class VotingGroup:
-    """Servers with their weights. The weight of an observer counts in its group, though it never votes."""
+    """A group of weighted servers. An observer's weight counts toward the total, although it never votes."""
 
     def __init__(self, name: str, weights: Mapping[str, int], voters: Collection[str]) -> None:
-        self.name, self.weights, self.voters = name, dict(weights), frozenset(voters)
+        self.name = name
+        self.weights = dict(weights)
+        self.voters = frozenset(voters)
         self.weight = sum(weights.values())
 
     @property
-    def needs(self) -> int:
-        """The weight that a majority needs."""
+    def required_weight(self) -> int:
         return self.weight // 2 + 1
 
-    def has(self, up: Collection[str]) -> int:
-        """The weight of the voters that are ``up``."""
-        return sum(self.weights[ident] for ident in self.voters if ident in up)
+    def total_weight(self, up: Collection[str]) -> int:
+        """Return the total weight of the voters in ``up``."""
+        return sum(self.weights[server_id] for server_id in self.voters if server_id in up)
 
-    def held(self, up: Collection[str]) -> bool:
-        return self.has(up) >= self.needs
+    def has_majority(self, up: Collection[str]) -> bool:
+        return self.total_weight(up) >= self.required_weight
 
-    def breakers(self, up: Collection[str]) -> list[str]:
-        """The smallest number of ``up`` servers whose loss ends the group's majority."""
-        lost: list[str] = []
-        has = self.has(up)
-        for ident in self._heaviest(up):
-            if has < self.needs:
+    def smallest_blocking_set(self, up: Collection[str]) -> list[str]:
+        """Return a smallest subset of ``up`` whose failure would cost the group its majority."""
+        failed: list[str] = []
+        weight = self.total_weight(up)
+        for server_id in self._heaviest_first(up):
+            if weight < self.required_weight:
                 break
-            lost.append(ident)
-            has -= self.weights[ident]
-        return lost
+            failed.append(server_id)
+            weight -= self.weights[server_id]
+        return failed
 
-    def makers(self, up: Collection[str]) -> list[str]:
-        """The smallest number of ``up`` servers that are a majority of the group."""
-        kept: list[str] = []
-        has = 0
-        for ident in self._heaviest(up):
-            if has >= self.needs:
+    def smallest_majority(self, up: Collection[str]) -> list[str]:
+        """Return a smallest subset of ``up`` that is a majority of the group."""
+        majority: list[str] = []
+        weight = 0
+        for server_id in self._heaviest_first(up):
+            if weight >= self.required_weight:
                 break
-            kept.append(ident)
-            has += self.weights[ident]
-        return kept
+            majority.append(server_id)
+            weight += self.weights[server_id]
+        return majority
 
-    def _heaviest(self, up: Collection[str]) -> list[str]:
-        """Those that are ``up``, the heaviest first."""
-        voting = (ident for ident in self.voters if ident in up)
-        return sorted(voting, key=lambda ident: (-self.weights[ident], len(ident), ident))
+    def _heaviest_first(self, up: Collection[str]) -> list[str]:
+        voting = (server_id for server_id in self.voters if server_id in up)
+        return sorted(voting, key=lambda server_id: (-self.weights[server_id], len(server_id), server_id))
 
 
-class Rule:
-    """``groups`` is empty if a simple majority of ``voters`` decides."""
+class QuorumRule:
+    """The rule that decides whether a set of servers is a quorum. Without ``groups``, it is a simple majority."""
 
     def __init__(self, voters: Iterable[str], groups: Iterable[VotingGroup] = ()) -> None:
         self.voters = tuple(dict.fromkeys(voters))
         self.groups = tuple(groups)
-        counting = tuple(group for group in self.groups if group.weight > 0)
-        whole = VotingGroup("", dict.fromkeys(self.voters, 1), self.voters)
-        self._parts = counting if self.groups else (whole,)
+        weighted_groups = tuple(group for group in self.groups if group.weight > 0)
+        all_voters = VotingGroup("", dict.fromkeys(self.voters, 1), self.voters)
+        self._counted_groups = weighted_groups if self.groups else (all_voters,)
 
     @classmethod
-    def of(cls, members: Iterable[Voter]) -> Rule:
-        """The rule from the groups and weights of these members."""
-        known = tuple(members)
-        voters = [member.id for member in known if member.voter]
+    def from_members(cls, members: Iterable[Voter]) -> QuorumRule:
+        all_members = tuple(members)
+        voters = [member.id for member in all_members if member.voter]
         groups = []
-        for name in sorted({member.group for member in known if member.group}, key=lambda name: (len(name), name)):
-            inside = [member for member in known if member.group == name]
-            weights = {member.id: member.weight for member in inside}
-            groups.append(VotingGroup(name, weights, [member.id for member in inside if member.voter]))
+        for name in sorted(
+            {member.group for member in all_members if member.group}, key=lambda name: (len(name), name)
+        ):
+            group_members = [member for member in all_members if member.group == name]
+            weights = {member.id: member.weight for member in group_members}
+            groups.append(VotingGroup(name, weights, [member.id for member in group_members if member.voter]))
         return cls(voters, groups)
 
     @property
     def unit(self) -> Unit:
-        """What is counted. If there is only one group, its votes are counted."""
-        return "servers" if not self.groups else "groups" if len(self._parts) != 1 else "votes"
+        """The unit that the quorum is counted in. With a single group, that is its weighted votes."""
+        return "servers" if not self.groups else "groups" if len(self._counted_groups) != 1 else "votes"
 
     @property
     def size(self) -> int:
-        """How many of these there are."""
-        return len(self._parts) if self.unit == "groups" else self._parts[0].weight
+        """The total number of units."""
+        return len(self._counted_groups) if self.unit == "groups" else self._counted_groups[0].weight
 
     @property
-    def needs(self) -> int:
+    def required(self) -> int:
         return self.size // 2 + 1
 
-    def counted(self, up: Collection[str]) -> int:
-        """How many units these ``up`` servers have."""
+    def count_units(self, up: Collection[str]) -> int:
+        """Return how many units the servers in ``up`` provide."""
         if self.unit == "groups":
-            return sum(group.held(up) for group in self._parts)
-        return self._parts[0].has(up)
+            return sum(group.has_majority(up) for group in self._counted_groups)
+        return self._counted_groups[0].total_weight(up)
 
-    def holds(self, up: Collection[str]) -> bool:
-        """Whether ``up`` make a quorum."""
-        return self.size > 0 and self.counted(up) >= self.needs
+    def has_quorum(self, up: Collection[str]) -> bool:
+        return self.size > 0 and self.count_units(up) >= self.required
 
-    def together(self, up: Collection[str], leader: str, cut: Collection[Pair]) -> frozenset[str]:
-        """The servers among ``up`` that can still work together while the pairs in ``cut`` cannot reach each other.
+    def largest_connected_set(
+        self, up: Collection[str], leader: str, partitions: Collection[ServerPair]
+    ) -> frozenset[str]:
+        """Return the servers in ``up`` that can keep working together despite ``partitions``.
 
-        These are the ones that reach the leader, if they are a quorum. Otherwise it is the largest group in which each
-        reaches every other: it can elect a new leader.
+        These are the servers that reach the leader, if they form a quorum. Otherwise they are the largest fully
+        connected set, which may be able to elect a new leader.
         """
         alive = frozenset(up)
 
-        def hear(one: str, other: str) -> bool:
-            return one == other or frozenset((one, other)) not in cut
+        def can_reach(first: str, second: str) -> bool:
+            return first == second or frozenset((first, second)) not in partitions
 
-        around = frozenset(ident for ident in alive if leader in alive and hear(leader, ident))
-        if self.holds(around):
-            return around
-        whole = [frozenset[str]()]
-        for ident in sorted(alive):
-            whole += [each | {ident} for each in whole if all(hear(ident, other) for other in each)]
-        return max(whole, key=lambda each: (self.holds(each), self.counted(each), len(each)))
+        leader_side = frozenset(server_id for server_id in alive if leader in alive and can_reach(leader, server_id))
+        if self.has_quorum(leader_side):
+            return leader_side
+        cliques = [frozenset[str]()]
+        for server_id in sorted(alive):
+            cliques += [
+                clique | {server_id} for clique in cliques if all(can_reach(server_id, other) for other in clique)
+            ]
+        return max(cliques, key=lambda clique: (self.has_quorum(clique), self.count_units(clique), len(clique)))
 
-    def worst(self, up: Collection[str]) -> tuple[str, ...]:
-        """The smallest set of ``up`` servers whose loss ends the quorum; empty if there is no quorum now."""
-        if not self.holds(up):
+    def smallest_blocking_set(self, up: Collection[str]) -> tuple[str, ...]:
+        """Return a smallest subset of ``up`` whose failure would lose the quorum, or () if there is no quorum."""
+        if not self.has_quorum(up):
             return ()
-        held = sorted((group.breakers(up) for group in self._parts if group.held(up)), key=len)
-        spare = len(held) - (len(self._parts) // 2 + 1)
-        return tuple(ident for lost in held[: spare + 1] for ident in lost)
+        blocking_sets = sorted(
+            (group.smallest_blocking_set(up) for group in self._counted_groups if group.has_majority(up)), key=len
+        )
+        spare_groups = len(blocking_sets) - (len(self._counted_groups) // 2 + 1)
+        return tuple(server_id for blocking_set in blocking_sets[: spare_groups + 1] for server_id in blocking_set)
 
-    def spare(self, up: Collection[str]) -> int:
-        """How many of the ``up`` servers can fail, whichever they are, so that the others still have a quorum."""
-        return max(0, len(self.worst(up)) - 1)
+    def fault_tolerance(self, up: Collection[str]) -> int:
+        """Return how many arbitrary servers in ``up`` can fail without losing the quorum."""
+        return max(0, len(self.smallest_blocking_set(up)) - 1)
 
-    def fewest(self, up: Collection[str]) -> int:
-        """The smallest number of ``up`` servers that are a quorum; 0 if there is no quorum."""
-        if not self.holds(up):
+    def min_quorum_size(self, up: Collection[str]) -> int:
+        """Return the size of the smallest quorum within ``up``, or 0 if there is none."""
+        if not self.has_quorum(up):
             return 0
-        kept = sorted(len(group.makers(up)) for group in self._parts if group.held(up))
-        return sum(kept[: len(self._parts) // 2 + 1])
+        majority_sizes = sorted(
+            len(group.smallest_majority(up)) for group in self._counted_groups if group.has_majority(up)
+        )
+        return sum(majority_sizes[: len(self._counted_groups) // 2 + 1])
 
-    def decisive(self, up: Collection[str]) -> tuple[str, ...]:
-        """Servers whose failure alone ends the quorum."""
-        if len(self.worst(up)) != 1:
+    def critical_servers(self, up: Collection[str]) -> tuple[str, ...]:
+        """Return the servers that are a single point of failure."""
+        if len(self.smallest_blocking_set(up)) != 1:
             return ()
         alive = frozenset(up)
-        return tuple(ident for ident in self.voters if ident in alive and not self.holds(alive - {ident}))
+        return tuple(
+            server_id for server_id in self.voters if server_id in alive and not self.has_quorum(alive - {server_id})
+        )
 
-    def idle(self) -> tuple[str, ...]:
-        """Voters with weight 0."""
-        weights = {ident: group.weights[ident] for group in self._parts for ident in group.voters}
-        return tuple(ident for ident in self.voters if not weights.get(ident))
+    def zero_weight_voters(self) -> tuple[str, ...]:
+        weights = {server_id: group.weights[server_id] for group in self._counted_groups for server_id in group.voters}
+        return tuple(server_id for server_id in self.voters if not weights.get(server_id))
 
 
+# As one end of a link, this stands for every server.
 ENSEMBLE = "ensemble"
-"""An end of a link that means all servers."""
 
-_SERVER = "server-"
+_SERVER_PREFIX = "server-"
 
 
-def ways(origin: str, to: str, both: bool, servers: list[str]) -> list[tuple[str, str]]:
-    """The one-way links between two ends. Each end can be the whole ensemble."""
-    ends = [servers if end == ENSEMBLE else [end] for end in (origin, to)]
+def directed_links(origin: str, target: str, bidirectional: bool, servers: list[str]) -> list[tuple[str, str]]:
+    """Return the (source, destination) links between two ends, either of which can be `ENSEMBLE`."""
+    ends = [servers if end == ENSEMBLE else [end] for end in (origin, target)]
     pairs = [(a, b) for a in ends[0] for b in ends[1] if a != b]
-    return list(dict.fromkeys([*pairs, *((b, a) for a, b in pairs)] if both else pairs))
+    return list(dict.fromkeys([*pairs, *((b, a) for a, b in pairs)] if bidirectional else pairs))
 
 
-def pairs(ways: Iterable[tuple[str, str]]) -> frozenset[Pair]:
-    """The pairs of servers with these one-way links, by id. Links of nodes are left out."""
-    return frozenset(frozenset(end.removeprefix(_SERVER) for end in way) for way in ways if all(map(_is_server, way)))
+def server_pairs(links: Iterable[tuple[str, str]]) -> frozenset[ServerPair]:
+    """Return the pairs of server ids that ``links`` connect, ignoring links to or from nodes."""
+    return frozenset(
+        frozenset(end.removeprefix(_SERVER_PREFIX) for end in link) for link in links if all(map(_is_server, link))
+    )
 
 
-def cost(rule: Rule, serving: Collection[str], leader: str, cut: Collection[Pair], more: Collection[Pair]) -> str:
-    """Why a cut between ``more`` would lose the quorum, in words; '' where it would not, or there is none to lose.
-    ``cut`` is what is cut already.
+def describe_quorum_loss(
+    rule: QuorumRule,
+    serving: Collection[str],
+    leader: str,
+    partitions: Collection[ServerPair],
+    new_partitions: Collection[ServerPair],
+) -> str:
+    """Explain why adding ``new_partitions`` would lose the quorum. Return '' if it would not, or if it is already lost.
 
-    Two servers hear each other only while both ways are open, so a cut of one way costs as much as one of both.
+    Two servers communicate only while both directions work, so a one-way partition has the same effect as a full one.
     """
-    if not rule.holds(rule.together(serving, leader, cut)):
+    if not rule.has_quorum(rule.largest_connected_set(serving, leader, partitions)):
         return ""
-    rest = rule.together(serving, leader, {*cut, *more})
-    if rule.holds(rest):
+    connected = rule.largest_connected_set(serving, leader, {*partitions, *new_partitions})
+    if rule.has_quorum(connected):
         return ""
-    left = rule.counted(rest)
+    reachable = rule.count_units(connected)
     return (
-        f"At most {left} of {rule.size} {rule.unit} could still reach each other, and a quorum needs "
-        f"{rule.needs}. Writes would fail until the partition heals."
+        f"At most {reachable} of {rule.size} {rule.unit} could still reach each other, and a quorum needs "
+        f"{rule.required}. Writes would fail until the partition heals."
     )
 
 
 def _is_server(end: str) -> bool:
-    return end.startswith(_SERVER)
+    return end.startswith(_SERVER_PREFIX)
 
 
 class QuorumEvidence(msgspec.Struct, frozen=True):
     """Everything that is known about whether the ensemble has a quorum.
 
-    ``up``: voting servers that answer. ``serving``: those of them that serve clients. ``silent``: voting servers that
-    may serve clients, though they do not answer Zooscope. ``led``: whether one of those that answer leads or has a
-    leader. ``vouched``: whether the ensemble serves Zooscope's own session and accepts changes. ``doubted``: whether
-    the leader that they follow does not answer. ``unled``: whether a test session could not be opened, so that there is
-    no leader. ``unknown``: the number of voters about which there is no evidence.
+    Attributes:
+        up: The voters that answer probes.
+        serving: The subset of ``up`` that serves clients.
+        unresponsive: Voters that do not answer Zooscope but may still serve clients.
+        has_leader: Whether a server in ``up`` is the leader or follows one.
+        is_confirmed_by_session: Whether the ensemble serves Zooscope's own session and accepts writes.
+        is_leader_unresponsive: Whether the followers' leader does not answer.
+        probe_session_failed: Whether a test session could not be opened, which means that there is no leader.
+        unknown: The number of voters for which there is no evidence.
     """
 
     up: Collection[str]
     serving: Collection[str]
-    silent: Collection[str]
-    led: bool
-    vouched: bool = False
-    doubted: bool = False
-    unled: bool = False
+    unresponsive: Collection[str]
+    has_leader: bool
+    is_confirmed_by_session: bool = False
+    is_leader_unresponsive: bool = False
+    probe_session_failed: bool = False
     unknown: int = 0
 
 
-def verdict(rule: Rule, evidence: QuorumEvidence) -> Quorum:
-    """The quorum from all evidence. If the ensemble serves our session, there is a quorum, even if too few servers
-    answered or none of them has a leader."""
-    known = quorum(rule, evidence.up, evidence.led and not evidence.unled, evidence.serving)
-    known = msgspec.structs.replace(known, unknown=evidence.unknown)
-    if not rule.voters or evidence.unled:
-        return known
-    needs = f"needs {_of(rule)}"
-    if evidence.vouched and not known.has_quorum:
-        text = f"{needs}, confirmed by Zooscope's session"
-        return msgspec.structs.replace(known, has_quorum=True, fault_tolerance=0, message=text, lower_bound=True)
-    if not known.has_quorum and rule.holds([*evidence.serving, *evidence.silent]):
-        text = f"{needs}, has {known.up or 'none'} confirmed and {count(len(evidence.silent), 'server')} unreachable"
-        return msgspec.structs.replace(known, message=text, uncertain=True, lower_bound=True)
-    if known.has_quorum and evidence.doubted and not evidence.vouched:
-        text = f"{needs}, has {known.up}, but the leader is not responding"
-        return msgspec.structs.replace(known, fault_tolerance=0, message=text, lower_bound=True)
-    if known.has_quorum and evidence.unknown:
-        return msgspec.structs.replace(known, message=f"{needs}, has at least {known.up}", lower_bound=True)
-    return known
+def evaluate_quorum(rule: QuorumRule, evidence: QuorumEvidence) -> Quorum:
+    """Determine the state of the quorum from all evidence.
+
+    If the ensemble serves the bridge's session, it has a quorum even if too few servers answer or none reports a
+    leader.
+    """
+    result = compute_quorum(
+        rule, evidence.up, evidence.has_leader and not evidence.probe_session_failed, evidence.serving
+    )
+    result = msgspec.structs.replace(result, unknown=evidence.unknown)
+    if not rule.voters or evidence.probe_session_failed:
+        return result
+    requirement = f"needs {_format_requirement(rule)}"
+    if evidence.is_confirmed_by_session and not result.has_quorum:
+        text = f"{requirement}, confirmed by Zooscope's session"
+        return msgspec.structs.replace(result, has_quorum=True, fault_tolerance=0, message=text, lower_bound=True)
+    if not result.has_quorum and rule.has_quorum([*evidence.serving, *evidence.unresponsive]):
+        unreachable = format_count(len(evidence.unresponsive), "server")
+        text = f"{requirement}, has {result.up or 'none'} confirmed and {unreachable} unreachable"
+        return msgspec.structs.replace(result, message=text, uncertain=True, lower_bound=True)
+    if result.has_quorum and evidence.is_leader_unresponsive and not evidence.is_confirmed_by_session:
+        text = f"{requirement}, has {result.up}, but the leader is not responding"
+        return msgspec.structs.replace(result, fault_tolerance=0, message=text, lower_bound=True)
+    if result.has_quorum and evidence.unknown:
+        return msgspec.structs.replace(result, message=f"{requirement}, has at least {result.up}", lower_bound=True)
+    return result
 
 
-def quorum(rule: Rule, up: Collection[str], led: bool, serving: Collection[str] | None = None) -> Quorum:
-    """The arithmetic of ``rule`` with ``up`` that answer and ``serving`` (all of these, when not given) that serve;
-    ``led`` when one of them leads."""
+def compute_quorum(
+    rule: QuorumRule, up: Collection[str], has_leader: bool, serving: Collection[str] | None = None
+) -> Quorum:
+    """Apply ``rule`` to the servers that are ``up``. ``serving`` defaults to all of them."""
     if not rule.voters:
         return Quorum(0, 0, 0, 0, False, "no servers known", uncertain=True, membership_known=False)
-    size, needs, has = rule.size, rule.needs, rule.counted(up)
-    held = led and has >= needs
-    spare = rule.spare(up if serving is None else serving)
-    words = f"needs {_of(rule)}, "
-    if has < needs:
-        words += f"has {has or 'none'}"
-    elif not led:
-        words += "but has no leader"
+    size = rule.size
+    required = rule.required
+    available = rule.count_units(up)
+    has_quorum = has_leader and available >= required
+    tolerance = rule.fault_tolerance(up if serving is None else serving)
+    message = f"needs {_format_requirement(rule)}, "
+    if available < required:
+        message += f"has {available or 'none'}"
+    elif not has_leader:
+        message += "but has no leader"
     else:
-        words += f"can lose {_spare(spare, rule) if spare else 'none'}"
-    return Quorum(size, needs, has, spare if held else 0, held, words, rule.unit)
+        message += f"can lose {_format_tolerance(tolerance, rule) if tolerance else 'none'}"
+    return Quorum(size, required, available, tolerance if has_quorum else 0, has_quorum, message, rule.unit)
 
 
-def _of(rule: Rule) -> str:
-    return f"{rule.needs} of {rule.size}{'' if rule.unit == 'servers' else ' ' + rule.unit}"
+def _format_requirement(rule: QuorumRule) -> str:
+    return f"{rule.required} of {rule.size}{'' if rule.unit == 'servers' else ' ' + rule.unit}"
 
 
-def _spare(spare: int, rule: Rule) -> str:
-    return str(spare) if rule.unit == "servers" else count(spare, "server")
+def _format_tolerance(tolerance: int, rule: QuorumRule) -> str:
+    return str(tolerance) if rule.unit == "servers" else format_count(tolerance, "server")
 
 
-_NAMED = 5
-"""Servers that a sentence names, at the most."""
+_MAX_NAMED_SERVERS = 5
 
 
-def arithmetic(
-    rule: Rule,
+def summarize_quorum(
+    rule: QuorumRule,
     quorum: Quorum,
     up: Collection[str],
     serving: Collection[str],
     observers: Sequence[str],
     has_foreign: bool = False,
 ) -> QuorumSummary:
-    """A quorum in words: what it takes, what it can lose, and whose loss would hurt.
+    """Describe what the quorum requires, how many failures it tolerates, and which servers are critical.
 
-    ``quorum`` is the verdict on ``up`` and ``serving``, as `zkbridge.ensemble.state` has it. ``has_foreign``:
-    whether the connect string also leads to other installations.
+    Args:
+        quorum: The result of `evaluate_quorum` for ``up`` and ``serving``.
+        has_foreign: Whether the connect string also lists servers of other installations.
     """
     groups = rule.groups or (VotingGroup("", dict.fromkeys(rule.voters, 1), rule.voters),)
-    worst = rule.worst(serving) if quorum.has_quorum and not quorum.lower_bound else ()
+    blocking_set = rule.smallest_blocking_set(serving) if quorum.has_quorum and not quorum.lower_bound else ()
     sentences = [
-        *_what_it_takes(rule, quorum),
-        *(_what_it_can_lose(rule, quorum, serving, worst) if quorum.has_quorum else _what_is_missing(rule, quorum, up)),
-        *_who_does_not_count(rule, up, serving, observers),
+        *_describe_requirement(rule, quorum),
+        *(
+            _describe_tolerance(rule, quorum, serving, blocking_set)
+            if quorum.has_quorum
+            else _describe_shortfall(rule, quorum, up)
+        ),
+        *_describe_non_voting(rule, up, serving, observers),
     ]
     return QuorumSummary(
-        "Separate installations: only one is shown" if has_foreign else _headline(rule, quorum, up),
+        "Separate installations: only one is shown" if has_foreign else _format_headline(rule, quorum, up),
         sentences,
         [
             QuorumGroup(
                 group.name,
                 group.weight,
-                group.needs,
-                group.has(up),
-                {ident: group.weights[ident] for ident in rule.voters if ident in group.voters},
+                group.required_weight,
+                group.total_weight(up),
+                {server_id: group.weights[server_id] for server_id in rule.voters if server_id in group.voters},
             )
             for group in groups
         ],
-        rule.needs if rule.unit == "groups" else 1,
-        list(worst),
+        rule.required if rule.unit == "groups" else 1,
+        list(blocking_set),
     )
 
 
-def _headline(rule: Rule, quorum: Quorum, up: Collection[str]) -> str:
+def _format_headline(rule: QuorumRule, quorum: Quorum, up: Collection[str]) -> str:
     if not rule.voters:
         return "No servers are known"
-    told = f"{len(up)} of {len(rule.voters)} up"
+    counts = f"{len(up)} of {len(rule.voters)} up"
     if quorum.uncertain:
         return f"{len(up)} of {len(rule.voters)} responding: quorum unknown"
     if not quorum.has_quorum:
-        return f"{told}: no quorum"
+        return f"{counts}: no quorum"
     if quorum.lower_bound:
         if quorum.unknown and quorum.membership_known:
-            return f"Quorum holds: state of {quorum.unknown} of {count(len(rule.voters), 'voter')} unknown"
+            return f"Quorum holds: state of {quorum.unknown} of {format_count(len(rule.voters), 'voter')} unknown"
         return "Quorum holds: not every voter is confirmed"
-    return f"{told}: can lose {quorum.fault_tolerance or 'none'}"
+    return f"{counts}: can lose {quorum.fault_tolerance or 'none'}"
 
 
-def _what_it_takes(rule: Rule, quorum: Quorum) -> list[str]:
-    if not rule.voters or not quorum.membership_known:
-        return (
-            [f"The ensemble {quorum.message}." if quorum.has_quorum else f"The quorum {quorum.message}."]
-            if rule.voters
-            else []
-        )
+def _describe_requirement(rule: QuorumRule, quorum: Quorum) -> list[str]:
+    if not rule.voters:
+        return []
+    if not quorum.membership_known:
+        return [f"The ensemble {quorum.message}." if quorum.has_quorum else f"The quorum {quorum.message}."]
     if rule.unit == "groups":
         return [
-            f"A quorum is {rule.needs} of {rule.size} groups. A group counts if it has more than half of its weight."
+            f"A quorum is {rule.required} of {rule.size} groups. A group counts if it has more than half of its weight."
         ]
     if rule.unit == "votes":
-        return [f"A quorum is {rule.needs} of {rule.size} votes: more than half of the weight."]
+        return [f"A quorum is {rule.required} of {rule.size} votes: more than half of the weight."]
     if rule.size == 1:
         return ["This is a single server, with no fault tolerance."]
-    return [f"A quorum is {rule.needs} of {rule.size}: more than half of the voters."]
+    return [f"A quorum is {rule.required} of {rule.size}: more than half of the voters."]
 
 
-def _what_it_can_lose(rule: Rule, quorum: Quorum, serving: Collection[str], worst: tuple[str, ...]) -> list[str]:
+def _describe_tolerance(
+    rule: QuorumRule, quorum: Quorum, serving: Collection[str], blocking_set: tuple[str, ...]
+) -> list[str]:
     if not quorum.membership_known:
         return []
     if quorum.lower_bound:
         proof = ["There is a quorum, because Zooscope's own session is working."] if quorum.up < quorum.required else []
         if quorum.fault_tolerance:
-            return [f"The ensemble can lose at least {count(quorum.fault_tolerance, 'server')}."]
+            return [f"The ensemble can lose at least {format_count(quorum.fault_tolerance, 'server')}."]
         return [*proof, "The fault tolerance is unknown, because Zooscope cannot confirm every voter."]
     if len(rule.voters) == 1:
         return []
-    spare, decisive = quorum.fault_tolerance, rule.decisive(serving)
-    lucky = len(serving) - rule.fewest(serving)
-    told = []
-    if spare:
-        told.append(f"The quorum survives the failure of any {f'{spare} servers' if spare > 1 else 'one server'}.")
+    tolerance = quorum.fault_tolerance
+    critical = rule.critical_servers(serving)
+    best_case_failures = len(serving) - rule.min_quorum_size(serving)
+    sentences = []
+    if tolerance:
+        sentences.append(
+            f"The quorum survives the failure of any {f'{tolerance} servers' if tolerance > 1 else 'one server'}."
+        )
         if rule.groups:
-            told.append(f"If {_servers(worst)} fail together, the quorum is lost.")
-    elif decisive and set(decisive) != set(serving):
-        which = "it" if len(decisive) == 1 else "any one of them"
-        told.append(f"The quorum depends on {_servers(decisive)} and is lost if {which} fails.")
+            sentences.append(f"If {_format_servers(blocking_set)} fail together, the quorum is lost.")
+    elif critical and set(critical) != set(serving):
+        subject = "it" if len(critical) == 1 else "any one of them"
+        sentences.append(f"The quorum depends on {_format_servers(critical)} and is lost if {subject} fails.")
     else:
-        told.append("If one more server fails, the quorum is lost: writes fail and sessions stop expiring.")
-    if lucky > spare:
-        told.append(f"In the best case, the quorum survives {count(lucky, 'failure')}.")
+        sentences.append("If one more server fails, the quorum is lost: writes fail and sessions stop expiring.")
+    if best_case_failures > tolerance:
+        sentences.append(f"In the best case, the quorum survives {format_count(best_case_failures, 'failure')}.")
     if not rule.groups and rule.size % 2 == 0:
-        told.append(f"{rule.size} voters tolerate no more failures than {rule.size - 1}.")
-    return told
+        sentences.append(f"{rule.size} voters tolerate no more failures than {rule.size - 1}.")
+    return sentences
 
 
-def _what_is_missing(rule: Rule, quorum: Quorum, up: Collection[str]) -> list[str]:
+def _describe_shortfall(rule: QuorumRule, quorum: Quorum, up: Collection[str]) -> list[str]:
     if not rule.voters:
         return []
     if quorum.up >= quorum.required and not quorum.uncertain:
@@ -400,45 +435,47 @@ def _what_is_missing(rule: Rule, quorum: Quorum, up: Collection[str]) -> list[st
     if quorum.uncertain:
         return ["Too few servers respond to determine whether there is a quorum."]
     if rule.unit != "groups":
-        lacks = quorum.required - quorum.up
-        return [f"{count(lacks, 'more ' + rule.unit[:-1])} must come up to restore the quorum."]
-    short = [
-        f"group {one.name} has weight {one.has(up)} but needs {one.needs}"
-        for one in rule.groups
-        if one.weight and not one.held(up)
+        shortfall = quorum.required - quorum.up
+        return [f"{format_count(shortfall, 'more ' + rule.unit[:-1])} must come up to restore the quorum."]
+    short_groups = [
+        f"group {group.name} has weight {group.total_weight(up)} but needs {group.required_weight}"
+        for group in rule.groups
+        if group.weight and not group.has_majority(up)
     ]
-    return [f"Writes fail: {listing(short[:_NAMED])}."]
+    return [f"Writes fail: {format_list(short_groups[:_MAX_NAMED_SERVERS])}."]
 
 
-def _who_does_not_count(
-    rule: Rule, up: Collection[str], serving: Collection[str], observers: Sequence[str]
+def _describe_non_voting(
+    rule: QuorumRule, up: Collection[str], serving: Collection[str], observers: Sequence[str]
 ) -> list[str]:
-    told = []
-    waiting = [ident for ident in rule.voters if ident in up and ident not in serving]
+    sentences = []
+    waiting = [server_id for server_id in rule.voters if server_id in up and server_id not in serving]
     if waiting and serving:
-        told.append(
-            f"{_start(waiting)} is up but not serving."
+        sentences.append(
+            f"{_format_servers_capitalized(waiting)} is up but not serving."
             if len(waiting) == 1
-            else f"{_start(waiting)} are up but not serving."
+            else f"{_format_servers_capitalized(waiting)} are up but not serving."
         )
-    idle = rule.idle() if rule.groups else ()
-    if idle:
-        told.append(f"{_start(idle)} {'has' if len(idle) == 1 else 'have'} weight 0.")
+    zero_weight = rule.zero_weight_voters() if rule.groups else ()
+    if zero_weight:
+        sentences.append(
+            f"{_format_servers_capitalized(zero_weight)} {'has' if len(zero_weight) == 1 else 'have'} weight 0."
+        )
     if observers:
-        told.append(
-            f"{_start(observers)} "
+        sentences.append(
+            f"{_format_servers_capitalized(observers)} "
             f"{'is an observer and has' if len(observers) == 1 else 'are observers and have'} no vote."
         )
-    return told
+    return sentences
 
 
-def _servers(idents: Sequence[str]) -> str:
-    """'server 1', 'servers 1, 2 and 3', '12 servers'."""
-    if len(idents) > _NAMED:
-        return f"{len(idents)} servers"
-    return f"server{'s' if len(idents) > 1 else ''} {listing(list(idents))}"
+def _format_servers(server_ids: Sequence[str]) -> str:
+    """Return 'server 1', 'servers 1, 2 and 3' or '12 servers'."""
+    if len(server_ids) > _MAX_NAMED_SERVERS:
+        return f"{len(server_ids)} servers"
+    return f"server{'s' if len(server_ids) > 1 else ''} {format_list(list(server_ids))}"
 
 
-def _start(idents: Sequence[str]) -> str:
-    told = _servers(idents)
-    return told[0].upper() + told[1:]
+def _format_servers_capitalized(server_ids: Sequence[str]) -> str:
+    text = _format_servers(server_ids)
+    return text[0].upper() + text[1:]

@@ -1,4 +1,4 @@
-"""What a client does, as its own requests show it. Pure."""
+"""The state of a client, as the tracing proxy derives it from the client's requests."""
 
 from __future__ import annotations
 
@@ -11,102 +11,88 @@ from zkbridge.protocol.tracing import ClientStep
 from zkbridge.protocol.znodes import ZnodeKind
 
 
-class SeenLine(msgspec.Struct, omit_defaults=True):
-    """What one client did among the children of one znode, since it tried to create a sequential one there."""
+class QueueActivity(msgspec.Struct, omit_defaults=True):
+    """One client's activity under a parent znode, since it first tried to create a sequential child there.
 
-    made: dict[Path, ZnodeKind] = {}
-    """The sequential znodes that it created there and has not deleted, the oldest first."""
-    created: Ms = 0
-    """When it last tried to create one."""
-    moved: Ms = 0
-    """When anything last happened there: its request, an answer, or an event."""
-    single: Ms = 0
-    """The same without lists that leave a watch, and the events that these bring."""
-    open: int = 0
-    """Requests there that are not answered yet."""
-    gone: Path = ""
-    """The znode of which it learnt last that it is gone, if it has not looked there since."""
-    since: Ms = 0
-    """When it had last created a znode there, was woken, or connected."""
-    looks: int = 0
-    """How often it has looked there since then, at all or at one of the others."""
-    looked: Ms = 0
-    """When it did so last, since it created its znode."""
-    pause: Ms = 0
-    """The longest time that passed before it looked again."""
-    ahead: int = -1
-    """How many it believes to be ahead of its znode: those that it listed, without those of which it learnt that they
-    are gone. -1 if that is not known."""
-    chosen: bool = False
-    """Whether it has set a watch on one of the others since it last listed them."""
-    calm: bool = False
-    """Whether it has also listed them without a watch. Then it wants the watch on all of them for something else."""
-    again: bool = False
-    """Whether it created a znode there after its connection had broken, though it had done so before."""
-    several: bool = False
-    """Whether it has had more than one znode there on purpose: without a broken connection between them."""
+    Elections and locks both work as a queue of sequential children. A *read* is a listing of the children or a read of
+    another client's child.
+    """
+
+    # The sequential children that the client has created and not deleted, oldest first.
+    own_znodes: dict[Path, ZnodeKind] = {}
+    last_create_at: Ms = 0  # Including failed attempts.
+    last_activity_at: Ms = 0  # Any request, reply or watch event.
+    # Like last_activity_at, but ignoring listings that set a watch and the events of those watches.
+    last_direct_activity_at: Ms = 0
+    pending_requests: int = 0
+    # The sibling whose deletion the client last learned of. The next read clears it.
+    deleted_sibling: Path = ""
+    # The time of the client's latest create, watch event or connection, and the number of reads since.
+    reads_since: Ms = 0
+    read_count: int = 0
+    last_read_at: Ms = 0  # 0 if there has been no read since the last create.
+    max_read_interval_ms: Ms = 0
+    # The predecessors that the client has listed, minus those that it knows to be deleted. -1 if unknown.
+    predecessor_count: int = -1
+    # Whether the client has set a watch on a sibling since its last listing.
+    watches_sibling: bool = False
+    # If the client also lists without a watch, its child watch serves some purpose other than the queue.
+    listed_without_watch: bool = False
+    # Whether the client created a second child after a connection loss.
+    created_after_reconnect: bool = False
+    # Whether the client has deliberately had several children, without a connection loss in between.
+    has_multiple_znodes: bool = False
 
 
-class SeenClient(msgspec.Struct, omit_defaults=True):
-    """One session. Times are on the clock of the bridge's machine."""
+class ClientTrace(msgspec.Struct, omit_defaults=True):
+    """One traced session. Times are on the bridge's clock."""
 
-    session: int
-    """0 for a client that cannot be read from the beginning."""
-    address: str
-    """host:port that it connects from."""
-    began: Ms
-    """When it first connected."""
-    connected: Ms
-    """When it last connected."""
-    heard: Ms = 0
-    """When it last sent anything."""
-    timeout: int = 0
-    """ms"""
-    lost: Ms = 0
-    """When its connection ended; 0 while it is connected."""
-    closed: bool = False
-    """Whether it closed its session."""
-    unread: str = ""
-    """Why it is not known what it does, after 'it …'."""
-    data: set[Path] = set()
-    """Znodes whose change or deletion would wake it."""
-    missing: set[Path] = set()
-    """Znodes that did not exist when it asked, and whose creation would wake it."""
-    children: set[Path] = set()
-    """Znodes of which each new or deleted child would wake it."""
-    always: set[Path] = set()
-    """Znodes of which each change wakes it, of their data and of their children: these watches stay."""
-    below: set[Path] = set()
-    """Znodes of which any change at or below them would wake it."""
-    lines: dict[Path, SeenLine] = {}
-    """By the parent."""
-    steps: list[ClientStep] = []
-    """What it did last, the oldest first."""
+    session: int  # 0 if the client's handshake could not be parsed.
+    address: str  # The client's host:port.
+    first_connected_at: Ms
+    connected_at: Ms
+    last_seen: Ms = 0
+    timeout_ms: int = 0
+    disconnected_at: Ms = 0  # 0 while connected.
+    is_closed: bool = False  # Whether the client closed its session.
+    # Why the client's requests cannot be traced. The text completes a sentence that begins with "It".
+    untraceable_reason: str = ""
+    data_watches: set[Path] = set()
+    exists_watches: set[Path] = set()  # On znodes that did not exist when the watch was set.
+    child_watches: set[Path] = set()
+    persistent_watches: set[Path] = set()
+    recursive_watches: set[Path] = set()
+    queues: dict[Path, QueueActivity] = {}  # By parent path.
+    steps: list[ClientStep] = []  # The most recent ones, oldest first.
 
-    def shown(self, show: Callable[[Path], Path | None]) -> SeenClient:
-        """The same with the paths that ``show`` returns, and without those for which it returns None."""
+    def map_paths(self, translate: Callable[[Path], Path | None]) -> ClientTrace:
+        """Return a copy with every path translated. Paths for which ``translate`` returns None are dropped."""
 
-        def some(paths: set[Path]) -> set[Path]:
-            return {path for path in map(show, paths) if path is not None}
+        def map_set(paths: set[Path]) -> set[Path]:
+            return {path for path in map(translate, paths) if path is not None}
 
-        def one(path: Path) -> Path:
-            return (show(path) or "") if path else ""
+        def map_path(path: Path) -> Path:
+            return (translate(path) or "") if path else ""
 
-        lines = {}
-        for parent, line in self.lines.items():
-            made = {one(path): kind for path, kind in line.made.items() if one(path)}
-            if one(parent):
-                lines[one(parent)] = msgspec.structs.replace(line, made=made, gone=one(line.gone))
+        queues = {}
+        for parent, queue in self.queues.items():
+            own_znodes = {map_path(path): kind for path, kind in queue.own_znodes.items() if map_path(path)}
+            if map_path(parent):
+                queues[map_path(parent)] = msgspec.structs.replace(
+                    queue, own_znodes=own_znodes, deleted_sibling=map_path(queue.deleted_sibling)
+                )
         steps = [
-            msgspec.structs.replace(step, path=one(step.path)) for step in self.steps if one(step.path) or not step.path
+            msgspec.structs.replace(step, path=map_path(step.path))
+            for step in self.steps
+            if map_path(step.path) or not step.path
         ]
         return msgspec.structs.replace(
             self,
-            data=some(self.data),
-            missing=some(self.missing),
-            children=some(self.children),
-            always=some(self.always),
-            below=some(self.below),
-            lines=lines,
+            data_watches=map_set(self.data_watches),
+            exists_watches=map_set(self.exists_watches),
+            child_watches=map_set(self.child_watches),
+            persistent_watches=map_set(self.persistent_watches),
+            recursive_watches=map_set(self.recursive_watches),
+            queues=queues,
             steps=steps,
         )

@@ -1,8 +1,8 @@
-"""Decides the role of each server from all evidence.
+"""Determine the role of each server from all available evidence.
 
-Pages, alerts, metrics and events all read these roles. A server is in one of four states:
+The UI, alerts, metrics and events all use these roles. A server is in one of four states:
 
-- In the quorum (leading, following, observing, standalone): it says so, or that follows from what the others say.
+- In the quorum (leading, following, observing, standalone): it reports that, or the other servers' reports imply it.
 - Outside the quorum (looking, read-only): it answers, but does not serve.
 - Down: it does not answer, and there is evidence that it failed.
 - Unknown: there is no evidence either way. An address at which Zooscope never reached a server proves nothing.
@@ -26,7 +26,7 @@ MAX_REPORT_AGE_MS = 12_000.0
 CRASH_DETECTION_MS = 1_000.0
 HANG_DETECTION_MS = 15_000.0
 
-# During an election, a looking server and outdated followers resemble leaderServes=no for a moment.
+# During an election, a looking server and outdated followers briefly resemble leaderServes=no.
 ELECTION_SETTLE_MS = 5_000.0
 
 _REPORTED_ROLES: dict[str, Role] = {
@@ -53,11 +53,11 @@ class LeaderReport(msgspec.Struct, frozen=True):
 
 
 class ServerEvidence:
-    """Remember what a single round of probes cannot show."""
+    """Accumulate evidence across rounds of probes."""
 
     def __init__(self) -> None:
         self._reached: set[str] = set()
-        self._silent_since: dict[str, Ms] = {}
+        self._unresponsive_since: dict[str, Ms] = {}
         self._report: LeaderReport | None = None
         self._probes: Mapping[str, Probe] = {}
         # Whether the latest known leader answered srvr, which makes leaderServes=no unlikely.
@@ -73,8 +73,8 @@ class ServerEvidence:
         # Keyed by address: ids change when the configuration is first read, and a new address has no history.
         self._reached &= {probe.member.address for probe in probes.values()}
         self._reached |= {probe.member.address for probe in probes.values() if probe.mode}
-        self._silent_since = {
-            server: self._silent_since.get(server, probe.at) for server, probe in probes.items() if not probe.mode
+        self._unresponsive_since = {
+            server: self._unresponsive_since.get(server, probe.at) for server, probe in probes.items() if not probe.mode
         }
         self._serving_leaders = {
             server
@@ -85,18 +85,18 @@ class ServerEvidence:
 
     def add_leader_report(self, leader: str, synced_followers: int, roles: Mapping[str, Role], at: Ms) -> None:
         """Compare the leader's count of its followers with the current ``roles`` of the voters."""
-        silent = frozenset(server for server in roles if server in self._silent_since and server != leader)
+        unresponsive = frozenset(server for server in roles if server in self._unresponsive_since and server != leader)
         missing = len(roles) - 1 - synced_followers - sum(role in NOT_SERVING_ROLES for role in roles.values())
         previous = self.current_report(at)
         if missing <= 0:
-            self._report = LeaderReport(leader, at, is_complete=True, inside=silent)
+            self._report = LeaderReport(leader, at, is_complete=True, inside=unresponsive)
         elif previous is None or previous.is_complete:
             # Followers join one by one after an election, so a single low count proves nothing.
             self._report = LeaderReport(leader, at, is_complete=False)
-        elif missing >= len(silent):
-            self._report = LeaderReport(leader, at, is_complete=False, outside=silent)
+        elif missing >= len(unresponsive):
+            self._report = LeaderReport(leader, at, is_complete=False, outside=unresponsive)
         else:
-            down = sum(self._probes[server].member.address in self._reached for server in silent)
+            down = sum(self._probes[server].member.address in self._reached for server in unresponsive)
             self._report = LeaderReport(leader, at, is_complete=False, unidentified_outside=max(0, missing - down))
 
     def current_report(self, now: Ms) -> LeaderReport | None:
@@ -110,31 +110,37 @@ class ServerEvidence:
         probe = self._probes[server]
         if probe.mode:
             return "answers"
-        return "lost" if probe.member.where == "known" and probe.member.address in self._reached else "never"
+        return (
+            "lost" if probe.member.address_certainty == "known" and probe.member.address in self._reached else "never"
+        )
 
     def role(self, server: str, now: Ms) -> Role:
         """Return the role of a server, without considering `leader_candidates`."""
         probe = self._probes[server]
-        if probe.mode == "looking" and len(self._probes) == 1 and probe.member.named:
-            # A single server has nobody to elect, so it is still starting.
+        if probe.mode == "looking" and len(self._probes) == 1 and probe.member.has_final_id:
+            # A single server holds no election, so it must still be starting.
             return "down"
         if probe.mode:
             return _REPORTED_ROLES[probe.mode]
         if (is_inside := self.leader_counts(server, now)) is not None:
             return "following" if is_inside else "down"
-        # If Zooscope has only one way into an ensemble, the way may have failed rather than the server.
-        is_only_way_in = len(self._probes) > 1 and len(self._reached) == 1
-        return "down" if self.contact(server) == "lost" and not probe.at_limit and not is_only_way_in else "unknown"
+        # If only one server was ever reachable, the network path may have failed rather than the server.
+        is_only_reachable_server = len(self._probes) > 1 and len(self._reached) == 1
+        return (
+            "down"
+            if self.contact(server) == "lost" and not probe.at_connection_limit and not is_only_reachable_server
+            else "unknown"
+        )
 
     def leader_counts(self, server: str, now: Ms) -> bool | None:
-        """Return whether the leader counts a silent server among its followers, or None if that is unknown."""
+        """Return whether the leader counts an unresponsive server as a follower, or None if that is unknown."""
         report = self.current_report(now)
-        if report is None or server not in self._silent_since:
+        if report is None or server not in self._unresponsive_since:
             return None
-        silence_ms = report.at - self._silent_since[server]
+        silence_ms = report.at - self._unresponsive_since[server]
         if server in report.outside:
             return False if silence_ms >= 0 else None
-        detection_ms = HANG_DETECTION_MS if self._probes[server].late else CRASH_DETECTION_MS
+        detection_ms = HANG_DETECTION_MS if self._probes[server].timed_out else CRASH_DETECTION_MS
         if self.contact(server) == "never":
             detection_ms = 0
         return True if server in report.inside and silence_ms >= detection_ms else None
@@ -158,7 +164,7 @@ class ServerEvidence:
             server
             for server in others
             if (self._probes[server].mode == "looking" and server not in self._serving_leaders)
-            or (server not in excluded and (roles[server] == "unknown" or self._probes[server].late))
+            or (server not in excluded and (roles[server] == "unknown" or self._probes[server].timed_out))
         ]
         if not any(self._probes[server].mode == "looking" for server in candidates):
             return []

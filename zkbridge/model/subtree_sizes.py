@@ -1,4 +1,4 @@
-"""Adds up what is in a tree, and finds the places that hold most of it. Pure."""
+"""Compute the size of every subtree, and find the subtrees that account for most of the total."""
 
 from __future__ import annotations
 
@@ -7,49 +7,55 @@ from collections.abc import Iterator
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol.base import Path
 
-PART = 0.01
-"""A place is heavy if it holds this part of everything, besides the heavy places below it."""
+# A subtree is heavy if it holds this fraction of the total, not counting the heavy subtrees within it.
+HEAVY_FRACTION = 0.01
 
-SLICE = 5_000
-"""Places that are added up before other work has its turn."""
+PATHS_PER_STEP = 5_000
 
 
-class Weights:
-    """`add` what each place holds by itself, and then `fold` once. After that, ``whole`` has what each place holds
-    together with all below it."""
+class SubtreeSizes:
+    """Sum sizes up the tree.
+
+    Call `add` with the size of each znode, then exhaust `aggregate` once.
+
+    Attributes:
+        totals: The size of each subtree.
+        heavy_paths: The roots of the heavy subtrees. There are at most 100 unless some sizes are negative.
+    """
 
     def __init__(self) -> None:
-        self.whole: dict[Path, int] = {}
-        self.heavy: list[Path] = []
-        """At most 100 places, as long as no weight is negative."""
+        self.totals: dict[Path, int] = {}
+        self.heavy_paths: list[Path] = []
 
-    def add(self, path: Path, weight: int) -> None:
-        self.whole[path] = self.whole.get(path, 0) + weight
+    def add(self, path: Path, size: int) -> None:
+        self.totals[path] = self.totals.get(path, 0) + size
 
-    def fold(self) -> Iterator[None]:
-        """Go through all of it. It yields now and then, so that other work can have its turn."""
-        whole, rest = self.whole, dict(self.whole)
-        least = max(1.0, sum(weight for weight in rest.values() if weight > 0) * PART)
+    def aggregate(self) -> Iterator[None]:
+        """Compute the results, yielding every `PATHS_PER_STEP` paths so that the caller can run other work."""
+        totals = self.totals
+        residuals = dict(totals)  # Like totals, but excluding heavy subtrees.
+        threshold = max(1.0, sum(size for size in residuals.values() if size > 0) * HEAVY_FRACTION)
         levels: dict[int, list[Path]] = {}
-        for path in rest:
+        for path in residuals:
             levels.setdefault(_depth(path), []).append(path)
-        seen = 0
+        visited_count = 0
         for depth in range(max(levels, default=0), -1, -1):
             for path in levels.get(depth, ()):
-                seen += 1
-                if seen % SLICE == 0:
+                visited_count += 1
+                if visited_count % PATHS_PER_STEP == 0:
                     yield
-                heavy = rest[path] >= least
-                if heavy:
-                    self.heavy.append(path)
+                is_heavy = residuals[path] >= threshold
+                if is_heavy:
+                    self.heavy_paths.append(path)
                 if not depth:
                     continue
-                above = parent_of(path)
-                if above not in whole:
-                    whole[above] = rest[above] = 0
-                    levels.setdefault(depth - 1, []).append(above)
-                whole[above] += whole[path]
-                rest[above] += 0 if heavy else rest[path]
+                parent = parent_of(path)
+                if parent not in totals:
+                    totals[parent] = 0
+                    residuals[parent] = 0
+                    levels.setdefault(depth - 1, []).append(parent)
+                totals[parent] += totals[path]
+                residuals[parent] += 0 if is_heavy else residuals[path]
 
 
 def _depth(path: Path) -> int:

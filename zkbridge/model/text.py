@@ -1,4 +1,4 @@
-"""Writes numbers, times and names for people. Pure."""
+"""Format numbers, durations and names for display."""
 
 from __future__ import annotations
 
@@ -6,38 +6,40 @@ import re
 import unicodedata
 from collections.abc import Sequence
 
-LONGEST_NAME = 80
+MAX_NAME_LENGTH = 80
 
-_RANDOM = re.compile(r"^(_c_[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}-|[0-9a-f]{32}(?=.))")
+_RANDOM_PREFIX = re.compile(r"^(_c_[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}-|[0-9a-f]{32}(?=.))")
 
-_HIDDEN = {"Cc", "Cf", "Cs", "Co", "Cn", "Zl", "Zp"}
-"""Unicode categories that are shown as escapes: controls, bidi marks, surrogates, line separators."""
+# Control characters, bidi marks, surrogates, private-use and unassigned code points, and line separators.
+_ESCAPED_CATEGORIES = {"Cc", "Cf", "Cs", "Co", "Cn", "Zl", "Zp"}
 
 
-def clean(name: str, longest: int = LONGEST_NAME) -> str:
-    """A name from outside, for use in a sentence. Invisible characters become escapes. Of more than ``longest``
-    characters the middle is left out: names often begin alike, and differ at the end."""
-    if len(name) <= longest and name.isascii() and name.isprintable():
+def sanitize_name(name: str, max_length: int = MAX_NAME_LENGTH) -> str:
+    """Make an untrusted name safe to display by escaping invisible characters and limiting its length.
+
+    A long name is truncated in the middle, because names often share a prefix and differ at the end.
+    """
+    if len(name) <= max_length and name.isascii() and name.isprintable():
         return name
-    if len(name) > 2 * longest:
-        name = name[:longest] + name[-longest:]
-    shown = "".join(_escape(letter) if unicodedata.category(letter) in _HIDDEN else letter for letter in name)
-    half = longest // 2
-    return shown if len(shown) <= longest else f"{shown[: longest - half - 1]}…{shown[-half:]}"
+    if len(name) > 2 * max_length:
+        name = name[:max_length] + name[-max_length:]
+    escaped = "".join(_escape(char) if unicodedata.category(char) in _ESCAPED_CATEGORIES else char for char in name)
+    half = max_length // 2
+    return escaped if len(escaped) <= max_length else f"{escaped[: max_length - half - 1]}…{escaped[-half:]}"
 
 
-def _escape(letter: str) -> str:
-    code = ord(letter)
+def _escape(char: str) -> str:
+    code = ord(char)
     return f"\\x{code:02x}" if code < 0x100 else f"\\u{code:04x}" if code < 0x10000 else f"\\U{code:08x}"
 
 
-def short_name(name: str) -> str:
-    """The name of a znode without the random prefix of Curator and kazoo: '…latch-0000000003'."""
-    return clean(_RANDOM.sub("…", name))
+def shorten_name(name: str) -> str:
+    """Strip the random prefix that Curator and kazoo add to a znode name: '…latch-0000000003'."""
+    return sanitize_name(_RANDOM_PREFIX.sub("…", name))
 
 
-def duration(ms: float) -> str:
-    """'31 ms', '4.2 s', '2 min 5 s', '2 min', '3 h 2 min'."""
+def format_duration(ms: float) -> str:
+    """Return '31 ms', '4.2 s', '2 min 5 s', '2 min' or '3 h 2 min'."""
     if ms < 1:
         return "less than 1 ms"
     if ms < 999.5:
@@ -51,28 +53,28 @@ def duration(ms: float) -> str:
     return f"{seconds // 3600} h" + (f" {minutes} min" if minutes else "")
 
 
-def timeout(ms: float) -> str:
-    """A round duration: '4 s', '2.5 s'."""
+def format_timeout(ms: float) -> str:
+    """Format a configured duration without trailing zeros: '4 s', '2.5 s'."""
     return f"{ms / 1000:g} s"
 
 
-def ordinal(number: int) -> str:
-    """'1st', '2nd', '11th'."""
+def format_ordinal(number: int) -> str:
+    """Return '1st', '2nd' or '11th'."""
     if number % 100 in (11, 12, 13):
         return f"{number}th"
     return f"{number}{ {1: 'st', 2: 'nd', 3: 'rd'}.get(number % 10, 'th') }"
 
 
-def count(number: int, one: str, many: str = "") -> str:
-    """'1 server', '3 servers', '12,345 znodes'."""
-    return f"{number:,} {one if number == 1 else many or one + 's'}"
+def format_count(number: int, singular: str, plural: str = "") -> str:
+    """Return '1 server', '3 servers' or '12,345 znodes'."""
+    return f"{number:,} {singular if number == 1 else plural or singular + 's'}"
 
 
-def listing(items: Sequence[str]) -> str:
-    """'a', 'a and b', 'a, b and c'."""
+def format_list(items: Sequence[str]) -> str:
+    """Return 'a', 'a and b' or 'a, b and c'."""
     return " and ".join([", ".join(items[:-1]), items[-1]] if len(items) > 1 else items)
 
 
-def begins(name: str) -> str:
-    """A name as a sentence begins with it: 'Broker 2', but 'pg1', for that is how it is spelled."""
+def capitalize_name(name: str) -> str:
+    """Capitalize a name for the start of a sentence ('Broker 2'), unless it is an identifier ('pg1')."""
     return name[:1].upper() + name[1:] if " " in name else name

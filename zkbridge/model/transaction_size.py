@@ -9,9 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+# The default jute.maxbuffer. Servers read twice as much by default, but the extra size can be as low as 1,024 bytes,
+# and clients cannot query it.
 MAX_CLOSE_SESSION_BYTES = 1_048_575
-"""The default ``jute.maxbuffer``. Servers read twice as much by default, but the extra size can be as low as 1,024
-bytes, and clients cannot query it."""
 
 _LENGTH_PREFIX_BYTES = 4
 _TXN_HEADER_BYTES = 32

@@ -1,6 +1,7 @@
-"""What the ensemble committed, transaction by transaction. Pure.
+"""The transactions that the ensemble has committed.
 
-The learner hears every one from the leader. Watches tell less: fields that they leave open have their defaults.
+The learner receives every transaction from the leader. Watch events carry less information, so in watch mode the
+unknown fields keep their defaults.
 """
 
 from __future__ import annotations
@@ -15,65 +16,54 @@ from zkbridge.protocol.znodes import ZnodeKind
 
 
 class Write(msgspec.Struct, frozen=True, gc=False):
-    """One change of one znode."""
+    """One change to one znode."""
 
     kind: Literal["created", "data", "deleted", "acl"]
-    path: Path
-    """As the servers spell it: Zooscope's chroot is still in it."""
+    path: Path  # Absolute, including Zooscope's chroot.
+    # The data version (created, data) or ACL version (acl) after the change, or -1 if unknown.
     version: int = -1
-    """After the change: of the data (created, data) or of the ACL (acl). -1: not known."""
-    data: bytes | None = None
-    """Of created and data. None: the data are null, or not known (see ``unread``)."""
-    unread: bool = False
-    """Whether the data are not known."""
-    length: int = 0
-    """Bytes of data that Zooscope may not read; -1 if they are null."""
-    acl: tuple[AclEntry, ...] | None = None
-    """Of created and acl. None: not known."""
-    znode_kind: ZnodeKind | Literal[""] = ""
-    """Of created. '': not known."""
-    ttl: int = 0
-    """ms; of created, for a TTL znode."""
+    data: bytes | None = None  # None if the data is null or unknown.
+    is_data_unknown: bool = False
+    length: int = 0  # The size of data that Zooscope is not allowed to read, or -1 if that data is null.
+    acl: tuple[AclEntry, ...] | None = None  # For created and acl. None if unknown.
+    znode_kind: ZnodeKind | Literal[""] = ""  # For created. Empty if unknown.
+    ttl_ms: int = 0  # For a created TTL znode.
 
 
-class Unusual(msgspec.Struct, frozen=True, gc=False):
-    """What clients do not see of a znode without the right to ask for it."""
+class AclState(msgspec.Struct, frozen=True, gc=False):
+    """A znode's ACL and its version. A client needs permission to read these, but the learner does not."""
 
     acl: tuple[AclEntry, ...]
     aversion: int
 
 
 class Transaction(msgspec.Struct, frozen=True, gc=False):
-    """What one zxid did. Zxids and sessions are ZooKeeper's signed 64-bit integers."""
+    """The effects of one zxid. Zxids and session ids are signed 64-bit integers."""
 
     zxid: int
-    at: Ms
-    """By the leader's clock; from watches, by the bridge's."""
-    session: int = 0
-    """Whose request it was. 0: not known."""
-    writes: tuple[Write, ...] = ()
-    """In the order in which they were made. A multi has several."""
-    opened: int | None = None
-    """The session begins here, with this timeout in ms."""
-    closed: bool = False
-    """The session ends here, and ``writes`` has the ephemeral znodes that went with it."""
-    expired: bool = False
-    """No client asked for this end."""
+    at: Ms  # On the leader's clock, or on the bridge's clock in watch mode.
+    session: int = 0  # The session that sent the request, or 0 if unknown.
+    writes: tuple[Write, ...] = ()  # In order. A multi has several.
+    opened_timeout_ms: int | None = None  # Set if the transaction creates the session.
+    closes_session: bool = False  # If so, ``writes`` deletes the session's ephemeral znodes.
+    is_expiry: bool = False  # The server closed the session, not the client.
 
 
-class Missed(msgspec.Struct, frozen=True):
-    """Transactions that nobody told: those after ``after`` up to ``until``. What follows is complete again. If both are
-    the same, nothing is missing since an earlier run of Zooscope."""
+class TransactionGap(msgspec.Struct, frozen=True):
+    """A range of transactions that was not received. The stream is complete again after it.
 
-    after: int
-    """The last one that was told; 0 if there was none."""
-    until: int
-    restored: bool = False
-    """The ensemble does not have all that was told before, as after it was restored from a backup. ``until`` can then
-    be lower than ``after``."""
-    unusual: dict[Path, Unusual] | None = None
-    """All znodes that existed at ``until``, except those that everybody may do everything with, since they were
-    created. None: not known."""
+    Attributes:
+        after_zxid: The last zxid received before the gap, or 0 if there was none.
+        until_zxid: The last zxid in the gap. If it equals ``after_zxid``, nothing is missing since Zooscope last ran.
+        is_restore: The ensemble has lost transactions that were received earlier, for example because it was restored
+            from a backup. ``until_zxid`` can then be lower than ``after_zxid``.
+        custom_acls: Every znode at ``until_zxid`` whose ACL is not open or has ever been changed. None if unknown.
+        owners: The ephemeralOwner of every container and TTL znode at ``until_zxid``, which clients cannot
+            distinguish from persistent znodes. None if unknown.
+    """
+
+    after_zxid: int
+    until_zxid: int
+    is_restore: bool = False
+    custom_acls: dict[Path, AclState] | None = None
     owners: dict[Path, int] | None = None
-    """ephemeralOwner of all containers and TTL znodes that existed at ``until``, which clients cannot tell from
-    persistent ones. None: not known."""

@@ -1,6 +1,6 @@
 """The visibility policy: what viewers may learn about a znode.
 
-Every read path asks `Visibility`. The answer combines the cluster's configuration (`zkbridge.model.hidden`) with what
+Every read path consults `Visibility`. It combines the cluster's configuration (`zkbridge.model.hidden`) with what
 ZooKeeper's ACLs allow Zooscope's own credentials to do. ZooKeeper uses one permission, READ, for both getData and
 getChildren, so an unreadable znode also conceals the names of its descendants. The learner, the tracing proxy and the
 servers' watch lists bypass ACLs, and the history remembers what used to be readable, so all of them need this check.
@@ -13,16 +13,16 @@ from enum import Enum, auto
 from types import MappingProxyType
 from typing import Protocol
 
-from zkbridge.model.hidden import Hidden
+from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import Znode, parent_of
 from zkbridge.protocol.base import Path, Sources
 from zkbridge.protocol.editing import AclEntry
 
+# Higher than any zxid: refers to the znode that is at a path now.
 CURRENT_ZXID = 1 << 63
-"""Higher than any zxid: refers to the znode that is at a path now."""
 
+# Lower than any zxid: a path counts as protected if any znode that was ever there ended up protected.
 ANY_ZXID = 0
-"""Lower than any zxid: a path counts as protected if any of its znodes ended up that way."""
 
 _NO_PATHS: Mapping[Path, int] = MappingProxyType({})
 
@@ -30,14 +30,14 @@ _NO_PATHS: Mapping[Path, int] = MappingProxyType({})
 class Access(Enum):
     """How much of a znode may be shown."""
 
+    # Nothing: the configuration hides it.
     HIDDEN = auto()
-    """Nothing: the configuration hides it."""
+    # Nothing: Zooscope's credentials cannot list one of its ancestors.
     UNLISTED = auto()
-    """Nothing: Zooscope's credentials cannot list one of its ancestors."""
+    # Its name and Stat, but neither its data nor its ACL: Zooscope's credentials cannot read it.
     PROTECTED = auto()
-    """Its name and Stat, but neither its data nor its ACL: Zooscope's credentials cannot read it."""
+    # Everything except its data: the configuration redacts it.
     REDACTED = auto()
-    """Everything except its data: the configuration redacts it."""
     READABLE = auto()
 
     @property
@@ -50,7 +50,7 @@ class Access(Enum):
 
     @property
     def shows_data(self) -> bool:
-        """Also applies to anything derived from the data, such as the name of a member."""
+        """Whether the data may be shown, including anything derived from it, such as the name of a member."""
         return self is Access.READABLE
 
 
@@ -60,13 +60,13 @@ class MirroredTree(Protocol):
     def get(self, path: Path) -> Znode | None: ...
 
     @property
-    def locked(self) -> Collection[Path]: ...
+    def unreadable(self) -> Collection[Path]: ...
 
 
 class Visibility:
     """Decide what may be shown of a znode. Paths are relative to the chroot."""
 
-    def __init__(self, configured: Hidden, tree: MirroredTree) -> None:
+    def __init__(self, configured: PathFilter, tree: MirroredTree) -> None:
         self.configured = configured
         self._tree = tree
 
@@ -104,7 +104,7 @@ class Visibility:
         self, path: Path, zxid: int = CURRENT_ZXID, protected_until: Mapping[Path, int] = _NO_PATHS
     ) -> Path | None:
         """Return the nearest ancestor whose ACL conceals the name of ``path``, or None."""
-        if not self._tree.locked and not protected_until:
+        if not self._tree.unreadable and not protected_until:
             return None
         child = path
         for ancestor in ancestors(path):
@@ -115,7 +115,7 @@ class Visibility:
         return None
 
     def _is_protected(self, path: Path, zxid: int, protected_until: Mapping[Path, int]) -> bool:
-        if path in self._tree.locked:
+        if path in self._tree.unreadable:
             return True
         if zxid > protected_until.get(path, -1):
             return False

@@ -1,7 +1,7 @@
-"""The parts of a workload: places in the tree, the order, the ledger, and who gets which task. Pure.
+"""The data model of the lab's task workload: paths, znode contents and task assignment.
 
-A task is one znode that moves: /tasks/task-N (waiting), /assign/<worker>/task-N (assigned), /status/task-N (done). Each
-move is one transaction, so a task is always in exactly one place. docs/teaching/workload.md explains this.
+A task is a znode that moves from /tasks/task-N (waiting) to /assign/<worker>/task-N (assigned) to /status/task-N
+(done). Each move is one transaction, so a task is always at exactly one path. See docs/teaching/workload.md.
 """
 
 from __future__ import annotations
@@ -14,118 +14,119 @@ from typing import Literal, TypeVar
 
 import msgspec
 
-TASKS, ASSIGN, STATUS = "/tasks", "/assign", "/status"
-ROOTS = (TASKS, ASSIGN, STATUS)
-TASK = "task-"
+TASKS_PATH = "/tasks"
+ASSIGN_PATH = "/assign"
+STATUS_PATH = "/status"
+WORKLOAD_ROOTS = (TASKS_PATH, ASSIGN_PATH, STATUS_PATH)
+TASK_PREFIX = "task-"
 
-MOST_TASKS, MOST_RATE, MOST_SECONDS, MOST_WORK = 100_000, 2_000, 600, 60_000
-"""Limits of one workload: tasks, tasks a second, seconds in which they are created, and ms for a task."""
-DEPTH = 24
-"""Tasks that a worker can have at a time."""
-KEPT = 500
-"""Results that stay in the tree as znodes. Older ones are only in the ledger."""
+MAX_TASKS = 100_000
+MAX_TASKS_PER_SECOND = 2_000
+MAX_DURATION_SECONDS = 600  # For creating all tasks.
+MAX_WORK_MS = 60_000  # Per task.
+MAX_TASKS_PER_WORKER = 24
+MAX_RESULT_ZNODES = 500  # Older results are recorded only in `CompletedTasks`.
 
-Span = tuple[int, int]
-"""The numbers of some tasks, from the first to the last."""
+Span = tuple[int, int]  # An inclusive range of task numbers.
 
 T = TypeVar("T", bound=msgspec.Struct)
 
-_NUMBER = re.compile(r"task-(\d{10})$")
+_TASK_NAME = re.compile(r"task-(\d{10})$")
 
 
-class Order(msgspec.Struct, frozen=True, omit_defaults=True):
-    """What was requested: the data of /tasks, as JSON. ``state`` is '' after everything was cleared."""
+class WorkloadSpec(msgspec.Struct, frozen=True, omit_defaults=True):
+    """The requested workload, stored as JSON in /tasks."""
 
     run: str = ""
+    # The number of the first task. Numbering continues from the previous workload, so no number is reused.
     first: int = 0
-    """The number of its first task. Numbers continue from the last workload, so that none is used twice."""
     tasks: int = 0
-    rate: int = 0
-    """Tasks created in a second; 0: as fast as possible."""
-    work: int = 0
-    """ms that a task takes."""
+    rate: int = 0  # Tasks created per second, or 0 for no limit.
+    work: int = 0  # Milliseconds per task.
+    # Once stopped, no tasks are created but existing ones are finished. Empty after the workload is cleared.
     state: Literal["", "creating", "stopped"] = ""
-    """``stopped``: no more tasks are created, but existing ones are done."""
 
 
 class Task(msgspec.Struct, frozen=True, omit_defaults=True):
-    """The data of a task's znode, JSON."""
+    """The JSON data of a task's znode."""
 
     work: int = 0
 
 
 class Reassignments(msgspec.Struct, frozen=True):
-    """The data of /assign, as JSON: how many tasks were given to another worker because the first one had died."""
+    """The number of tasks that were reassigned because their worker died, stored as JSON in /assign."""
 
     again: int = 0
 
 
-class Ledger(msgspec.Struct, frozen=True):
-    """The data of /status, as JSON: finished tasks whose results are no longer in the tree. ``done`` is their number.
-    It comes first, so that it can be read even if the rest is cut off."""
+class CompletedTasks(msgspec.Struct, frozen=True):
+    """The finished tasks whose result znodes have been deleted, stored as JSON in /status."""
 
-    done: int = 0
-    twice: int = 0
-    """How often a task came that was already in the ledger. It must be 0."""
+    done: int = 0  # Serialized first, so that it can be read from truncated data.
+    twice: int = 0  # The number of duplicate completions, which must be 0.
     spans: list[Span] = []
 
-    def with_numbers(self, numbers: Iterable[int]) -> Ledger:
-        """This ledger with ``numbers`` added."""
-        entered = list(numbers)
-        fresh = {number for number in entered if not self.has(number)}
+    def with_numbers(self, numbers: Iterable[int]) -> CompletedTasks:
+        """Return a copy with the task ``numbers`` added."""
+        added = list(numbers)
+        new_numbers = {number for number in added if not self.contains(number)}
         merged: list[Span] = []
-        for low, high in sorted([*self.spans, *((number, number) for number in fresh)]):
+        for low, high in sorted([*self.spans, *((number, number) for number in new_numbers)]):
             if merged and low == merged[-1][1] + 1:
                 merged[-1] = (merged[-1][0], high)
             else:
                 merged.append((low, high))
-        return Ledger(self.done + len(fresh), self.twice + len(entered) - len(fresh), merged)
+        return CompletedTasks(self.done + len(new_numbers), self.twice + len(added) - len(new_numbers), merged)
 
-    def has(self, number: int) -> bool:
-        at = bisect_right(self.spans, number, key=lambda span: span[0]) - 1
-        return at >= 0 and number <= self.spans[at][1]
+    def contains(self, number: int) -> bool:
+        index = bisect_right(self.spans, number, key=lambda span: span[0]) - 1
+        return index >= 0 and number <= self.spans[index][1]
 
 
-class Result(msgspec.Struct, frozen=True):
-    """The data of /status/task-N, as JSON: which node did it, and its entry in the registry."""
+class TaskResult(msgspec.Struct, frozen=True):
+    """The node that finished a task and its registry entry, stored as JSON in /status/task-N."""
 
     node: str = ""
     entry: str = ""
 
 
-def number_of(name: str) -> int | None:
-    """The number of the task with this name; None if it is not a task."""
-    found = _NUMBER.match(name)
-    return int(found.group(1)) if found else None
+def parse_task_number(name: str) -> int | None:
+    """Return the number in a task's znode name, or None if the name is not that of a task."""
+    match = _TASK_NAME.match(name)
+    return int(match.group(1)) if match else None
 
 
-def in_order(names: Iterable[str]) -> list[str]:
-    """The tasks among ``names``, lowest number first. They have ten digits, so names sort like numbers."""
-    return sorted(name for name in names if _NUMBER.match(name))
+def sort_tasks(names: Iterable[str]) -> list[str]:
+    """Return the task names in numeric order. The numbers are zero-padded, so sorting as text is enough."""
+    return sorted(name for name in names if _TASK_NAME.match(name))
 
 
-def hand_out(tasks: Sequence[str], queues: Mapping[str, int], depth: int | None = None) -> dict[str, list[str]]:
-    """Decide who gets which of ``tasks``. Each task goes to the worker with the fewest tasks. ``queues`` has the number
-    of tasks of each worker. Nobody gets more than ``depth``, so some tasks may be left."""
-    order = [(length, worker) for worker, length in queues.items()]
-    heapq.heapify(order)
-    given: dict[str, list[str]] = {}
+def assign_tasks(
+    tasks: Sequence[str], queue_lengths: Mapping[str, int], max_queue_length: int | None = None
+) -> dict[str, list[str]]:
+    """Assign each task to the worker with the shortest queue, and return the new tasks by worker.
+
+    Tasks remain unassigned once every queue has reached ``max_queue_length``.
+    """
+    heap = [(length, worker) for worker, length in queue_lengths.items()]
+    heapq.heapify(heap)
+    assignments: dict[str, list[str]] = {}
     for task in tasks:
-        if not order or depth is not None and order[0][0] >= depth:
+        if not heap or max_queue_length is not None and heap[0][0] >= max_queue_length:
             break
-        length, worker = order[0]
-        given.setdefault(worker, []).append(task)
-        heapq.heapreplace(order, (length + 1, worker))
-    return given
+        length, worker = heap[0]
+        assignments.setdefault(worker, []).append(task)
+        heapq.heapreplace(heap, (length + 1, worker))
+    return assignments
 
 
-def read(data: bytes, kind: type[T]) -> T:
-    """The value in ``data``, or the default if somebody else wrote something different."""
+def decode_json(data: bytes, struct_type: type[T]) -> T:
+    """Decode a znode's data. Return the default value if another client has overwritten it with invalid data."""
     try:
-        return msgspec.json.decode(data, type=kind) if data else kind()
+        return msgspec.json.decode(data, type=struct_type) if data else struct_type()
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
-        return kind()
+        return struct_type()
 
 
-def write(value: msgspec.Struct) -> bytes:
+def encode_json(value: msgspec.Struct) -> bytes:
     return msgspec.json.encode(value)

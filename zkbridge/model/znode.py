@@ -1,4 +1,4 @@
-"""A znode as the mirror keeps it. Pure."""
+"""The mirror's representation of a znode, and helpers for paths."""
 
 from __future__ import annotations
 
@@ -7,37 +7,31 @@ from typing import Literal
 
 import msgspec
 
-from zkbridge.model.observations import hexadecimal
+from zkbridge.model.observations import format_hex
 from zkbridge.protocol.znodes import ReportedZnodeKind, Stat, ZnodeKind
 
+# The ephemeralOwner of a container znode (EphemeralType.CONTAINER in ZooKeeper).
 CONTAINER_OWNER = -(1 << 63)
-"""ephemeralOwner of a container znode (EphemeralType.CONTAINER in ZooKeeper's source)."""
 
+# The high byte of ephemeralOwner marks a TTL znode (EphemeralType.TTL), and the low bytes hold the TTL in ms.
 TTL_MASK = 0xFF00000000000000
-"""The high byte of ephemeralOwner that marks a TTL znode (EphemeralType.TTL)."""
-
 TTL_OWNER = -(1 << 56)
-"""ephemeralOwner of a TTL znode, without the TTL in ms, which is added to it."""
 
-Packed = bytes
-"""The first bytes of the data, then `STAT`."""
+# A prefix of the data, followed by STAT.
+PackedZnode = bytes
 
+# In ZooKeeper's order: czxid, mzxid, ctime, mtime, version, cversion, aversion, owner, length, children, pzxid.
+# ZooKeeper reports length 0 for null data and marks it as null outside the Stat. Here, null data has length -1.
 STAT = struct.Struct("!qqqqiiiqiiq")
-"""In ZooKeeper's order: czxid, mzxid, ctime, mtime, version, cversion, aversion, owner, length, children, pzxid.
 
-For null data, ZooKeeper sends the length 0, and says outside the Stat that they are null. Here their length is -1.
-"""
-
-NULL = struct.pack("!i", -1)
-
-_HALF = 1 << 31
-
-_LONG, _INT = struct.Struct("!q"), struct.Struct("!i")
+_NULL_LENGTH = struct.pack("!i", -1)
+_INT32_OFFSET = 1 << 31
+_LONG = struct.Struct("!q")
+_INT = struct.Struct("!i")
 
 
 class Znode(msgspec.Struct, frozen=True, gc=False):
-    """The Stat and the first bytes of the data. Zxids and the owner are ZooKeeper's signed 64-bit integers. If it is
-    ``locked``, the bridge may not read it, and only its existence is known."""
+    """A znode's Stat and a prefix of its data. Zxids and the owner are signed 64-bit integers."""
 
     czxid: int = 0
     mzxid: int = 0
@@ -51,9 +45,8 @@ class Znode(msgspec.Struct, frozen=True, gc=False):
     data_length: int = 0
     num_children: int = 0
     data: bytes = b""
-    locked: bool = False
-    null: bool = False
-    """Whether its data are null. ZooKeeper distinguishes this from empty data."""
+    is_unreadable: bool = False  # The ACL denies the bridge read access, so only the znode's existence is known.
+    is_null: bool = False  # ZooKeeper distinguishes null data from empty data.
 
     @property
     def kind(self) -> ZnodeKind:
@@ -61,12 +54,12 @@ class Znode(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def session(self) -> int:
-        """The session that owns it; 0 if it is not ephemeral."""
+        """The id of the owning session, or 0 if the znode is not ephemeral."""
         return self.owner if self.kind == "ephemeral" else 0
 
 
 def kind_of(owner: int) -> ZnodeKind:
-    """What an ephemeralOwner says."""
+    """Return the kind of znode that an ephemeralOwner value denotes."""
     if owner == 0:
         return "persistent"
     if owner == CONTAINER_OWNER:
@@ -76,35 +69,33 @@ def kind_of(owner: int) -> ZnodeKind:
     return "ephemeral"
 
 
-def kind_shown(znode: Znode, kinds: int) -> ReportedZnodeKind:
-    """Its kind, if that is known: of all znodes that were created up to the transaction ``kinds``."""
-    return "unknown" if znode.owner == 0 and znode.czxid > kinds else znode.kind
+def displayed_kind(znode: Znode, kinds_known_zxid: int) -> ReportedZnodeKind:
+    """Return the znode's kind, or 'unknown' if it looks persistent but was created after ``kinds_known_zxid``."""
+    return "unknown" if znode.owner == 0 and znode.czxid > kinds_known_zxid else znode.kind
 
 
-def owner_of(kind: ZnodeKind | Literal[""], session: int, ttl: int) -> int:
-    """The ephemeralOwner that says this. ``session`` counts only for an ephemeral znode, and ``ttl`` (ms) only for one
-    with a TTL."""
-    return {"ephemeral": session, "container": CONTAINER_OWNER, "ttl": TTL_OWNER | ttl}.get(kind, 0)
+def owner_of(kind: ZnodeKind | Literal[""], session: int, ttl_ms: int) -> int:
+    """Return the ephemeralOwner value for a kind of znode. This is the inverse of `kind_of`."""
+    return {"ephemeral": session, "container": CONTAINER_OWNER, "ttl": TTL_OWNER | ttl_ms}.get(kind, 0)
 
 
-def pack(znode: Znode) -> Packed:
-    z = znode
-    return z.data + STAT.pack(
-        z.czxid,
-        z.mzxid,
-        z.ctime,
-        z.mtime,
-        z.version,
-        z.cversion,
-        z.aversion,
-        z.owner,
-        -1 if z.null else z.data_length,
-        z.num_children,
-        z.pzxid,
+def pack(znode: Znode) -> PackedZnode:
+    return znode.data + STAT.pack(
+        znode.czxid,
+        znode.mzxid,
+        znode.ctime,
+        znode.mtime,
+        znode.version,
+        znode.cversion,
+        znode.aversion,
+        znode.owner,
+        -1 if znode.is_null else znode.data_length,
+        znode.num_children,
+        znode.pzxid,
     )
 
 
-def unpack(packed: Packed, *, locked: bool = False) -> Znode:
+def unpack(packed: PackedZnode, *, is_unreadable: bool = False) -> Znode:
     czxid, mzxid, ctime, mtime, version, cversion, aversion, owner, length, children, pzxid = STAT.unpack_from(
         packed, len(packed) - STAT.size
     )
@@ -121,65 +112,63 @@ def unpack(packed: Packed, *, locked: bool = False) -> Znode:
         max(length, 0),
         children,
         packed[: -STAT.size],
-        locked,
+        is_unreadable,
         length < 0,
     )
 
 
-def czxid_of(packed: Packed) -> int:
-    """The transaction that created it."""
+def czxid_of(packed: PackedZnode) -> int:
     czxid: int = _LONG.unpack_from(packed, len(packed) - STAT.size)[0]
     return czxid
 
 
-def mzxid_of(packed: Packed) -> int:
-    """The transaction that set its data last."""
+def mzxid_of(packed: PackedZnode) -> int:
     mzxid: int = _LONG.unpack_from(packed, len(packed) - STAT.size + 8)[0]
     return mzxid
 
 
-def length_of(packed: Packed) -> int:
-    """Bytes of its data."""
+def length_of(packed: PackedZnode) -> int:
+    """Return the full length of the data in bytes."""
     length: int = _INT.unpack_from(packed, len(packed) - 16)[0]
     return max(length, 0)
 
 
-def without_data(stat: Packed) -> Packed:
-    """A znode with null data, from its Stat as ZooKeeper sends it."""
-    return stat[:-16] + NULL + stat[-12:]
+def with_null_data(stat: PackedZnode) -> PackedZnode:
+    """Pack a znode with null data, given its Stat in ZooKeeper's wire format."""
+    return stat[:-16] + _NULL_LENGTH + stat[-12:]
 
 
-def with_fewer_children(packed: Packed, fewer: int) -> Packed:
-    """The same znode with this many fewer children in its Stat."""
+def with_fewer_children(packed: PackedZnode, removed_count: int) -> PackedZnode:
+    """Return a copy whose numChildren is reduced by ``removed_count``."""
     (count,) = _INT.unpack_from(packed, len(packed) - 12)
-    return packed[:-12] + _INT.pack(max(0, count - fewer)) + packed[-8:]
+    return packed[:-12] + _INT.pack(max(0, count - removed_count)) + packed[-8:]
 
 
-def ahead(counter: int, of: int) -> int:
-    """By how many changes one version is ahead of another; negative if it is behind.
+def version_distance(version: int, base_version: int) -> int:
+    """Return how many changes ``version`` is ahead of ``base_version``, or a negative number if it is behind.
 
     Versions are signed 32-bit integers that overflow: -2147483648 follows 2147483647. Newer servers skip -1
     (ZOOKEEPER-4743), but it is counted here.
     """
-    return (counter - of + _HALF) % (2 * _HALF) - _HALF
+    return (version - base_version + _INT32_OFFSET) % (2 * _INT32_OFFSET) - _INT32_OFFSET
 
 
-def next_number(cversion: int, children: int) -> int:
-    """The number of the next sequential child, from the Stat of its parent.
+def next_sequence_number(cversion: int, children: int) -> int:
+    """Return the sequence number of the next sequential child, given the parent's Stat.
 
-    It is the number of children that were ever created. The Stat has twice this number, less the current children, as a
-    signed 32-bit integer that overflows.
+    That is the number of children ever created. The Stat's cversion is twice that number minus the current number of
+    children, as a signed 32-bit integer that overflows.
     """
-    return (cversion + children) % (2 * _HALF) // 2
+    return (cversion + children) % (2 * _INT32_OFFSET) // 2
 
 
 def parent_of(path: str) -> str:
-    """The path of the parent; '/' is its own parent."""
+    """Return the parent path. '/' is its own parent."""
     return path.rpartition("/")[0] or "/"
 
 
 def name_of(path: str) -> str:
-    """The last segment; '' for '/'."""
+    """Return the last path segment, or '' for '/'."""
     return path.rpartition("/")[2]
 
 
@@ -187,18 +176,18 @@ def join(parent: str, name: str) -> str:
     return f"/{name}" if parent == "/" else f"{parent}/{name}"
 
 
-def told(znode: Znode) -> Stat:
-    """Its Stat, as the protocol has it."""
+def to_stat(znode: Znode) -> Stat:
+    """Return the znode's Stat as a wire type."""
     return Stat(
-        hexadecimal(znode.czxid),
-        hexadecimal(znode.mzxid),
-        hexadecimal(znode.pzxid),
+        format_hex(znode.czxid),
+        format_hex(znode.mzxid),
+        format_hex(znode.pzxid),
         znode.ctime,
         znode.mtime,
         znode.version,
         znode.cversion,
         znode.aversion,
-        hexadecimal(znode.owner),
+        format_hex(znode.owner),
         znode.data_length,
         znode.num_children,
     )

@@ -15,8 +15,8 @@ from zkbridge.events.member_slots import GroupSlots, Slot, is_succession_order
 from zkbridge.events.process import Process
 from zkbridge.events.types import Event
 from zkbridge.mirror.tree import TreeReader
-from zkbridge.model.observations import LabFacts, ListedWatches, hexadecimal, signed
-from zkbridge.model.process_log import Record, is_node
+from zkbridge.model.observations import LabInfo, ListedWatches, format_hex, parse_hex
+from zkbridge.model.process_log import ProcessRecord, is_node
 from zkbridge.model.znode import name_of, parent_of
 from zkbridge.overview.failover import last_failover
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
@@ -117,7 +117,7 @@ class DiagramRenderer:
     ) -> Node:
         """Render one member. ``queue`` lists the members' znodes if their order determines the successor."""
         process = self._correlator.get_process(member_id)
-        session = signed(process.session)
+        session = parse_hex(process.session)
         ephemerals = sorted(self._tree.owners.get(session, ())) if session else []
         session_info = self._sessions.sessions.get(session) or Known(session)
         timeout_ms = process.timeout_ms or session_info.timeout
@@ -221,7 +221,7 @@ class DiagramRenderer:
         targets = {}
         for member_id in members_by_path.values():
             process = self._correlator.get_process(member_id)
-            traced_paths = self.tracing.watched(signed(process.session), members_by_path)
+            traced_paths = self.tracing.watched(parse_hex(process.session), members_by_path)
             if traced_paths is not None:
                 watched = [members_by_path[path] for path in traced_paths]
             else:
@@ -240,7 +240,7 @@ class DiagramRenderer:
             znode = self._tree.get(path)
             if znode is not None and znode.mzxid <= self.listed_watches.zxid:
                 for session in self.listed_watches.watchers(path):
-                    targets.setdefault(hexadecimal(session), []).append(member_id)
+                    targets.setdefault(format_hex(session), []).append(member_id)
         return targets
 
     def _recently_fired_watch(self, process: Process, group: Path, now: Ms) -> Fired | None:
@@ -339,7 +339,7 @@ class DiagramTopic:
         tree: TreeReader,
         correlator: EventCorrelator,
         detector: Finder,
-        lab: LabFacts | None,
+        lab: LabInfo | None,
         sessions: SessionRegistry,
         describe_link: Callable[[str], str],
         tracing: LensView,
@@ -361,7 +361,7 @@ class DiagramTopic:
         for group_slots in self._all_group_slots():
             group_slots.on_event(event)
 
-    def on_record(self, record: Record) -> None:
+    def on_record(self, record: ProcessRecord) -> None:
         """Update the slots after the correlator has processed a node's record."""
         process = self._correlator.get_process(record.who)
         for group_slots in self._all_group_slots():
@@ -504,7 +504,9 @@ class DiagramTopic:
         def has_unknown_watches(member_id: str, slot: Slot) -> bool:
             if not slot.is_present or slot.is_persistent or is_node(member_id):
                 return False
-            return self._renderer.tracing.watched(signed(self._correlator.get_process(member_id).session), ()) is None
+            return (
+                self._renderer.tracing.watched(parse_hex(self._correlator.get_process(member_id).session), ()) is None
+            )
 
         return any(
             has_unknown_watches(member_id, slot)

@@ -14,7 +14,7 @@ from zkbridge.applications.detector import MOST_MEMBERS
 from zkbridge.events import types as ev
 from zkbridge.events.correlator import EventCorrelator, stable_name
 from zkbridge.events.types import Event
-from zkbridge.model.text import begins, count, listing
+from zkbridge.model.text import capitalize_name, format_count, format_list
 from zkbridge.overview.failover import measure_failover
 from zkbridge.protocol.base import Ms, Path, Sources
 from zkbridge.protocol.groups import Group, Leadership, MissingMember
@@ -167,9 +167,9 @@ class AbsenceTracker:
         if not absent_members:
             return group
         names = (
-            listing([begins(absent_members[0].name), *(member.name for member in absent_members[1:])])
+            format_list([capitalize_name(absent_members[0].name), *(member.name for member in absent_members[1:])])
             if len(absent_members) <= _MAX_LISTED_NAMES
-            else count(len(absent_members), "member")
+            else format_count(len(absent_members), "member")
         )
         absent_sources = [missing[name][2] for name in departed]
         sources = (group.sources or Sources()) | Sources.of(

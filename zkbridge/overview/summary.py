@@ -30,7 +30,7 @@ from zkbridge.events.log import chronological_key, iter_causes
 from zkbridge.events.sentence import Sentence
 from zkbridge.events.types import Event
 from zkbridge.model.process_log import is_node
-from zkbridge.model.text import begins, clean, count, timeout
+from zkbridge.model.text import capitalize_name, format_count, format_timeout, sanitize_name
 from zkbridge.model.znode import parent_of
 from zkbridge.overview.failover import measure_failover
 from zkbridge.protocol.base import Ms, Path, Sources
@@ -535,9 +535,9 @@ class SummaryBuilder:
             events = {f"m{event.id}": event for event in chain.events}
             for part in chain.entry.parts:
                 if part.kind == "node":
-                    name = clean(self._correlator.display_name(part.ref))
+                    name = sanitize_name(self._correlator.display_name(part.ref))
                     starts_sentence = not parts or parts[-1].text.endswith(". ")
-                    part = msgspec.structs.replace(part, text=begins(name) if starts_sentence else name)
+                    part = msgspec.structs.replace(part, text=capitalize_name(name) if starts_sentence else name)
                 parts.append(part)
             marks = [
                 msgspec.structs.replace(mark, label=format_label(events[mark.event], self._correlator))
@@ -740,10 +740,12 @@ class SummaryBuilder:
             text.text(" Zooscope is disconnected, so the state of its session is unknown.")
         else:
             after = (
-                f"after {timeout(process.timeout_ms)} without a heartbeat" if process.timeout_ms else "when it expires"
+                f"after {format_timeout(process.timeout_ms)} without a heartbeat"
+                if process.timeout_ms
+                else "when it expires"
             )
             text.text(f" Its session is still alive: {after}, ZooKeeper deletes ").znode(ephemerals[0])
-            text.text(f" and {count(len(ephemerals) - 1, 'more znode')}." if len(ephemerals) > 1 else ".")
+            text.text(f" and {format_count(len(ephemerals) - 1, 'more znode')}." if len(ephemerals) > 1 else ".")
         return True
 
     def _write_group_leader(self, text: Sentence, chain: EventChain, group: Path) -> bool:
@@ -787,7 +789,9 @@ class SummaryBuilder:
         elif reconnection is not None and quorum_loss is None:
             verb = "was" if reconnection.count == 1 else "were"
             changes = (
-                f"{count(reconnection.count, 'change')} {verb} found" if reconnection.count else "No changes were found"
+                f"{format_count(reconnection.count, 'change')} {verb} found"
+                if reconnection.count
+                else "No changes were found"
             )
             text.text(f" {changes} after reconnecting.")
         if quorum is None or {type(event) for event in events} <= {ev.BridgeDisconnected, ev.BridgeReconnected}:
@@ -868,7 +872,7 @@ class SummaryBuilder:
             restart = [event for event in chain.events if event.subject == "bridge"]
             self._write_events(text, msgspec.structs.replace(chain, events=restart))
         if initial.live_since is None:
-            text.separate().text(f"Zooscope is connecting to {clean(initial.cluster)}.")
+            text.separate().text(f"Zooscope is connecting to {sanitize_name(initial.cluster)}.")
             text.text(f" {initial.problem}" if initial.problem else "")
             return True
         groups = sorted(
@@ -885,11 +889,11 @@ class SummaryBuilder:
             self._write_group(text, group, chain.latest_at)
         if not groups:
             text.separate().text(
-                f"The tree has {count(initial.znode_count, 'znode')}; no election, lock or other group was detected."
+                f"The tree has {format_count(initial.znode_count, 'znode')}; no election, lock or other group was detected."
             )
         elif omitted_count := sum(bool(group.kind) for group in groups[_MAX_DESCRIBED_GROUPS:]):
             noun = "more group" if correlator.is_lab else "more application"
-            text.text(f" There {'is' if omitted_count == 1 else 'are'} {count(omitted_count, noun)}.")
+            text.text(f" There {'is' if omitted_count == 1 else 'are'} {format_count(omitted_count, noun)}.")
         if quorum is None or quorum.size < 2:
             text.text(" The ensemble is a single server." if quorum is not None and quorum.size else "")
             return False
@@ -919,11 +923,14 @@ class SummaryBuilder:
         if not group.leader:
             if group.kind:
                 text.text(
-                    f"{count(members, 'member') if members else 'No members'} {'is' if members == 1 else 'are'} in "
+                    f"{format_count(members, 'member') if members else 'No members'} "
+                    f"{'is' if members == 1 else 'are'} in "
                 )
             else:
                 sessions = len({member.session for member in group.members} - {""})
-                text.text(f"{count(sessions, 'session')} {'owns' if sessions == 1 else 'own'} ephemeral znodes in ")
+                text.text(
+                    f"{format_count(sessions, 'session')} {'owns' if sessions == 1 else 'own'} ephemeral znodes in "
+                )
             text.znode(group.path, full_path=True).text(".")
             return
         subject = self._correlator.leader_of(group.path)

@@ -11,7 +11,7 @@ from zkbridge.events import types as ev
 from zkbridge.events.correlator import EventCorrelator
 from zkbridge.events.descriptions import event_sources, format_label, format_short_label, get_template, is_implied
 from zkbridge.events.types import Event
-from zkbridge.model.process_log import is_node, server_of
+from zkbridge.model.process_log import is_node, server_id_of
 from zkbridge.protocol.base import Ms, Path, Sources
 from zkbridge.protocol.events import Lane, Span, SpanKind, Timeline, TimelineEvent
 
@@ -58,7 +58,7 @@ class SpanTracker:
     def close_removed_servers(self, servers: Collection[str]) -> None:
         """Close the downtime spans of servers that are not in ``servers``. A server can exit after it was removed."""
         for subject in list(self._open.get((ENSEMBLE_LANE, "down"), ())):
-            if server_of(subject) not in servers:
+            if server_id_of(subject) not in servers:
                 self._end(Event(self._reconfigured_at), ENSEMBLE_LANE, "down", scope=subject)
 
     def for_group(self, group: Path) -> list[Span]:

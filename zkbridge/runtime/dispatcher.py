@@ -27,9 +27,9 @@ from zkbridge.lab.bridge_commands import LabCommands, check_param_names, sanitiz
 from zkbridge.lab.client import LabError
 from zkbridge.lab.workload.commands import WorkloadCommands
 from zkbridge.mirror.tree import Tree, TreeReader
-from zkbridge.model.hidden import Hidden
+from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import Member
-from zkbridge.model.process_log import Record
+from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.visibility import Visibility
 from zkbridge.protocol.base import CommandError, Hex, Message, Ms, Problem, Sources
 from zkbridge.protocol.calls import ACCEPT, ALLOWED, BY, METHODS, PATIENCE
@@ -85,9 +85,9 @@ class Dependencies(msgspec.Struct, frozen=True):
     """Accepts an ensemble that has lost changes; False if it has not."""
     members: Callable[[], tuple[Member, ...]]
     ensemble: Callable[[], Ensemble]
-    note: Callable[[Record], None]
+    note: Callable[[ProcessRecord], None]
     clock: Callable[[], Ms]
-    hidden: Hidden
+    hidden: PathFilter
     tls: TlsContext | None
     identity: Identity | None
     lists: WatchReader

@@ -10,8 +10,8 @@ from collections import deque
 from collections.abc import Collection, Iterable
 from typing import NamedTuple
 
-from zkbridge.model.observations import Details, SessionCounters
-from zkbridge.model.transactions import Missed, Transaction
+from zkbridge.model.observations import ServerMetricsReport, SessionCounters
+from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.sessions import SessionChurn
 
@@ -66,24 +66,24 @@ class ChurnTracker:
         elif self._streaming_since_ms is None:
             self._streaming_since_ms = now_ms
 
-    def add_transactions(self, transactions: Iterable[Transaction | Missed], now_ms: Ms) -> None:
+    def add_transactions(self, transactions: Iterable[Transaction | TransactionGap], now_ms: Ms) -> None:
         if self._streaming_since_ms is None:
             return
         second = int(now_ms // 1000)
         for transaction in transactions:
-            if isinstance(transaction, Missed):
+            if isinstance(transaction, TransactionGap):
                 self._streaming_since_ms = now_ms
-            elif transaction.closed:
+            elif transaction.closes_session:
                 self._closed_by_second[second] = self._closed_by_second.get(second, 0) + 1
 
     def add_probe_session(self, now_ms: Ms) -> None:
         """Exclude a session that Zooscope itself has just closed after probing a server."""
         self._probe_times_ms.append(now_ms)
 
-    def add_counters(self, details: Details) -> None:
-        if details.session_counters is None or details.serving is None:
+    def add_counters(self, details: ServerMetricsReport) -> None:
+        if details.session_counters is None or details.serving_since is None:
             return
-        sample = _Sample(details.at, details.serving, details.session_counters)
+        sample = _Sample(details.at, details.serving_since, details.session_counters)
         samples = self._samples.setdefault(details.server, deque())
         if samples and not sample.continues(samples[-1]):
             samples.clear()

@@ -9,9 +9,9 @@ import asyncio
 from collections.abc import Awaitable, Callable
 
 from zkbridge.mirror.tree import TreeReader
-from zkbridge.model.hidden import NOTHING, Hidden
-from zkbridge.model.observations import Member, hexadecimal, signed, spell_address
-from zkbridge.model.process_log import Record
+from zkbridge.model.hidden import NO_FILTER, PathFilter
+from zkbridge.model.observations import Member, format_address, format_hex, parse_hex
+from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES, close_session_bytes
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import CommandError, Message
@@ -53,11 +53,11 @@ class SessionExpiryCommands:
         client: CommandClient,
         registry: SessionTopics,
         tree: TreeReader,
-        record_action: Callable[[Record], None],
+        record_action: Callable[[ProcessRecord], None],
         catch_up: CatchUp,
         members: Callable[[], tuple[Member, ...]],
         *,
-        hidden: Hidden = NOTHING,
+        hidden: PathFilter = NO_FILTER,
         tls: TlsContext | None = None,
         identity: Identity | None = None,
     ) -> None:
@@ -78,7 +78,7 @@ class SessionExpiryCommands:
         }
 
     async def preview(self, params: Params) -> ExpiryPreview:
-        return self._registry.parting(hexadecimal(parse_session_id(read_params(params, PreviewExpiry).id)))
+        return self._registry.parting(format_hex(parse_session_id(read_params(params, PreviewExpiry).id)))
 
     async def expire(self, params: Params) -> ExpiredSession:
         request = read_params(params, ExpireSession)
@@ -91,7 +91,7 @@ class SessionExpiryCommands:
             )
         self._client.need_live()
         await self._sync_mirror("so the session was not expired")  # Include ephemeral znodes that it has just created.
-        preview = self._registry.parting(hexadecimal(session))
+        preview = self._registry.parting(format_hex(session))
         self._validate_expiry(request, session, preview)
         ephemeral_count = len(self._tree.owners.get(session, ()))
         self._expiring.add(session)
@@ -102,7 +102,7 @@ class SessionExpiryCommands:
             closed = await self._close_session(session, details.server, details.timeout, request.by)
         finally:
             self._expiring.discard(session)
-        return ExpiredSession(hexadecimal(session), closed.server, closed.took, ephemeral_count, details.name)
+        return ExpiredSession(format_hex(session), closed.server, closed.took, ephemeral_count, details.name)
 
     async def verdict(self, params: Params) -> WriteOutcome:
         """Determine the outcome of an expiry that was not acknowledged."""
@@ -134,7 +134,7 @@ class SessionExpiryCommands:
         )
 
     def _exists(self, session: int) -> bool:
-        return self._registry.parting(hexadecimal(session)).exists or session in self._tree.owners
+        return self._registry.parting(format_hex(session)).exists or session in self._tree.owners
 
     async def _wait_until_gone(self, session: int, had_ephemerals: bool) -> bool:
         """Return whether the session disappears shortly. A server may disconnect before it acknowledges the close."""
@@ -199,8 +199,8 @@ class SessionExpiryCommands:
         async def before_close(ephemeral_paths: list[str]) -> None:
             # Unlike the mirror, the server's list includes unreadable znodes and those outside the chroot.
             await self._check_close_size(close_session_bytes(ephemeral_paths))
-            record = Record(
-                self._client.clock(), "lab", "asked", action="session.expire", by=user, session=hexadecimal(session)
+            record = ProcessRecord(
+                self._client.clock(), "lab", "asked", action="session.expire", by=user, session=format_hex(session)
             )
             try:
                 self._record_action(record)
@@ -225,13 +225,13 @@ class SessionExpiryCommands:
                 is_unknown_somewhere = True
                 unchecked_home_servers = [server for server in unchecked_home_servers if server != (host, port)]
             except NotEnded as error:
-                problems.append(f"{spell_address(host, port)}: {error}")
+                problems.append(f"{format_address(host, port)}: {error}")
             except Unsure as error:
                 if await self._wait_until_gone(session, had_ephemerals):
-                    return Closed(spell_address(host, port), round(self._client.clock() - started_ms, 1))
+                    return Closed(format_address(host, port), round(self._client.clock() - started_ms, 1))
                 raise CommandError(
                     "unknown",
-                    f"{spell_address(host, port)}: {error}. The session may or may not have been expired.",
+                    f"{format_address(host, port)}: {error}. The session may or may not have been expired.",
                     "Check whether it still exists.",
                 ) from None
         if is_unknown_somewhere and unchecked_home_servers and self._exists(session):
@@ -271,14 +271,14 @@ class SessionExpiryCommands:
         bridge_session = self._client.session
 
         def rank(server: tuple[str, int]) -> tuple[bool, bool]:
-            return spell_address(*server) in client_server_addresses, spell_address(*server) != bridge_session.server
+            return format_address(*server) in client_server_addresses, format_address(*server) != bridge_session.server
 
         return sorted(bridge_session.hosts.servers, key=rank)[:MAX_SERVERS_TRIED]
 
 
 def parse_session_id(hex_id: str) -> int:
     """Parse a hexadecimal session ID into ZooKeeper's signed form. Raise `CommandError` if it is invalid."""
-    session = signed(hex_id)
+    session = parse_hex(hex_id)
     if not session:
         raise CommandError(
             "bad-request", f"{hex_id[:40]!r} is not a valid session ID.", "A session ID looks like 0x100a2b3c4d50001."

@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterable
 from zkbridge.applications.detector import Finder
 from zkbridge.events.descriptions import has_role
 from zkbridge.events.member_slots import is_succession_order
-from zkbridge.model.observations import hexadecimal, signed
-from zkbridge.model.text import begins, clean, count
+from zkbridge.model.observations import format_hex, parse_hex
+from zkbridge.model.text import capitalize_name, format_count, sanitize_name
 from zkbridge.model.znode import name_of
 from zkbridge.protocol.base import Hex, Path
 from zkbridge.protocol.groups import Group, Member
@@ -27,7 +27,7 @@ def roles_by_session(groups: Iterable[Group]) -> dict[int, list[GroupRole]]:
                 paths.setdefault((member.session, member.path == group.leader), []).append(member.path)
         for (session, is_leader), member_paths in paths.items():
             role = GroupRole(group.path, group.kind, min(member_paths), is_leader, len(member_paths))
-            roles.setdefault(signed(session), []).append(role)
+            roles.setdefault(parse_hex(session), []).append(role)
     for session_roles in roles.values():
         session_roles.sort(key=lambda role: (not role.leads, role.group))
     return roles
@@ -38,7 +38,7 @@ def group_impacts(session: int, detector: Finder, node_name_of: Callable[[int], 
 
     ``node_name_of`` returns the name of the node that owns a session, or '' if it is unknown.
     """
-    hex_id = hexadecimal(session)
+    hex_id = format_hex(session)
     impacts = []
     for group in detector.all():
         if any(member.session == hex_id for member in group.members):
@@ -58,7 +58,7 @@ def _group_impact(hex_id: str, group: Group, node_name_of: Callable[[int], str])
     successor_name = ""
     if successor is not None and successor.session:
         successor_path = successor.path
-        successor_name = node_name_of(signed(successor.session))
+        successor_name = node_name_of(parse_hex(successor.session))
     if has_role(group):
         labels = [
             _session_label(session, node_name_of)
@@ -82,20 +82,20 @@ def _group_impact(hex_id: str, group: Group, node_name_of: Callable[[int], str])
 
 
 def _session_label(session: Hex, node_name_of: Callable[[int], str]) -> str:
-    return (node_name_of(signed(session)) or f"session {session}") if session else ""
+    return (node_name_of(parse_hex(session)) or f"session {session}") if session else ""
 
 
 def _describe_role_impact(
     group: Group, is_leader: bool, remaining_count: int, session_label: str, leader_label: str, successor_label: str
 ) -> str:
     """Describe the impact on an application that has its own term for the leader, such as Kafka's controller."""
-    application = clean(group.name)
+    application = sanitize_name(group.name)
     if not is_leader:
-        leader_note = f" {begins(leader_label)} stays the {group.role}." if leader_label else ""
-        return f"{begins(session_label)} is 1 of {count(remaining_count + 1, 'member')} of {application}.{leader_note}"
-    summary = f"{begins(session_label)} is the {group.role} of {application}."
+        leader_note = f" {capitalize_name(leader_label)} stays the {group.role}." if leader_label else ""
+        return f"{capitalize_name(session_label)} is 1 of {format_count(remaining_count + 1, 'member')} of {application}.{leader_note}"
+    summary = f"{capitalize_name(session_label)} is the {group.role} of {application}."
     if successor_label:
-        return f"{summary} {begins(successor_label)} {'is next in line' if group.line else 'is on standby'}."
+        return f"{summary} {capitalize_name(successor_label)} {'is next in line' if group.line else 'is on standby'}."
     if group.no_failover:
         return f"{summary} {group.no_failover}"
     if remaining_count:
@@ -117,10 +117,10 @@ def _describe_recipe_impact(
     successor_name: str,
     is_ordered: bool,
 ) -> str:
-    group_path = clean(group.path)
+    group_path = sanitize_name(group.path)
     verb = "holds the lock" if group.kind == "lock" else "leads"
     if successor is not None:
-        znode = clean(name_of(successor.path))
+        znode = sanitize_name(name_of(successor.path))
         if not successor.session:
             return (
                 f"It {verb} in {group_path}. There will be no successor: {znode} is next in line, but no session "
@@ -134,6 +134,6 @@ def _describe_recipe_impact(
     if is_leader:
         return f"It {verb} in {group_path}. There will be no successor: it is the only member."
     noun = {"election": "candidate", "lock": "contender"}.get(group.kind, "member") if group.line else "member"
-    subject = f"{removed_count:,} of {count(removed_count + remaining_count, noun)}"
+    subject = f"{removed_count:,} of {format_count(removed_count + remaining_count, noun)}"
     leader_note = " The leader does not change." if group.leader and is_ordered else ""
     return f"{subject} in {group_path} will be removed.{leader_note}"

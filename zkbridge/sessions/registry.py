@@ -15,9 +15,9 @@ from zkbridge.applications.detector import Finder
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.events.correlator import EventCorrelator
 from zkbridge.mirror.tree import TreeReader
-from zkbridge.model.observations import Probe, SessionFacts, SessionSeen, hexadecimal, signed
+from zkbridge.model.observations import ClientConnection, Probe, SessionStatus, format_hex, parse_hex
 from zkbridge.model.process_log import is_node
-from zkbridge.model.text import count
+from zkbridge.model.text import format_count
 from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES, close_session_bytes
 from zkbridge.protocol import topics
 from zkbridge.protocol.base import Ms, Problem
@@ -146,7 +146,7 @@ class SessionRegistry:
         self.addresses: dict[str, str] = {}
         """host:port to the id of the server."""
         self._ensemble, self._chronicle = ensemble, chronicle
-        self._on: dict[str, tuple[Ms, tuple[SessionSeen, ...]]] = {}
+        self._on: dict[str, tuple[Ms, tuple[ClientConnection, ...]]] = {}
         self._expiries: tuple[Ms, dict[int, Ms]] | None = None
         self._own = 0
         self.begun = False
@@ -182,7 +182,7 @@ class SessionRegistry:
         if self._expiries is not None and known.session in self._expiries[1]:
             return self._expiries[1][known.session], True
         signs, timeout = [known.heard], known.timeout
-        ident = hexadecimal(known.session)
+        ident = format_hex(known.session)
         process = self._chronicle.get_process(self._chronicle.subject_of(ident))
         if process.session == ident:
             signs.append(process.paused_at or process.exited_at)
@@ -256,32 +256,32 @@ class SessionRegistry:
             # A server that Zooscope cannot reach may still have clients.
             serving += serves or (not probe.mode and self._ensemble.role(probe.member.id) == "unknown")
             told += serves and probe.member.id in self._on
-            missing = missing or (probe.missing if serves else "")
+            missing = missing or (probe.missing_hint if serves else "")
             if probe.expiries is not None and probe.mode in ("leader", "standalone"):
                 self._expiries = (now, probe.expiries)
         self.connections, self.countdowns = told == serving, self._expiries is not None
         self.missing = "" if self.connections and self.countdowns else missing
 
-    def _connected(self) -> dict[int, tuple[SessionSeen, str, Ms]]:
+    def _connected(self) -> dict[int, tuple[ClientConnection, str, Ms]]:
         """Session to what its server said of it, which server that is, and when it said so.
 
         It is on two servers at once while it moves: the one that heard it last is taken.
         """
-        found: dict[int, tuple[SessionSeen, str, Ms]] = {}
+        found: dict[int, tuple[ClientConnection, str, Ms]] = {}
         for ident, (said, sessions) in self._on.items():
             for seen in sessions:
                 before = found.get(seen.session)
-                if before is None or (before[0].heard or 0) <= (seen.heard or 0):
+                if before is None or (before[0].last_seen or 0) <= (seen.last_seen or 0):
                     found[seen.session] = (seen, ident, said)
         return found
 
-    def _note(self, known: Known, on: tuple[SessionSeen, str, Ms] | None) -> None:
+    def _note(self, known: Known, on: tuple[ClientConnection, str, Ms] | None) -> None:
         known.silence = 0
         if on is not None:
             seen, known.server, said = on
-            known.silence = said - seen.heard if seen.heard is not None else 0
-            known.client, known.timeout = seen.client, seen.timeout or known.timeout
-            known.heard, known.connected = _steady(known.heard, seen.heard), True
+            known.silence = said - seen.last_seen if seen.last_seen is not None else 0
+            known.client, known.timeout = seen.client, seen.timeout_ms or known.timeout
+            known.heard, known.connected = _steady(known.heard, seen.last_seen), True
             known.rate = _rate(known.rate, seen.requests, known.server, said)
         elif known.session != self._own:
             known.connected, known.rate = False if self.connections else None, None
@@ -305,7 +305,7 @@ class SessionRegistry:
             return  # its server lists no sessions any more: nobody knows whether it ended
         seen = self._cause(known, expiries is not None, now)
         self.gone[known.session] = Gone(
-            known, now, *self._chronicle.on_session_removed(hexadecimal(known.session), seen, now)
+            known, now, *self._chronicle.on_session_removed(format_hex(known.session), seen, now)
         )
         while len(self.gone) > MOST_GONE:
             del self.gone[next(iter(self.gone))]
@@ -421,7 +421,7 @@ class SessionTopics:
         self._has_hidden_paths = has_hidden_paths
         self._tree, self._session_registry, self._chronicle, self._finder = tree, session_registry, chronicle, finder
         self._stamps = stamps
-        self._facts = SessionFacts("connecting", 0)
+        self._facts = SessionStatus("connecting", 0)
         self._other = False
         """Whether ephemerals came or went, or something was said of sessions, since the last tick."""
         self._rows: list[Row] = []
@@ -429,12 +429,12 @@ class SessionTopics:
         self._watches = WatchCounts()
         self.churn = ChurnTracker()
 
-    def on_session(self, facts: SessionFacts) -> None:
+    def on_session(self, facts: SessionStatus) -> None:
         """The bridge's own."""
         if facts.session != self._facts.session:
             self._stamps.touch(*TOPICS)
         self._facts = facts
-        self._session_registry.own(facts.session, facts.timeout, facts.server, facts.served)
+        self._session_registry.own(facts.session, facts.timeout_ms, facts.server, facts.is_serving)
 
     def on_probes(self, probes: tuple[Probe, ...], now: Ms) -> None:
         self._session_registry.take(probes, self._tree.owners, now)
@@ -492,8 +492,8 @@ class SessionTopics:
         found.sort(key=_KEYS[order], reverse=down)
         window = found[offset : offset + limit]
         return Sessions(
-            {(ident := hexadecimal(row.known.session)): self._session(row, ident) for row in window},
-            [hexadecimal(row.known.session) for row in window],
+            {(ident := format_hex(row.known.session)): self._session(row, ident) for row in window},
+            [format_hex(row.known.session) for row in window],
             offset,
             len(found),
             len(rows),
@@ -510,16 +510,16 @@ class SessionTopics:
 
     def parting(self, ident: str) -> ExpiryPreview:
         """What would end together with the session ``ident`` (hex)."""
-        session = signed(ident)
+        session = parse_hex(ident)
         known = self._session_registry.sessions.get(session)
         if not session or known is None:
             return ExpiryPreview(ident, False)
-        ident = hexadecimal(session)
+        ident = format_hex(session)
         owned = self._tree.owners.get(session, ())
         row = self._row(known, len(owned), expiry_impact.roles_by_session(self._finder.all()).get(session, []))
         lost = expiry_impact.group_impacts(session, self._finder, self._chronicle.name_of_session)
         close_bytes = close_session_bytes(owned, self._chroot)
-        is_lower_bound = bool(self._chroot or self._has_hidden_paths or self._tree.locked)
+        is_lower_bound = bool(self._chroot or self._has_hidden_paths or self._tree.unreadable)
         refusal = None
         if session == self._facts.session:
             refusal = OWN_SESSION
@@ -547,7 +547,7 @@ class SessionTopics:
     def known_sessions(self, sessions: set[int]) -> dict[int, Session]:
         """Who these are, as far as they are known."""
         rows = [row for row in self._all() if row.known.session in sessions]
-        return {row.known.session: self._session(row, hexadecimal(row.known.session)) for row in rows}
+        return {row.known.session: self._session(row, format_hex(row.known.session)) for row in rows}
 
     def _all(self) -> list[Row]:
         stamp = self._stamps.topic("sessions")
@@ -564,7 +564,7 @@ class SessionTopics:
         watches = self._watches.of(known)
         if known.session == self._facts.session:
             return Row(known, OWN, "", owned, places, watches)
-        who = self._chronicle.subject_of(hexadecimal(known.session))
+        who = self._chronicle.subject_of(format_hex(known.session))
         return Row(known, self._chronicle.name_of_subject(who), who if is_node(who) else "", owned, places, watches)
 
     def _session(self, row: Row, ident: str) -> Session:
@@ -580,7 +580,7 @@ class SessionTopics:
             client=known.client,
             server=server,
             connected=known.connected,
-            timeout=timeout or (self._facts.timeout if own else 0),
+            timeout=timeout or (self._facts.timeout_ms if own else 0),
             requested_timeout=process.requested_timeout_ms,
             last_seen_at=known.heard,
             expires_at=known.expires,
@@ -599,14 +599,14 @@ class SessionTopics:
     def _gone(self) -> dict[str, EndedSession]:
         found = {}
         for session, gone in self._session_registry.gone.items():
-            ident, name = hexadecimal(session), self._chronicle.name_of_session(session)
+            ident, name = format_hex(session), self._chronicle.name_of_session(session)
             sources = self._chronicle.names.sources(self._chronicle.subject_of(ident))
             found[ident] = EndedSession(ident, gone.at, name, gone.known.client, gone.cause, gone.by, sources)
         return found
 
     def _fits(self, row: Row, wanted: str) -> bool:
         known = row.known
-        if wanted in row.name.lower() or wanted in known.client.lower() or wanted in hexadecimal(known.session):
+        if wanted in row.name.lower() or wanted in known.client.lower() or wanted in format_hex(known.session):
             return True
         if wanted.startswith("/") or "/" in wanted:
             return any(wanted in path.lower() for path in self._tree.owners.get(known.session, ()))
@@ -616,7 +616,7 @@ class SessionTopics:
 def check_id(topic: Topic) -> str:
     """The parameter ``id`` of topic ``session``. Raise `InvalidTopicError` if it is not valid."""
     ident = topic.parameters.get("id", "")
-    if not signed(ident):
+    if not parse_hex(ident):
         raise InvalidTopicError(
             Problem(
                 "bad-topic",
@@ -665,7 +665,7 @@ def _natural(text: str) -> list[tuple[int, int, str]]:
 def _warnings(owned: int, groups: int, row: Row, is_partial_view: bool) -> list[str]:
     found = []
     if owned:
-        found.append(f"{count(owned, 'ephemeral znode')} will be deleted in one transaction.")
+        found.append(f"{format_count(owned, 'ephemeral znode')} will be deleted in one transaction.")
     elif is_partial_view:
         found.append("It owns no visible ephemeral znode. Part of the tree is not visible.")
     else:

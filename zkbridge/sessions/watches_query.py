@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 
-from zkbridge.model.observations import hexadecimal
+from zkbridge.model.observations import format_hex
 from zkbridge.model.visibility import Visibility
 from zkbridge.protocol.base import Hex, Message, Path
 from zkbridge.protocol.sessions import ReadWatches, Session, SessionWatches, Watchers, Watches, WatchSource
@@ -55,7 +55,7 @@ class WatchCommands:
             for index, (absolute_path, sessions) in enumerate((server.watchers or {}).items()):
                 if index % YIELD_EVERY_PATHS == 0:
                     await asyncio.sleep(0)
-                path = self._hosts.relative(absolute_path)
+                path = self._hosts.to_relative(absolute_path)
                 if path is None or not self._is_visible(absolute_path) or (path_filter and path != path_filter):
                     continue
                 watchers = {session_filter}.intersection(sessions) if session_filter else sessions
@@ -83,7 +83,7 @@ class WatchCommands:
             remaining_characters -= len(path) + 20 * min(len(sessions), MAX_ITEMS_PER_ENTRY)
             if remaining_characters < 0:
                 break
-            paths[path] = Watchers(len(sessions), [hexadecimal(session) for session in sessions[:MAX_ITEMS_PER_ENTRY]])
+            paths[path] = Watchers(len(sessions), [format_hex(session) for session in sessions[:MAX_ITEMS_PER_ENTRY]])
         return Watches(
             poll.at,
             poll.took,
@@ -110,7 +110,7 @@ class WatchCommands:
             remaining_characters -= sum(map(len, listed)) + 80
             if remaining_characters < 0:
                 break
-            entries[hexadecimal(session)] = SessionWatches(
+            entries[format_hex(session)] = SessionWatches(
                 len(paths),
                 listed,
                 details.name if details else "",
@@ -132,5 +132,5 @@ class WatchCommands:
         ]
 
     def _is_visible(self, absolute_path: str) -> bool:
-        path = self._hosts.relative(absolute_path)
+        path = self._hosts.to_relative(absolute_path)
         return path is not None and self._visibility.shows_observed(path)

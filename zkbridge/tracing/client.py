@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from zkbridge.model.seen_clients import SeenClient, SeenLine
+from zkbridge.model.seen_clients import ClientTrace, QueueActivity
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.tracing import ClientStep
@@ -71,7 +71,7 @@ class Session:
     """The facts of one session. ``seen`` is complete after each call."""
 
     def __init__(self, session: int, address: str, now: Ms) -> None:
-        self.seen = SeenClient(session, address, now, now)
+        self.seen = ClientTrace(session, address, now, now)
 
     @property
     def weight(self) -> int:
@@ -81,69 +81,75 @@ class Session:
     def connected(self, address: str, timeout: int, now: Ms) -> None:
         """Watches belong to a connection: after a new one, a client sets them again."""
         seen = self.seen
-        seen.address, seen.timeout, seen.connected, seen.heard, seen.lost = address, timeout, now, now, 0
+        seen.address, seen.timeout_ms, seen.connected_at, seen.last_seen, seen.disconnected_at = (
+            address,
+            timeout,
+            now,
+            now,
+            0,
+        )
         self._forget()
-        for line in seen.lines.values():
-            line.open, line.since, line.looks = 0, now, 0
+        for line in seen.queues.values():
+            line.pending_requests, line.reads_since, line.read_count = 0, now, 0
             _move(line, now, single=True)
         self._tell(ClientStep(now, "connected"))
 
     def disconnected(self, address: str, now: Ms) -> None:
         """The connection from this address has ended. The client may have come back through another one before."""
-        if self.seen.address != address or self.seen.lost:
+        if self.seen.address != address or self.seen.disconnected_at:
             return
-        self.seen.lost = now
+        self.seen.disconnected_at = now
         self._forget()
-        self._tell(ClientStep(now, "connection lost" if not self.seen.closed else "disconnected"))
+        self._tell(ClientStep(now, "connection lost" if not self.seen.is_closed else "disconnected"))
 
     def unreadable(self, why: str) -> None:
         """From now on nothing is known of it."""
-        self.seen.unread, self.seen.lines = why, {}
+        self.seen.untraceable_reason, self.seen.queues = why, {}
         self._forget()
 
     def asks(self, asked: Asked, now: Ms) -> None:
         seen = self.seen
-        seen.heard = now
+        seen.last_seen = now
         for one in (asked, *asked.parts):
             if one.sequential and not one.path.endswith("/"):
                 self._enter(parent_of(one.path), now)
             for parent, line in self._lines(one.path):
-                line.open += 1
+                line.pending_requests += 1
                 _move(line, now, single=one.path != parent)
         if asked.kind in parser.SET_WATCHES:
             data, missing, children, *others = map(set, asked.lists)
-            seen.data |= data
-            seen.missing |= missing
-            seen.children |= children
+            seen.data_watches |= data
+            seen.exists_watches |= missing
+            seen.child_watches |= children
             if others:
                 persistent, below = others
-                seen.always |= persistent
-                seen.below |= below
+                seen.persistent_watches |= persistent
+                seen.recursive_watches |= below
         elif asked.kind == parser.CLOSE:
-            seen.closed = True
+            seen.is_closed = True
 
     def answered(self, asked: Asked, error: int, body: bytes, now: Ms) -> None:
         """The server's answer to what it asked. Raise `Unreadable`."""
         seen = self.seen
         for one in (asked, *asked.parts):
             for parent, line in self._lines(one.path):
-                line.open = max(0, line.open - 1)
+                line.pending_requests = max(0, line.pending_requests - 1)
                 _move(line, now, single=one.path != parent)
                 _look(parent, line, one, error, body, now)
         if not error:
             for one, path in parser.made(asked, body):
                 self._made(one, path, now)
             if asked.kind == parser.ADD_WATCH:
-                (seen.below if asked.number else seen.always).add(asked.path)
+                (seen.recursive_watches if asked.number else seen.persistent_watches).add(asked.path)
             elif asked.kind == parser.REMOVE_WATCHES:
                 self._unwatch(asked)
         if asked.watch:
             if asked.kind in parser.LISTED and not error:
-                seen.children.add(asked.path)
+                seen.child_watches.add(asked.path)
             elif asked.kind in (parser.GET, parser.EXISTS) and not error:
-                seen.data.add(asked.path)
+                seen.data_watches.add(asked.path)
             elif asked.kind == parser.EXISTS and error == NO_NODE:
-                seen.missing.add(asked.path)
+                seen.exists_watches.add(asked.path)
         if asked.kind in _NAMES:
             path = parser.made(asked, body)[0][1] if asked.kind in parser.CREATED and not error else asked.path
             failed = _ERRORS.get(error, f"error {error}") if error else ""
@@ -155,64 +161,70 @@ class Session:
         if kind not in _EVENTS:
             return
         if kind != _CHILDREN:
-            seen.data.discard(path)
-            seen.missing.discard(path)
+            seen.data_watches.discard(path)
+            seen.exists_watches.discard(path)
         if kind in (_DELETED, _CHILDREN):
-            seen.children.discard(path)
+            seen.child_watches.discard(path)
         for parent, line in self._lines(path):
             _move(line, now, single=path != parent)
-            line.since, line.looks = now, 0
+            line.reads_since, line.read_count = now, 0
             if kind == _DELETED and path != parent:
                 _learn(line, path)
         self._tell(ClientStep(now, f"event: {_EVENTS[kind]}", path[:LONGEST]))
 
     def _enter(self, parent: Path, now: Ms) -> None:
         """It tries to create a sequential znode there."""
-        lines = self.seen.lines
+        lines = self.seen.queues
         line = lines.get(parent)
         if line is None:
             if len(lines) >= MOST_LINES:
                 del lines[next(iter(lines))]
-            line = lines[parent] = SeenLine(since=now)
-        elif self.seen.connected > line.created:
-            line.again = True
-        line.created = now
+            line = lines[parent] = QueueActivity(reads_since=now)
+        elif self.seen.connected_at > line.last_create_at:
+            line.created_after_reconnect = True
+        line.last_create_at = now
 
-    def _lines(self, path: Path) -> list[tuple[Path, SeenLine]]:
+    def _lines(self, path: Path) -> list[tuple[Path, QueueActivity]]:
         """Where a request or an event for this path belongs: below its parent, and below itself."""
-        lines = self.seen.lines
+        lines = self.seen.queues
         return [(one, lines[one]) for one in {path, parent_of(path)} if one in lines] if lines and path else []
 
     def _made(self, asked: Asked, path: Path, now: Ms) -> None:
-        line = self.seen.lines.get(parent_of(path))
+        line = self.seen.queues.get(parent_of(path))
         if line is None:
             return
         if asked.kind in parser.DELETED:
-            line.made.pop(path, None)
+            line.own_znodes.pop(path, None)
         elif asked.sequential:
-            line.several |= bool(line.made) and not line.again
-            if not line.made:
-                line.looked, line.ahead, line.calm = 0, -1, False
-            line.since, line.looks, line.gone, line.chosen = now, 0, "", False
-            line.made[path] = asked.made
-            if len(line.made) > MOST_LINES:
-                del line.made[next(iter(line.made))]
+            line.has_multiple_znodes |= bool(line.own_znodes) and not line.created_after_reconnect
+            if not line.own_znodes:
+                line.last_read_at, line.predecessor_count, line.listed_without_watch = 0, -1, False
+            line.reads_since, line.read_count, line.deleted_sibling, line.watches_sibling = now, 0, "", False
+            line.own_znodes[path] = asked.made
+            if len(line.own_znodes) > MOST_LINES:
+                del line.own_znodes[next(iter(line.own_znodes))]
 
     def _unwatch(self, asked: Asked) -> None:
         """``number`` is 1 for watches of children, 2 for those of data, 3 for all."""
         seen = self.seen
         if asked.number != 2:
-            seen.children.discard(asked.path)
+            seen.child_watches.discard(asked.path)
         if asked.number != 1:
-            seen.data.discard(asked.path)
-            seen.missing.discard(asked.path)
+            seen.data_watches.discard(asked.path)
+            seen.exists_watches.discard(asked.path)
         if asked.number not in (1, 2):
-            seen.always.discard(asked.path)
-            seen.below.discard(asked.path)
+            seen.persistent_watches.discard(asked.path)
+            seen.recursive_watches.discard(asked.path)
 
     def _watches(self) -> tuple[set[Path], ...]:
         seen = self.seen
-        return seen.data, seen.missing, seen.children, seen.always, seen.below
+        return (
+            seen.data_watches,
+            seen.exists_watches,
+            seen.child_watches,
+            seen.persistent_watches,
+            seen.recursive_watches,
+        )
 
     def _forget(self) -> None:
         for paths in self._watches():
@@ -223,46 +235,46 @@ class Session:
         del self.seen.steps[:-MOST_STEPS]
 
 
-def _move(line: SeenLine, now: Ms, *, single: bool) -> None:
-    line.moved = now
+def _move(line: QueueActivity, now: Ms, *, single: bool) -> None:
+    line.last_activity_at = now
     if single:
-        line.single = now
+        line.last_direct_activity_at = now
 
 
-def _look(parent: Path, line: SeenLine, asked: Asked, error: int, body: bytes, now: Ms) -> None:
+def _look(parent: Path, line: QueueActivity, asked: Asked, error: int, body: bytes, now: Ms) -> None:
     """Whoever lists the line looks who is left. So does who asks for one that is neither its own nor the one that
     went."""
     if asked.path == parent:
         if asked.kind not in parser.LISTED or error:
             return
-        line.chosen = False
+        line.watches_sibling = False
         if not asked.watch:
-            line.calm, line.single = True, now
-        own = get_sequence_number(next(iter(line.made), "")) if len(line.made) == 1 else None
-        line.ahead = parser.count_before(own, body) if own is not None else -1
+            line.listed_without_watch, line.last_direct_activity_at = True, now
+        own = get_sequence_number(next(iter(line.own_znodes), "")) if len(line.own_znodes) == 1 else None
+        line.predecessor_count = parser.count_before(own, body) if own is not None else -1
     elif asked.kind not in (parser.EXISTS, parser.GET, parser.ADD_WATCH, *parser.LISTED):
         return
     elif error == NO_NODE:
         _learn(line, asked.path)
         return
-    elif asked.path in (line.gone, *line.made):
+    elif asked.path in (line.deleted_sibling, *line.own_znodes):
         return
     else:
-        line.chosen |= asked.watch or asked.kind == parser.ADD_WATCH
-    line.gone = ""
-    line.looks += 1
-    line.pause = max(line.pause, now - max(line.since, line.looked))
-    line.looked = now
+        line.watches_sibling |= asked.watch or asked.kind == parser.ADD_WATCH
+    line.deleted_sibling = ""
+    line.read_count += 1
+    line.max_read_interval_ms = max(line.max_read_interval_ms, now - max(line.reads_since, line.last_read_at))
+    line.last_read_at = now
 
 
-def _learn(line: SeenLine, path: Path) -> None:
+def _learn(line: QueueActivity, path: Path) -> None:
     """It learns that this znode is gone."""
-    if path in line.made or path == line.gone:
+    if path in line.own_znodes or path == line.deleted_sibling:
         return
-    line.gone = path
-    own, number = get_sequence_number(next(iter(line.made), "")), get_sequence_number(path)
+    line.deleted_sibling = path
+    own, number = get_sequence_number(next(iter(line.own_znodes), "")), get_sequence_number(path)
     if own is not None and number is not None and number < own:
-        line.ahead = max(-1, line.ahead - 1)
+        line.predecessor_count = max(-1, line.predecessor_count - 1)
 
 
 class Reader:
@@ -334,8 +346,8 @@ class Reader:
         now = self._clock()
         self.client = self._session(found.session, self.address)
         self.client.connected(self.address, found.timeout, now)
-        if self.client.seen.unread:
-            raise Unreadable(self.client.seen.unread)
+        if self.client.seen.untraceable_reason:
+            raise Unreadable(self.client.seen.untraceable_reason)
         for asked in self._early:
             self.client.asks(asked, now)
         self._early = []

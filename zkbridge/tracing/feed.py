@@ -1,6 +1,6 @@
 """Passes what is known of clients from the process that reads along to the bridge, over a Unix socket.
 
-Each line is a `SeenClient`. A new connection first gets all of them, then those that change. The bridge may send lines,
+Each line is a `ClientTrace`. A new connection first gets all of them, then those that change. The bridge may send lines,
 too: each is an `Order`.
 """
 
@@ -14,7 +14,7 @@ from pathlib import Path
 
 import msgspec
 
-from zkbridge.model.seen_clients import SeenClient
+from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.protocol.base import Ms
 from zkbridge.tracing.client import Session
 
@@ -103,7 +103,7 @@ class SeenClients:
         """Remove those that are gone for long, and where there is no room, the first that are gone at all."""
         if len(self._sessions) >= MOST_CLIENTS // 2:
             now = self.clock()
-            gone = {key: one.seen.lost for key, one in self._sessions.items() if one.seen.lost}
+            gone = {key: one.seen.disconnected_at for key, one in self._sessions.items() if one.seen.disconnected_at}
             first = list(gone)[: max(0, len(self._sessions) + 1 - MOST_CLIENTS)]
             for key in {*first, *(key for key, lost in gone.items() if now - lost > REMEMBERED)}:
                 del self._sessions[key]
@@ -132,10 +132,10 @@ async def _send(path: Path, wanted: Order) -> None:
         writer.close()
 
 
-async def follow(path: Path, begin: Callable[[], Order], take: Callable[[SeenClient], None]) -> None:
+async def follow(path: Path, begin: Callable[[], Order], take: Callable[[ClientTrace], None]) -> None:
     """Read such a socket for ever. ``begin`` is called at each connection, before all clients are told again, and
     returns the first order."""
-    decoder = msgspec.json.Decoder(SeenClient)
+    decoder = msgspec.json.Decoder(ClientTrace)
     while True:
         with contextlib.suppress(OSError, ValueError, msgspec.DecodeError):
             reader, writer = await asyncio.open_unix_connection(str(path), limit=LONGEST)

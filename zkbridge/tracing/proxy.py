@@ -20,8 +20,8 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 
-from zkbridge.model.connect_string import parse
-from zkbridge.model.observations import spell_address
+from zkbridge.model.connect_string import parse_connect_string
+from zkbridge.model.observations import format_address
 from zkbridge.tracing.client import Reader
 from zkbridge.tracing.feed import Order, SeenClients
 
@@ -77,7 +77,7 @@ class Proxied:
     def accepted(self, near: Side) -> None:
         assert near.transport is not None
         host, port = near.transport.get_extra_info("peername")[:2]
-        self._reader.address = spell_address(host, port)
+        self._reader.address = format_address(host, port)
         self._near = near.transport
         self._near.pause_reading()
         self._opening = asyncio.create_task(self._open(near, near.transport))
@@ -150,7 +150,7 @@ class Proxy:
 
     def _on_order(self, order: Order) -> None:
         if order.zookeeper:
-            self._servers = parse(order.zookeeper).servers
+            self._servers = parse_connect_string(order.zookeeper).servers
         for proxied in [one for one in self.connections if one.session == order.cut_off != 0]:
             proxied.cut_off()
 
@@ -170,7 +170,7 @@ def main() -> None:
     parser.add_argument("--socket", required=True, type=Path, help="Unix socket for reporting to the bridge")
     options = parser.parse_args()
     logging.basicConfig(format="%(asctime)s %(name)s %(levelname)s %(message)s")
-    asyncio.run(run(socket.socket(fileno=options.fd), parse(options.zookeeper).servers, options.socket))
+    asyncio.run(run(socket.socket(fileno=options.fd), parse_connect_string(options.zookeeper).servers, options.socket))
 
 
 if __name__ == "__main__":

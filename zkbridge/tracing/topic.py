@@ -11,8 +11,8 @@ from zkbridge.applications.detector import Finder
 from zkbridge.events.correlator import EventCorrelator
 from zkbridge.events.names import put_bounded
 from zkbridge.mirror.tree import TreeReader
-from zkbridge.model.observations import hexadecimal
-from zkbridge.model.seen_clients import SeenClient
+from zkbridge.model.observations import format_hex
+from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.model.visibility import ANY_ZXID, Visibility
 from zkbridge.model.znode import join, name_of, parent_of
 from zkbridge.protocol.base import Ms, Path
@@ -59,9 +59,9 @@ class LensView:
         self._concealed: dict[Path, None] = {}
         """Traced paths that were unlistable. Deleting and recreating their parent must not reveal them."""
         self.address = ""
-        self.clients: dict[tuple[int, str], SeenClient] = {}
+        self.clients: dict[tuple[int, str], ClientTrace] = {}
         self._last: dict[tuple[int, str], _Last] = {}
-        self.nodes: dict[int, SeenClient] = {}
+        self.nodes: dict[int, ClientTrace] = {}
         """The same facts of the lab's nodes, by their sessions. They are on the stage, and not judged."""
         self._elections: set[Path] = set()
         """Znodes below which somebody has watched the one ahead."""
@@ -74,7 +74,7 @@ class LensView:
         """Clients connect to ``address``. All will be told again."""
         self.address, self.clients = address, {}
 
-    def take(self, client: SeenClient) -> None:
+    def take(self, client: ClientTrace) -> None:
         key = (client.session, "" if client.session else client.address)
         self.clients.pop(key, None)
         self.clients[key] = client
@@ -89,14 +89,14 @@ class LensView:
         for client in self.clients.values():
             self._conceal(client, protected_until)
 
-    def _conceal(self, client: SeenClient, protected_until: Mapping[Path, int]) -> None:
+    def _conceal(self, client: ClientTrace, protected_until: Mapping[Path, int]) -> None:
         for step in client.steps:
             # The proxy outlives the bridge, which does not know the ACLs from before its start.
             is_older = step.at < self._chronicle.started_at
             if step.path and (is_older or self._visibility.unlistable_ancestor(step.path, ANY_ZXID, protected_until)):
                 put_bounded(self._concealed, step.path, None, MAX_CONCEALED_PATHS)
 
-    def take_node(self, client: SeenClient) -> None:
+    def take_node(self, client: ClientTrace) -> None:
         self.nodes.pop(client.session, None)
         self.nodes[client.session] = client
         if len(self.nodes) > MOST_REMEMBERED:
@@ -106,9 +106,9 @@ class LensView:
         """Which of these znodes it watches; None if that is not known. Whoever watches all children of a znode is woken
         when one of them goes. A connection that has ended has no watches."""
         client = self.clients.get((session, "")) or self.nodes.get(session)
-        if client is None or client.unread:
+        if client is None or client.untraceable_reason:
             return None
-        return [] if client.lost else [path for path in paths if verdict.woken_by(client, path)]
+        return [] if client.disconnected_at else [path for path in paths if verdict.woken_by(client, path)]
 
     def wrong(self, session: int, group: Path) -> str:
         """What its client does wrong in the election ``group``; '' if nothing is known to be wrong."""
@@ -119,15 +119,15 @@ class LensView:
         """Judge all clients by what the tree holds now, which must be live. Returns whether anything is new."""
         lines: dict[Path, verdict.Line | None] = {}
         self._silent = {
-            one.session: one.lost
+            one.session: one.disconnected_at
             for one in self.clients.values()
-            if one.lost and not one.closed and self._tree.owners.get(one.session)
+            if one.disconnected_at and not one.is_closed and self._tree.owners.get(one.session)
         }
         self._elections = {parent for parent in self._elections if self._tree.get(parent) is not None}
         before = {key: msgspec.structs.astuple(last) for key, last in self._last.items()}
         self._last = {key: last for key, last in self._last.items() if key in self.clients}
         for key, client in self.clients.items():
-            if not client.lost:
+            if not client.disconnected_at:
                 self._last[key] = self._judge(client, self._last.get(key), lines)
         return before != {key: msgspec.structs.astuple(last) for key, last in self._last.items()}
 
@@ -138,39 +138,39 @@ class LensView:
         return {parent for parent in set(map(parent_of, paths)) if self._tree.get(parent) is not None}
 
     def value(self) -> Tracing:
-        latest = sorted(self.clients.items(), key=lambda item: item[1].began, reverse=True)
+        latest = sorted(self.clients.items(), key=lambda item: item[1].first_connected_at, reverse=True)
         shown = [self._client(client, self._last.get(key, _Last(_NEW))) for key, client in latest[:MOST_SHOWN]]
         return Tracing(self.address, shown, len(latest) - len(shown))
 
-    def _client(self, client: SeenClient, last: _Last) -> TracedClient:
-        session = hexadecimal(client.session) if client.session else ""
+    def _client(self, client: ClientTrace, last: _Last) -> TracedClient:
+        session = format_hex(client.session) if client.session else ""
         client = self._visible(client)
-        children = client.children | client.always | client.below
+        children = client.child_watches | client.persistent_watches | client.recursive_watches
         if last.path and not self._visibility.access(last.path).shows_name:
             last = _Last(_NOWHERE)
         return TracedClient(
             session,
             sorted(self._own(client))[:MOST_WATCHES],
-            sorted(client.data | client.missing | children)[:MOST_WATCHES],
+            sorted(client.data_watches | client.exists_watches | children)[:MOST_WATCHES],
             last.judged.verdict,
             last.judged.says,
             sorted(children)[:MOST_WATCHES],
             self._chronicle.name_of_subject(self._chronicle.subject_of(session)) if session else "",
             client.address,
-            client.began,
-            client.timeout,
-            client.lost or None,
-            bool(client.lost) and (client.closed or not self._tree.owners.get(client.session)),
+            client.first_connected_at,
+            client.timeout_ms,
+            client.disconnected_at or None,
+            bool(client.disconnected_at) and (client.is_closed or not self._tree.owners.get(client.session)),
             last.group,
             last.place,
             last.moved,
             client.steps,
         )
 
-    def _visible(self, client: SeenClient) -> SeenClient:
+    def _visible(self, client: ClientTrace) -> ClientTrace:
         """Drop paths that Zooscope's credentials cannot list. ACLs change, so this cannot be done on arrival."""
         # A request that failed for a missing parent is a common mistake, and names no znode.
-        absent = client.missing | {step.path for step in client.steps if step.error == NO_SUCH_ZNODE}
+        absent = client.exists_watches | {step.path for step in client.steps if step.error == NO_SUCH_ZNODE}
         visibility = self._visibility
 
         def show(path: Path) -> Path | None:
@@ -179,11 +179,11 @@ class LensView:
             is_visible = visibility.access(path).shows_name if path in absent else visibility.shows_observed(path)
             return path if is_visible else None
 
-        return client.shown(show)
+        return client.map_paths(show)
 
-    def _judge(self, client: SeenClient, before: _Last | None, lines: dict[Path, verdict.Line | None]) -> _Last:
-        if client.unread:
-            return _Last(Judged("unknown", f"It {client.unread}."))
+    def _judge(self, client: ClientTrace, before: _Last | None, lines: dict[Path, verdict.Line | None]) -> _Last:
+        if client.untraceable_reason:
+            return _Last(Judged("unknown", f"It {client.untraceable_reason}."))
         own = [path for path in self._own(client) if get_sequence_number(name_of(path)) is not None]
         found: list[_Last] = []
         for path in sorted(own, key=_number, reverse=True):
@@ -192,10 +192,10 @@ class LensView:
                 lines[parent] = self._line(parent)
             line = lines[parent]
             if line is None or path not in line.at:
-                found.append(_Last(_MAYBE_HERD if parent in client.children else _OTHER))
+                found.append(_Last(_MAYBE_HERD if parent in client.child_watches else _OTHER))
                 continue
-            seen = client.lines.get(parent)
-            moved = seen.moved if seen is not None else 0.0
+            seen = client.queues.get(parent)
+            moved = seen.last_activity_at if seen is not None else 0.0
             left, maybe = self._left(client, path, line)
             waited, helped = parent in self._elections, partial(self._is_helped, client)
             judged = verdict.judge(client, path, line, left, waited=waited, helped=helped)
@@ -213,12 +213,12 @@ class LensView:
                     return one
         return found[0] if found else _Last(_NOWHERE)
 
-    def _own(self, client: SeenClient) -> set[Path]:
+    def _own(self, client: ClientTrace) -> set[Path]:
         """The ephemeral znodes of its session, and persistent ones in line that it made. Somebody else may have an
         ephemeral one that is called as its own was."""
         own = set(self._tree.owners.get(client.session, ())) if client.session else set[Path]()
-        for line in client.lines.values():
-            for path, kind in line.made.items():
+        for line in client.queues.values():
+            for path, kind in line.own_znodes.items():
                 if kind != "ephemeral" and self._tree.get(path) is not None and not self._owner(path):
                     own.add(path)
         return own
@@ -245,38 +245,43 @@ class LensView:
         znode = self._tree.get(path)
         return znode.owner if znode is not None and znode.kind == "ephemeral" else 0
 
-    def _standing(self, places: Sequence[verdict.Place]) -> Iterable[tuple[SeenClient, Path]]:
+    def _standing(self, places: Sequence[verdict.Place]) -> Iterable[tuple[ClientTrace, Path]]:
         for place in places:
             client = self.clients.get((place.session, "")) if place.session else None
             if client is not None:
                 yield client, place.path
 
-    def _is_helped(self, client: SeenClient, ahead: Path) -> bool:
+    def _is_helped(self, client: ClientTrace, ahead: Path) -> bool:
         """Whether another session from the same host, which has no znode there itself, watches the one ahead."""
         if client.session in self._helped:
             return True
         parent, host = parent_of(ahead), _host(client)
         for other in self.clients.values():
-            if ahead in other.data and not other.lost and parent not in other.lines and _host(other) == host:
+            if (
+                ahead in other.data_watches
+                and not other.disconnected_at
+                and parent not in other.queues
+                and _host(other) == host
+            ):
                 self._helped[client.session] = None
                 if len(self._helped) > MOST_REMEMBERED:
                     del self._helped[next(iter(self._helped))]
                 return True
         return False
 
-    def _left(self, client: SeenClient, path: Path, line: verdict.Line) -> tuple[list[Path], list[Path]]:
+    def _left(self, client: ClientTrace, path: Path, line: verdict.Line) -> tuple[list[Path], list[Path]]:
         """Znodes ahead that it had before its connection broke or before it crashed, and others of which that is not
         sure. A new session is known to be the same client only by what it alone writes about itself."""
         if verdict.LIBRARY.match(name_of(path)):
             return [], []
-        seen = client.lines.get(parent_of(path))
+        seen = client.queues.get(parent_of(path))
         found = list[Path]()
-        if seen is not None and seen.again and not seen.several:
+        if seen is not None and seen.created_after_reconnect and not seen.has_multiple_znodes:
             found = [one for one in self._before(client.session, path, line) if not self._minds(client, one, line)]
         maybe = [
             one
             for session, lost in self._silent.items()
-            if lost <= client.began
+            if lost <= client.first_connected_at
             for one in self._before(session, path, line)
             if self._is_like(client, path, line.places[line.at[one]])
         ]
@@ -290,12 +295,12 @@ class LensView:
         """The znodes of a session that stand in line before this one."""
         return [one for one in self._tree.owners.get(session, ()) if line.at.get(one, line.at[path]) < line.at[path]]
 
-    def _minds(self, client: SeenClient, own: Path, line: verdict.Line) -> bool:
+    def _minds(self, client: ClientTrace, own: Path, line: verdict.Line) -> bool:
         """Whether it still watches for this znode of its own. Then it has it on purpose."""
         at = line.at[own]
         return at > 0 and verdict.woken_by(client, line.places[at - 1].path)
 
-    def _is_like(self, client: SeenClient, path: Path, place: verdict.Place) -> bool:
+    def _is_like(self, client: ClientTrace, path: Path, place: verdict.Place) -> bool:
         """Whether this znode of another session has the same data and name, and comes from the same host."""
         other = self.clients.get((place.session, "")) if place.session else None
         own, there = self._tree.get(path), self._tree.get(place.path)
@@ -310,7 +315,7 @@ class LensView:
         )
 
 
-def _host(client: SeenClient) -> str:
+def _host(client: ClientTrace) -> str:
     return client.address.rpartition(":")[0]
 
 

@@ -12,7 +12,7 @@ import re
 from collections.abc import Callable, Collection, Sequence
 from typing import NamedTuple
 
-from zkbridge.model.seen_clients import SeenClient, SeenLine
+from zkbridge.model.seen_clients import ClientTrace, QueueActivity
 from zkbridge.model.znode import name_of, parent_of
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.tracing import ElectionVerdict
@@ -103,18 +103,20 @@ def reads(path: Path) -> bool:
     return found is not None and (not found["short"] or "lock" in parent_of(path).lower())
 
 
-def waits(client: SeenClient, path: Path) -> bool:
+def waits(client: ClientTrace, path: Path) -> bool:
     """Whether it watches one znode beside its own, and that is ahead of it: that makes it an election or a lock,
     whatever the names are. Whoever watches several, or all of them, may only want to know who is there."""
-    seen = client.lines.get(parent_of(path))
-    if seen is None or seen.open or client.heard - seen.moved < REST:
+    seen = client.queues.get(parent_of(path))
+    if seen is None or seen.pending_requests or client.last_seen - seen.last_activity_at < REST:
         return False  # it may set more watches
     parent, own = parent_of(path), get_sequence_number(name_of(path))
-    watched = [get_sequence_number(name_of(one)) for one in client.data if parent_of(one) == parent and one != path]
+    watched = [
+        get_sequence_number(name_of(one)) for one in client.data_watches if parent_of(one) == parent and one != path
+    ]
     return own is not None and len(watched) == 1 and watched[0] is not None and watched[0] < own
 
 
-def woken_by(client: SeenClient, path: Path) -> bool:
+def woken_by(client: ClientTrace, path: Path) -> bool:
     """Whether the deletion of a znode would wake it."""
     return _watches(client, path) or _all_children(client, parent_of(path))
 
@@ -128,7 +130,7 @@ def doubt(judged: Judged | None, old: Collection[Path]) -> Judged | None:
 
 
 def judge(
-    client: SeenClient,
+    client: ClientTrace,
     path: Path,
     line: Line,
     left: Collection[Path] = (),
@@ -141,9 +143,9 @@ def judge(
     session may watch this znode for it. None while it cannot be known: then the last verdict holds.
     """
     parent = parent_of(path)
-    seen = client.lines.get(parent)
+    seen = client.queues.get(parent)
     if seen is None:
-        found = _judge(client, SeenLine(), path, line, (), waited, helped)
+        found = _judge(client, QueueActivity(), path, line, (), waited, helped)
         return found if found is not None and found.verdict == "right" else Judged("unknown", _UNSEEN)
     found = _judge(client, seen, path, line, left, waited or named(parent, ()) is True, helped)
     if found is None or found.verdict != "wrong":
@@ -154,25 +156,25 @@ def judge(
 
 
 def _judge(
-    client: SeenClient,
-    seen: SeenLine,
+    client: ClientTrace,
+    seen: QueueActivity,
     path: Path,
     line: Line,
     left: Collection[Path],
     sure: bool,
     helped: Callable[[Path], bool],
 ) -> Judged | None:
-    if seen.made.get(path) == "persistent":
+    if seen.own_znodes.get(path) == "persistent":
         if not sure and not any(place.session for place in line.places):
             return Judged("unknown", "Creates persistent znodes, which is correct for a queue but not for an election.")
         words = "Created a persistent znode: if the client crashes, its successor waits forever."
         return Judged("wrong", words, instead="Make it ephemeral.")
     parent = parent_of(path)
-    watched = [one for one in client.data | client.children if parent_of(one) == parent]
+    watched = [one for one in client.data_watches | client.child_watches if parent_of(one) == parent]
     if any(one not in line.at and get_sequence_number(name_of(one)) is not None for one in watched):
         return None  # an event is on its way to it
     if left:
-        if seen.open or client.heard - seen.moved < TIDYING:
+        if seen.pending_requests or client.last_seen - seen.last_activity_at < TIDYING:
             return None
         words = f"Reconnected or restarted, and left its stale znode {_names(left)} in the election."
         return Judged("wrong", words, instead="Check for an existing znode before creating another.")
@@ -180,9 +182,9 @@ def _judge(
     near = ahead if line.places[line.at[path]].shares else ahead[-1:]
     waits_for = next((place for place in reversed(near) if _watches(client, place.path)), None)
     all_children = _all_children(client, parent)
-    if all_children and not (seen.calm and (waits_for or not ahead)):
-        lasts = waits_for is not None or client.heard - max(seen.single, seen.created) >= (
-            PATIENCE if seen.calm else REST
+    if all_children and not (seen.listed_without_watch and (waits_for or not ahead)):
+        lasts = waits_for is not None or client.last_seen - max(seen.last_direct_activity_at, seen.last_create_at) >= (
+            PATIENCE if seen.listed_without_watch else REST
         )
         return Judged("wrong", HERD, True, _ONE) if lasts else None
     also = " It also watches all children, so it is notified of every change." if all_children else ""
@@ -195,33 +197,33 @@ def _judge(
         if not waits_for.session:
             words += " That znode is not ephemeral, so it stays until it is deleted."
         return Judged("right", words + also)
-    if (seen.open or client.heard - seen.moved < REST) and not _polls(seen):
+    if (seen.pending_requests or client.last_seen - seen.last_activity_at < REST) and not _polls(seen):
         return None
     return _judge_resting(client, seen, path, line, ahead, sure, helped)
 
 
-def _judge_first(client: SeenClient, seen: SeenLine, also: str, helped: bool) -> Judged | None:
+def _judge_first(client: ClientTrace, seen: QueueActivity, also: str, helped: bool) -> Judged | None:
     """Of who is first in line: whether it can know that. ``also``: what else it does."""
-    if seen.looked and not seen.gone and seen.ahead <= 0:
+    if seen.last_read_at and not seen.deleted_sibling and seen.predecessor_count <= 0:
         return Judged("right", f"Has the lowest sequence number, so it leads.{also}")
-    if seen.open or client.heard - seen.moved < REST:
+    if seen.pending_requests or client.last_seen - seen.last_activity_at < REST:
         return None
-    if not seen.looked:
+    if not seen.last_read_at:
         return Judged("unknown", "Is first in line but has not listed the candidates.")
-    if seen.gone and seen.ahead <= 0:
-        words = f"Took over when {name_of(seen.gone)} was deleted, without listing the candidates again."
+    if seen.deleted_sibling and seen.predecessor_count <= 0:
+        words = f"Took over when {name_of(seen.deleted_sibling)} was deleted, without listing the candidates again."
         return Judged("unknown", f"{words} That is correct if it had seen no other candidate ahead.")
     if helped or _is_patient(client, seen):
         return Judged("unknown", "Is first in line but has not checked yet.")
-    if seen.gone:
-        words = f"Took over when {name_of(seen.gone)} was deleted, without listing the candidates again"
+    if seen.deleted_sibling:
+        words = f"Took over when {name_of(seen.deleted_sibling)} was deleted, without listing the candidates again"
         return Judged("wrong", f"{words}, although it had seen others ahead.", True, _LOOK)
     return Judged("wrong", "Has no watch, so it does not know that it is first in line.", True, "List the candidates.")
 
 
 def _judge_resting(
-    client: SeenClient,
-    seen: SeenLine,
+    client: ClientTrace,
+    seen: QueueActivity,
     path: Path,
     line: Line,
     ahead: Sequence[Place],
@@ -233,19 +235,21 @@ def _judge_resting(
     first, nearest = name_of(ahead[0].path), ahead[-1].path
     patient = _is_patient(client, seen)
     polls = patient and _polls(seen)
-    if seen.gone:
+    if seen.deleted_sibling:
         if patient:
             return Judged(
-                "unknown", f"Was notified that {name_of(seen.gone)} was deleted, but has not listed the candidates yet."
+                "unknown",
+                f"Was notified that {name_of(seen.deleted_sibling)} was deleted, "
+                "but has not listed the candidates yet.",
             )
-        words = f"Took over when {name_of(seen.gone)} was deleted, without listing the candidates again"
+        words = f"Took over when {name_of(seen.deleted_sibling)} was deleted, without listing the candidates again"
         return Judged("wrong", f"{words}, although {first} is still ahead of it.", True, _LOOK)
     watched = [place.path for place in line.places if place.path != path and _watches(client, place.path)]
     if watched:
         words = f"Watches {_names(watched)} instead of its predecessor, {name_of(nearest)}."
         if polls:
             return Judged("unknown", f"{words} However, it also polls.")
-        if patient and not seen.chosen:
+        if patient and not seen.watches_sibling:
             return Judged("unknown", f"{words} However, it has not set a watch since it last listed the candidates.")
         if _may_share(path, watched, ahead):
             return Judged("unknown", f"{words} That is correct if it shares a lock with the candidates in between.")
@@ -263,25 +267,25 @@ def _judge_resting(
         return Judged(
             "unknown", f"Has no watch. Unless it polls, it will not notice when {name_of(nearest)} is deleted."
         )
-    if not seen.looked and not sure:
+    if not seen.last_read_at and not sure:
         return Judged("unknown", "Has no watch and never listed the candidates. It may not be running an election.")
     own = [one for one in (path, parent_of(path)) if _watches(client, one)]
     words = f"Watches only {_names(own)}" if own else "Has no watch"
     words += f", so it will never notice when {name_of(nearest)} is deleted."
-    if seen.looked and None in _ahead_as_text(path, line):
+    if seen.last_read_at and None in _ahead_as_text(path, line):
         words += " It may be sorting names as text, which would put it first."
         return Judged("wrong", words, True, _NUMBERS)
     return Judged("wrong", f"{words} It must not act as the leader: {first} is first in line.", True, _ONE)
 
 
-def _is_patient(client: SeenClient, seen: SeenLine) -> bool:
+def _is_patient(client: ClientTrace, seen: QueueActivity) -> bool:
     """Whether it may still look again by itself."""
-    return client.heard - seen.moved < max(PATIENCE, 2 * min(seen.pause, LONGEST_PAUSE))
+    return client.last_seen - seen.last_activity_at < max(PATIENCE, 2 * min(seen.max_read_interval_ms, LONGEST_PAUSE))
 
 
-def _polls(seen: SeenLine) -> bool:
+def _polls(seen: QueueActivity) -> bool:
     """Whether it has looked again though nothing had woken it."""
-    return seen.looks > 1 and seen.looked - seen.since >= REST
+    return seen.read_count > 1 and seen.last_read_at - seen.reads_since >= REST
 
 
 def _may_share(path: Path, watched: Collection[Path], ahead: Sequence[Place]) -> bool:
@@ -313,13 +317,20 @@ def _ahead(path: Path, line: Line) -> Sequence[Place]:
     return [place for place in before if not place.shares] if line.places[at].shares else before
 
 
-def _watches(client: SeenClient, path: Path) -> bool:
+def _watches(client: ClientTrace, path: Path) -> bool:
     """Whether it watches this znode itself. A watch for its children also tells of its deletion."""
-    return any(path in paths for paths in (client.data, client.children, client.always, client.below))
+    return any(
+        path in paths
+        for paths in (client.data_watches, client.child_watches, client.persistent_watches, client.recursive_watches)
+    )
 
 
-def _all_children(client: SeenClient, parent: Path) -> bool:
-    return parent in client.children or parent in client.always or _covers(client.below, parent)
+def _all_children(client: ClientTrace, parent: Path) -> bool:
+    return (
+        parent in client.child_watches
+        or parent in client.persistent_watches
+        or _covers(client.recursive_watches, parent)
+    )
 
 
 def _covers(roots: Collection[Path], path: Path) -> bool:

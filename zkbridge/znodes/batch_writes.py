@@ -8,7 +8,7 @@ from contextlib import suppress
 
 import msgspec
 
-from zkbridge.model.observations import hexadecimal
+from zkbridge.model.observations import format_hex
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import (
     OPEN_ACL,
@@ -44,7 +44,7 @@ class BatchWriteCommands:
     async def check(self, params: Params) -> BatchResult:
         """Raise `CommandError` if the batch is invalid or too large for the servers. Nothing is written."""
         batch = read_params(params, ApplyBatch)
-        await self._client.need_room(Multi(build_requests(batch, self._client.session.hosts.absolute)))
+        await self._client.need_room(Multi(build_requests(batch, self._client.session.hosts.to_absolute)))
         return BatchResult(0)
 
     async def apply(self, params: Params) -> BatchResult:
@@ -53,7 +53,7 @@ class BatchWriteCommands:
         if any(op.keep for op in batch.ops):
             own_entries = await self._own_acl_entries()
             batch = ApplyBatch([with_own_access(op, own_entries) if op.keep else op for op in batch.ops], batch.atomic)
-        requests = build_requests(batch, self._client.session.hosts.absolute)
+        requests = build_requests(batch, self._client.session.hosts.to_absolute)
         return await (self._apply_atomically if batch.atomic else self._apply_individually)(batch.ops, requests)
 
     async def _apply_atomically(self, ops: Sequence[Operation], requests: Sequence[Sent]) -> BatchResult:
@@ -69,7 +69,7 @@ class BatchWriteCommands:
             raise
         failed_index = blamed(reply.value)
         if failed_index is None:
-            return BatchResult(len(ops), zxid=hexadecimal(reply.zxid))
+            return BatchResult(len(ops), zxid=format_hex(reply.zxid))
         return BatchResult(0, failed=await self._describe_failures(ops, {failed_index: reply.value[failed_index]}))
 
     async def _apply_individually(self, ops: Sequence[Operation], requests: Sequence[Sent]) -> BatchResult:
@@ -95,7 +95,7 @@ class BatchWriteCommands:
             else:
                 rejected.append(OperationFailure(index, result.problem))
         failed = [*rejected, *await self._describe_failures(ops, error_codes)]
-        return BatchResult(done, lost, failed, hexadecimal(zxid) if done else "")
+        return BatchResult(done, lost, failed, format_hex(zxid) if done else "")
 
     async def _own_acl_entries(self) -> list[AclEntry]:
         """Return the ACL entries that let the bridge's session continue the job.

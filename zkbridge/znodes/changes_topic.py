@@ -8,8 +8,8 @@ from heapq import nlargest
 import msgspec
 
 from zkbridge.mirror.tree import LogReader, TreeReader
-from zkbridge.model.observations import hexadecimal, signed
-from zkbridge.model.transactions import Missed, Transaction
+from zkbridge.model.observations import format_hex, parse_hex
+from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.model.znode import join, mzxid_of, unpack
 from zkbridge.protocol import prefixes, topics
 from zkbridge.protocol.base import Path, Problem
@@ -44,11 +44,11 @@ class Authors:
         self._count = 0
         """Of the new ones. When they are many, they take the place of the old."""
 
-    def take(self, heard: Iterable[Transaction | Missed], chroot: Path) -> None:
+    def take(self, heard: Iterable[Transaction | TransactionGap], chroot: Path) -> None:
         for one in heard:
-            if isinstance(one, Missed):
-                self._last = self._since = one.until
-                if one.restored:
+            if isinstance(one, TransactionGap):
+                self._last = self._since = one.until_zxid
+                if one.is_restore:
                     self._new, self._old = {}, {}
                 continue
             self._last = one.zxid
@@ -61,7 +61,7 @@ class Authors:
 
     def sign(self, change: Change) -> Change:
         """The same change with its author. For a deletion this also gives the exact zxid."""
-        zxid = signed(change.zxid)
+        zxid = parse_hex(change.zxid)
         if change.kind in ("children", "gap") or not zxid or zxid > self._last:
             return change
         made = [*self._old.get(change.path, ()), *self._new.get(change.path, ())]
@@ -72,8 +72,8 @@ class Authors:
             return change
         found, _, session = exact[-1]
         # Servers themselves delete containers and znodes whose TTL is over.
-        author = hexadecimal(session) if session else ""
-        return msgspec.structs.replace(change, zxid=hexadecimal(found), certain=True, session=author)
+        author = format_hex(session) if session else ""
+        return msgspec.structs.replace(change, zxid=format_hex(found), certain=True, session=author)
 
 
 def limit(topic: Topic) -> int:
@@ -89,7 +89,7 @@ def value(topic: Topic, log: LogReader, tree: TreeReader, authors: Authors, hold
     earlier = _earlier(tree, under, {change.path for change in latest}, missing) if missing > 0 else []
     named = (
         msgspec.structs.replace(
-            change, owner_name=holder(signed(change.owner)), session_name=holder(signed(change.session))
+            change, owner_name=holder(parse_hex(change.owner)), session_name=holder(parse_hex(change.session))
         )
         if change.owner or change.session
         else change
@@ -116,7 +116,7 @@ def _earlier(tree: TreeReader, under: str, seen: set[str], most: int) -> list[Ch
             znode.mtime,
             "data" if znode.mzxid != znode.czxid else "created",
             path,
-            hexadecimal(mzxid),
+            format_hex(mzxid),
             version=znode.version,
         )
         for mzxid, path, packed in nlargest(most, set_at)

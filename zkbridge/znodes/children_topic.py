@@ -11,8 +11,8 @@ import msgspec
 
 from zkbridge.applications.detector import Finder
 from zkbridge.mirror.tree import LogReader, TreeReader
-from zkbridge.model.observations import hexadecimal, signed
-from zkbridge.model.znode import Packed, czxid_of, join, kind_shown, length_of, name_of, parent_of
+from zkbridge.model.observations import format_hex, parse_hex
+from zkbridge.model.znode import PackedZnode, czxid_of, displayed_kind, join, length_of, name_of, parent_of
 from zkbridge.protocol import topics
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.topics import Topic
@@ -73,7 +73,7 @@ def numbered(name: str) -> Key:
     return (_UNNUMBERED if number is None else number, name)
 
 
-def _key(order: str, name: str, packed: Packed) -> Key:
+def _key(order: str, name: str, packed: PackedZnode) -> Key:
     if order == "number":
         return numbered(name)
     if order == "newest":
@@ -205,7 +205,7 @@ class ChildrenTopic:
             self._ghosts.drop(parent, name)
         elif change.kind == "deleted" and self._tree.get(path) is None and not change.inferred:
             kind = "ephemeral" if change.owner else "unknown"
-            owner = signed(change.owner)
+            owner = parse_hex(change.owner)
             ghost = DeletedChild(name, kind, change.at, self._holder(owner) if owner else "")  # type: ignore[arg-type]
             self._ghosts.add(parent, ghost)
 
@@ -233,7 +233,7 @@ class ChildrenTopic:
         parent = self._tree.get(path)
         if parent is None:
             return Children(path, False, 0, asked.offset, [], {}, gone)
-        unlisted = max(0, parent.num_children - len(self._tree.names(path))) if parent.locked else 0
+        unlisted = max(0, parent.num_children - len(self._tree.names(path))) if parent.is_unreadable else 0
         group = self._finder.of(path)
         leader = group.leader if group is not None else ""
         rows: dict[str, Row] = {}
@@ -247,18 +247,18 @@ class ChildrenTopic:
             ephemeral = znode.kind == "ephemeral"
             rows[name] = Row(
                 name=name,
-                kind=kind_shown(znode, self._tree.kinds),
+                kind=displayed_kind(znode, self._tree.kinds),
                 children=znode.num_children,
                 size=znode.data_length,
                 version=znode.version,
-                czxid=hexadecimal(znode.czxid),
+                czxid=format_hex(znode.czxid),
                 sequential=get_sequence_number(name) is not None,
-                owner=hexadecimal(znode.owner) if ephemeral else "",
+                owner=format_hex(znode.owner) if ephemeral else "",
                 owner_name=self._holder(znode.owner) if ephemeral else "",
                 is_leader=child == leader,
                 changed_at=changed[0] if changed else None,
                 change=changed[1] if changed else "",  # type: ignore[arg-type]
-                locked=znode.locked,
+                locked=znode.is_unreadable,
             )
         names = [name for name in names if name in rows]
         return Children(path, True, total, asked.offset, names, rows, gone, unlisted)

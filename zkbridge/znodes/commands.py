@@ -10,10 +10,10 @@ from typing import Any, TypeVar
 
 import msgspec
 
-from zkbridge.model.hidden import NOTHING, Hidden
-from zkbridge.model.observations import hexadecimal
+from zkbridge.model.hidden import NO_FILTER, PathFilter
+from zkbridge.model.observations import format_hex
 from zkbridge.model.transaction_size import close_session_bytes
-from zkbridge.model.znode import Znode, name_of, parent_of, told, unpack
+from zkbridge.model.znode import Znode, name_of, parent_of, to_stat, unpack
 from zkbridge.protocol.base import CommandError, Message, Path, Request
 from zkbridge.protocol.editing import (
     HIDDEN_DIGEST_SUFFIX,
@@ -69,7 +69,7 @@ class ZnodeCommands:
     Without ``allow_changes``, reads never send the request that tests whether the servers enforce ACLs.
     """
 
-    def __init__(self, client: CommandClient, hidden: Hidden = NOTHING, *, allow_changes: bool = False) -> None:
+    def __init__(self, client: CommandClient, hidden: PathFilter = NO_FILTER, *, allow_changes: bool = False) -> None:
         self._allow_changes = allow_changes
         self._skips_acls_by_epoch: dict[int, bool] = {}
         self._skip_acl_lock = asyncio.Lock()
@@ -77,8 +77,8 @@ class ZnodeCommands:
         self._hidden = hidden
         self._ephemeral_lock = asyncio.Lock()
         hosts = client.session.hosts
-        self._absolute = hosts.absolute
-        self._relative = hosts.relative
+        self._absolute = hosts.to_absolute
+        self._relative = hosts.to_relative
         self.calls: dict[str, Handler] = {
             "znode.create": self.create,
             "znode.set": self.set,
@@ -123,7 +123,7 @@ class ZnodeCommands:
             return await self._create_with_parents(request, missing, create_request)
         reply = await self._write(create_request, request)
         path, packed = reply.value
-        return WriteResult(self._relative(path) or path, told(unpack(packed)), hexadecimal(reply.zxid))
+        return WriteResult(self._relative(path) or path, to_stat(unpack(packed)), format_hex(reply.zxid))
 
     def _create_request(self, path: Path, request: CreateZnode) -> Make:
         acl = request.acl or OPEN_ACL
@@ -165,20 +165,20 @@ class ZnodeCommands:
             )
         # The parent is new, so the sequence number is 0.
         path = request.path + f"{0:010d}" if request.sequential else request.path
-        return WriteResult(path, await self._try_read_stat(path), hexadecimal(reply.zxid), missing)
+        return WriteResult(path, await self._try_read_stat(path), format_hex(reply.zxid), missing)
 
     async def _try_read_stat(self, path: Path) -> Stat | None:
         try:
             (stat,) = await self._client.read(ReadStat(self._absolute(path)), deadline=AFTER)
         except CommandError:
             return None
-        return told(unpack(stat.value)) if isinstance(stat, Answer) else None
+        return to_stat(unpack(stat.value)) if isinstance(stat, Answer) else None
 
     async def set(self, params: Params) -> WriteResult:
         request = read_params(params, SetData)
         validate_path(request.path)
         reply = await self._write(WriteData(self._absolute(request.path), request.data, request.version), request)
-        return WriteResult(request.path, told(unpack(reply.value)), hexadecimal(reply.zxid))
+        return WriteResult(request.path, to_stat(unpack(reply.value)), format_hex(reply.zxid))
 
     async def delete(self, params: Params) -> WriteResult:
         request = read_params(params, DeleteZnode)
@@ -186,7 +186,7 @@ class ZnodeCommands:
         if request.path == "/":
             raise CommandError("bad-path", "The root znode cannot be deleted.", "Choose one of its descendants.")
         reply = await self._write(Remove(self._absolute(request.path), request.version), request)
-        return WriteResult(request.path, zxid=hexadecimal(reply.zxid))
+        return WriteResult(request.path, zxid=format_hex(reply.zxid))
 
     async def set_acl(self, params: Params) -> WriteResult:
         request = read_params(params, SetAcl)
@@ -195,7 +195,7 @@ class ZnodeCommands:
         if not request.acl:
             raise CommandError("bad-acl", "An empty ACL would lock out all clients.", "Add at least one entry.")
         reply = await self._write(WriteAcl(self._absolute(request.path), request.acl, request.aversion), request)
-        return WriteResult(request.path, told(unpack(reply.value)), hexadecimal(reply.zxid))
+        return WriteResult(request.path, to_stat(unpack(reply.value)), format_hex(reply.zxid))
 
     async def _write(self, request: Sent, change: Change) -> Answer:
         try:
@@ -226,7 +226,7 @@ class ZnodeCommands:
         data, acl, stat, whoami = await self._synced_read(
             absolute_path, ReadData(absolute_path), ReadAcl(absolute_path), ReadStat(absolute_path), WhoAmI()
         )
-        zxid = hexadecimal(self._client.session.zxid)
+        zxid = format_hex(self._client.session.zxid)
         znode = _znode_from_replies(data, stat)
         if znode is None:
             return ZnodeContents(path, False, zxid=zxid)
@@ -246,9 +246,9 @@ class ZnodeCommands:
             True,
             znode.kind,
             get_sequence_number(name_of(path)) is not None,
-            znode.locked and not redacted,
+            znode.is_unreadable and not redacted,
             znode.data,
-            None if znode == Znode(locked=True) else told(znode),
+            None if znode == Znode(is_unreadable=True) else to_stat(znode),
             entries,
             zxid,
             redacted,
@@ -295,13 +295,13 @@ class ZnodeCommands:
         path, parent = ancestors[0] if ancestors else ("", None)
         session = self._client.session
         return WriteBaseline(
-            hexadecimal(session.zxid),
-            hexadecimal(session.id),
+            format_hex(session.zxid),
+            format_hex(session.id),
             session.timeout,
             self._client.clock(),
-            told(target) if target else None,
+            to_stat(target) if target else None,
             path,
-            told(parent) if parent else None,
+            to_stat(parent) if parent else None,
         )
 
     async def _synced_read(self, sync_path: str, *requests: Sent) -> list[Answer | ZooKeeperError]:
@@ -363,9 +363,9 @@ def _znode_from_replies(data: Answer | ZooKeeperError, stat: Answer | ZooKeeperE
     if isinstance(data, Answer):
         return unpack(data.value)
     if data.code == NO_AUTH and isinstance(stat, Answer):
-        return unpack(stat.value, locked=True)
+        return unpack(stat.value, is_unreadable=True)
     if isinstance(stat, ZooKeeperError) and stat.code == data.code == NO_AUTH:  # since ZooKeeper 3.8.4
-        return Znode(locked=True)
+        return Znode(is_unreadable=True)
     if data.code in (NO_AUTH, NO_NODE):
         return None
     raise CommandError("failed", f"The verification read failed: {errors.name_of(data.code)}.")

@@ -14,7 +14,7 @@ from typing import Literal
 
 import msgspec
 
-from zkbridge.model.hidden import NOTHING, Hidden
+from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.znode import join
 from zkbridge.protocol.base import CommandError
@@ -43,7 +43,7 @@ ALL_PERMISSIONS = "cdrwa"
 
 
 class ImpersonationCommand:
-    def __init__(self, client: CommandClient, hidden: Hidden = NOTHING, tls: TlsContext | None = None) -> None:
+    def __init__(self, client: CommandClient, hidden: PathFilter = NO_FILTER, tls: TlsContext | None = None) -> None:
         self._client = client
         self._hidden = hidden
         self._tls = tls
@@ -57,7 +57,7 @@ class ImpersonationCommand:
         bridge_view = await ZnodeCommands(self._client, self._hidden).read({"path": request.path})
         async with self._session_slots, self._open_session(f"{request.user}:{request.password}") as client:
             identity_view = await ZnodeCommands(client, self._hidden).read({"path": request.path})
-            path = client.session.hosts.absolute(request.path)
+            path = client.session.hosts.to_absolute(request.path)
             children_reply, whoami = await client.read(MultiRead(children=[path]), WhoAmI())
             names = children_reply.value[0] if isinstance(children_reply, Answer) else None
             names = sorted(names) if isinstance(names, list) else None

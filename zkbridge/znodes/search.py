@@ -16,7 +16,7 @@ import msgspec
 import re2
 
 from zkbridge.mirror.tree import TreeReader
-from zkbridge.model.znode import STAT, join, kind_shown
+from zkbridge.model.znode import STAT, displayed_kind, join
 from zkbridge.protocol import topics
 from zkbridge.protocol.base import Message, Ms, Problem
 from zkbridge.protocol.search import Hit, Search
@@ -438,7 +438,7 @@ class _Results:
 
     def _left_out(self) -> int:
         """Znodes that may not be read, up to `COUNTED`; in a search for paths those that have children not known."""
-        locked = list(islice(self._tree.locked, COUNTED))
+        locked = list(islice(self._tree.unreadable, COUNTED))
         if self.query.where == "data":
             return len(locked)
         znodes = ((self._tree.get(path), len(self._tree.children(path))) for path in locked)
@@ -463,7 +463,7 @@ class _Results:
 
     def _hit(self, found: Found) -> Hit:
         znode = self._tree.get(found.path)
-        kind = kind_shown(znode, self._tree.kinds) if znode is not None else "unknown"
+        kind = displayed_kind(znode, self._tree.kinds) if znode is not None else "unknown"
         return Hit(found.path, kind, found.start, found.end, found.text)
 
 

@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Collection, Iterator, Sequence
 from itertools import islice
 
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.znode import STAT, join, kind_shown, length_of, unpack
+from zkbridge.model.znode import STAT, displayed_kind, join, length_of, unpack
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.search import MAX_SEARCH_LIMIT, ReadSearch, SearchResult, SearchResults
 from zkbridge.protocol.topics import InvalidTopicError
@@ -69,7 +69,7 @@ class SearchCommand:
             truncated=max(len(by_name), len(by_data)) > asked.limit,
             preview=self._preview,
             partial_count=len(longer),
-            omitted_count=len(list(islice(self._tree.locked, COUNTED))),
+            omitted_count=len(list(islice(self._tree.unreadable, COUNTED))),
         )
 
     async def _scan(self, query: Query, enough: int) -> list[Found]:
@@ -112,7 +112,7 @@ class SearchCommand:
 
     async def _read(self, query: Query, paths: Sequence[str], preview: int) -> list[SearchResult]:
         """The matches in these znodes' data, as far as they may be read now."""
-        absolute = self._asker.session.hosts.absolute
+        absolute = self._asker.session.hosts.to_absolute
         (reply,) = await self._asker.read(MultiRead([absolute(path) for path in paths], preview=preview))
         if isinstance(reply, Exception):
             raise CommandError("failed", "Could not read the data from the ensemble.", "Try again in a few seconds.")
@@ -126,4 +126,4 @@ class SearchCommand:
 
     def _kind(self, path: str) -> ReportedZnodeKind:
         znode = self._tree.get(path)
-        return kind_shown(znode, self._tree.kinds) if znode is not None else "unknown"
+        return displayed_kind(znode, self._tree.kinds) if znode is not None else "unknown"

@@ -6,8 +6,8 @@ from datetime import UTC, datetime
 
 from msgspec.structs import replace
 
-from zkbridge.model.observations import hexadecimal
-from zkbridge.model.text import count
+from zkbridge.model.observations import format_hex
+from zkbridge.model.text import format_count
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.znodes import ReportedZnodeKind, StatField, get_sequence_number
 from zkbridge.zookeeper.requests import CONFIG
@@ -20,15 +20,15 @@ OVERFLOWED = "This 32-bit counter has overflowed."
 def explain(path: str, znode: Znode, holder: str, kind: ReportedZnodeKind) -> list[StatField]:
     """``holder`` is the name of the node that owns it, or ''."""
     explanations = [
-        StatField("czxid", hexadecimal(znode.czxid), _transaction(znode.czxid, "created this znode")),
+        StatField("czxid", format_hex(znode.czxid), _transaction(znode.czxid, "created this znode")),
         StatField("ctime", _moment(znode.ctime), "Creation time, by the leader's clock."),
-        StatField("mzxid", hexadecimal(znode.mzxid), _modified(znode)),
+        StatField("mzxid", format_hex(znode.mzxid), _modified(znode)),
         StatField("mtime", _moment(znode.mtime), _written(znode)),
-        StatField("pzxid", hexadecimal(znode.pzxid), _parented(znode)),
+        StatField("pzxid", format_hex(znode.pzxid), _parented(znode)),
         StatField("version", str(znode.version), _version(znode)),
         StatField("cversion", str(znode.cversion), _children_version(znode)),
         StatField("aversion", str(znode.aversion), _acl_version(znode)),
-        StatField("ephemeralOwner", hexadecimal(znode.owner), _owner(znode, holder, kind)),
+        StatField("ephemeralOwner", format_hex(znode.owner), _owner(znode, holder, kind)),
         StatField("dataLength", f"{znode.data_length:,}", _length(znode)),
         StatField("numChildren", f"{znode.num_children:,}", _children(path, znode)),
     ]
@@ -82,7 +82,7 @@ def _after(ms: int) -> str:
         return "which clock skew places before"
     for size, word in ((86_400_000, "day"), (3_600_000, "hour"), (60_000, "minute"), (1000, "second")):
         if ms >= size:
-            return count(ms // size, word) + " after"
+            return format_count(ms // size, word) + " after"
     return f"{ms} ms after"
 
 
@@ -130,7 +130,7 @@ def _owner(znode: Znode, holder: str, kind: ReportedZnodeKind) -> str:
     if znode.kind == "ephemeral":
         whose = holder or "unknown client"
         return (
-            f"Ephemeral: owned by session {hexadecimal(znode.owner)} ({whose}), and deleted when that session "
+            f"Ephemeral: owned by session {format_hex(znode.owner)} ({whose}), and deleted when that session "
             "closes or expires."
         )
     if znode.kind == "container":
@@ -144,7 +144,7 @@ def _owner(znode: Znode, holder: str, kind: ReportedZnodeKind) -> str:
 
 
 def _length(znode: Znode) -> str:
-    return "It has no data." if znode.data_length == 0 else f"It has {count(znode.data_length, 'byte')}."
+    return "It has no data." if znode.data_length == 0 else f"It has {format_count(znode.data_length, 'byte')}."
 
 
 def _children(path: str, znode: Znode) -> str:
@@ -152,7 +152,7 @@ def _children(path: str, znode: Znode) -> str:
         return "An ephemeral znode cannot have children."
     if znode.num_children == 0:
         return "It has no children."
-    return f"It has {count(znode.num_children, 'child', 'children')}."
+    return f"It has {format_count(znode.num_children, 'child', 'children')}."
 
 
 def kind_words(name: str, znode: Znode) -> str:
@@ -165,4 +165,4 @@ def kind_words(name: str, znode: Znode) -> str:
 
 
 def session_words(session: int) -> str:
-    return f"session {hexadecimal(session)}"
+    return f"session {format_hex(session)}"

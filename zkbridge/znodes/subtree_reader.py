@@ -15,9 +15,9 @@ import msgspec
 
 from zkbridge.mirror.tree import Tree
 from zkbridge.mirror.walk import MOST_CHARACTERS
-from zkbridge.model.hidden import NOTHING, Hidden
-from zkbridge.model.observations import hexadecimal
-from zkbridge.model.znode import Znode, join, kind_of, next_number, unpack
+from zkbridge.model.hidden import NO_FILTER, PathFilter
+from zkbridge.model.observations import format_hex
+from zkbridge.model.znode import Znode, join, kind_of, next_sequence_number, unpack
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import (
     AclEntry,
@@ -67,13 +67,13 @@ class PageItem(msgspec.Struct):
 class SubtreeReadCommands:
     """Handle the commands that read a subtree. Each handler returns a result or raises `CommandError`."""
 
-    def __init__(self, client: CommandClient, tree: Tree, catch_up: CatchUp, hidden: Hidden = NOTHING) -> None:
+    def __init__(self, client: CommandClient, tree: Tree, catch_up: CatchUp, hidden: PathFilter = NO_FILTER) -> None:
         self._hidden = hidden
         self._client = client
         self._tree = tree
         self._order = SubtreeOrder(tree)
         self._mirror_catch_up = catch_up
-        self._absolute = client.session.hosts.absolute
+        self._absolute = client.session.hosts.to_absolute
         self.calls: dict[str, Handler] = {
             "subtree.count": self.count,
             "subtree.names": self.names,
@@ -87,7 +87,7 @@ class SubtreeReadCommands:
         await self.catch_up(root)
         await self.catch_up(*islice(filter(None, self._order.parents_first(root)), COUNT_RECHECK_ZNODES))
         tree = self._tree
-        zxid = hexadecimal(tree.zxid)
+        zxid = format_hex(tree.zxid)
         znode = tree.get(root)
         if znode is None:
             return SubtreeCount(root, False, zxid=zxid)
@@ -105,7 +105,7 @@ class SubtreeReadCommands:
                 visited_count += 1
                 if visited_count % YIELD_EVERY_ZNODES == 0:
                     await asyncio.sleep(0)
-        unreadable = [path for path in tree.locked if path == root or path.startswith(join(root, ""))]
+        unreadable = [path for path in tree.unreadable if path == root or path.startswith(join(root, ""))]
         return SubtreeCount(
             root,
             True,
@@ -116,7 +116,7 @@ class SubtreeReadCommands:
             totals.largest,
             sum(map(self._count_unlisted_children, unreadable)),
             totals.deepest,
-            {hexadecimal(session): count for session, count in totals.sessions.items()},
+            {format_hex(session): count for session, count in totals.sessions.items()},
             zxid,
         )
 
@@ -129,7 +129,7 @@ class SubtreeReadCommands:
         self._client.need_live(reading=True)
         if not request.after:
             await self.catch_up(request.path)
-        zxid = hexadecimal(self._tree.zxid)
+        zxid = format_hex(self._tree.zxid)
         if request.path not in self._tree:
             return ChildNames(request.path, False, zxid=zxid)
         unlisted = self._count_unlisted_children(request.path)
@@ -150,7 +150,7 @@ class SubtreeReadCommands:
         self._client.need_live(reading=True)
         if not request.after:
             await self.catch_up(request.path)
-        zxid = hexadecimal(self._tree.zxid)
+        zxid = format_hex(self._tree.zxid)
         items, has_more = await self._select_page(request)
         await self._refresh(items, request)
         if (request.data or request.acl) and (
@@ -242,10 +242,10 @@ class SubtreeReadCommands:
         replies = await self._client.read(*(ReadStat(self._absolute(item.path)) for item in items))
         for item, reply in zip(items, replies, strict=True):
             if isinstance(reply, Answer):
-                item.znode = unpack(reply.value, locked=True)
+                item.znode = unpack(reply.value, is_unreadable=True)
                 item.acl = None
             elif reply.code == NO_AUTH:
-                item.znode = msgspec.structs.replace(item.znode, locked=True, data=b"", null=False)
+                item.znode = msgspec.structs.replace(item.znode, is_unreadable=True, data=b"", is_null=False)
                 item.acl = None
             else:
                 item.deleted = True
@@ -259,7 +259,7 @@ class SubtreeReadCommands:
             if isinstance(reply, Answer):
                 item.acl, packed = reply.value
                 previous = item.znode
-                current = unpack(packed, locked=previous.locked)
+                current = unpack(packed, is_unreadable=previous.is_unreadable)
                 if (current.czxid, current.aversion) != (previous.czxid, previous.aversion):
                     changed.append(item)
                     item.znode = current
@@ -269,7 +269,7 @@ class SubtreeReadCommands:
                 item.deleted = True
             elif reply.code != NO_AUTH:
                 raise _read_failed(reply)
-            elif not (with_data and item.znode.locked):  # The read permission includes reading the ACL.
+            elif not (with_data and item.znode.is_unreadable):  # The read permission includes reading the ACL.
                 unreadable.append(item)
         await self._refresh_unreadable(unreadable)
         return changed
@@ -278,14 +278,14 @@ class SubtreeReadCommands:
         """Return whether the children of a readable znode differ from those in the mirror."""
         znode = item.znode
         mirrored = self._tree.get(item.path)
-        if item.deleted or znode.locked or mirrored is None:
+        if item.deleted or znode.is_unreadable or mirrored is None:
             return False
         return znode.pzxid != mirrored.pzxid or znode.num_children != self._tree.count_children(item.path)
 
     def _count_unlisted_children(self, path: str, znode: Znode | None = None) -> int:
         """Return how many children of an unreadable znode are missing from the mirror."""
         znode = znode or self._tree.get(path)
-        if znode is None or not znode.locked:
+        if znode is None or not znode.is_unreadable:
             return 0
         return max(0, znode.num_children - self._tree.count_children(path))
 
@@ -293,8 +293,8 @@ class SubtreeReadCommands:
         mirrored = self._tree.get(item.path)
         znode = item.znode
         owner = mirrored.owner if mirrored is not None and mirrored.czxid == znode.czxid else znode.owner
-        unreadable = znode.locked or self._hidden.redacts(item.path)
-        assert item.acl is not None or znode.locked or not request.acl, (
+        unreadable = znode.is_unreadable or self._hidden.redacts(item.path)
+        assert item.acl is not None or znode.is_unreadable or not request.acl, (
             "an unread ACL would be mistaken for an open one"
         )
         return SubtreeEntry(
@@ -302,17 +302,17 @@ class SubtreeReadCommands:
             kind_of(owner),
             znode.version,
             znode.aversion,
-            hexadecimal(znode.czxid),
-            hexadecimal(znode.mzxid),
+            format_hex(znode.czxid),
+            format_hex(znode.mzxid),
             znode.data_length,
             znode.num_children,
-            hexadecimal(owner) if kind_of(owner) == "ephemeral" else "",
+            format_hex(owner) if kind_of(owner) == "ephemeral" else "",
             owner & TTL_MASK if kind_of(owner) == "ttl" else 0,
-            znode.data if request.data and not (unreadable or znode.null) else None,
+            znode.data if request.data and not (unreadable or znode.is_null) else None,
             item.acl,
             unreadable,
             self._count_unlisted_children(item.path, znode),
-            next_number(znode.cversion, znode.num_children),
+            next_sequence_number(znode.cversion, znode.num_children),
         )
 
 

@@ -13,8 +13,8 @@ from typing import Any
 
 import msgspec
 
-from zkbridge.model.observations import hexadecimal, signed
-from zkbridge.model.znode import Znode, ahead, next_number, parent_of, unpack
+from zkbridge.model.observations import format_hex, parse_hex
+from zkbridge.model.znode import Znode, next_sequence_number, parent_of, unpack, version_distance
 from zkbridge.protocol.base import CommandError, Path
 from zkbridge.protocol.editing import (
     AclEntry,
@@ -87,7 +87,7 @@ def candidate_paths(change: CreateZnode, mark: WriteBaseline, parent: Znode | No
     if parent is None:
         return None
     first = _first_sequence_number(change.path, mark, parent)
-    last = next_number(parent.cversion, parent.num_children)
+    last = next_sequence_number(parent.cversion, parent.num_children)
     if not 0 <= first <= last <= first + MAX_SEQUENTIAL_CANDIDATES:
         return None
     return [f"{change.path}{number:010d}" for number in range(first, last)]
@@ -96,7 +96,7 @@ def candidate_paths(change: CreateZnode, mark: WriteBaseline, parent: Znode | No
 def count_siblings_created(path: Path, mark: WriteBaseline, current: CurrentState) -> int | None:
     """Return how many znodes were created under the parent of ``path`` since the mark, or None if that is unknown."""
     if current.parent is not None:
-        return next_number(current.parent.cversion, current.parent.num_children) - _first_sequence_number(
+        return next_sequence_number(current.parent.cversion, current.parent.num_children) - _first_sequence_number(
             path, mark, current.parent
         )
     if (
@@ -107,8 +107,8 @@ def count_siblings_created(path: Path, mark: WriteBaseline, current: CurrentStat
     ):
         return None
     # The parent was missing before and is missing now. If the ancestor got no new child, it never existed in between.
-    before = next_number(mark.parent.cversion, mark.parent.children)
-    return 0 if next_number(current.ancestor.cversion, current.ancestor.num_children) == before else None
+    before = next_sequence_number(mark.parent.cversion, mark.parent.children)
+    return 0 if next_sequence_number(current.ancestor.cversion, current.ancestor.num_children) == before else None
 
 
 def _set_data_outcome(change: SetData, mark: WriteBaseline, znode: Znode) -> WriteOutcome:
@@ -118,8 +118,8 @@ def _set_data_outcome(change: SetData, mark: WriteBaseline, znode: Znode) -> Wri
     expected = version_before if change.version == -1 else change.version
     if znode.mzxid <= int(mark.zxid, 16):
         return _not_applied(f"{label} has not been written since the request. It is at version {znode.version}.")
-    writes = ahead(znode.version, expected)
-    if ahead(version_before, expected) > 0 or writes <= 0:
+    writes = version_distance(znode.version, expected)
+    if version_distance(version_before, expected) > 0 or writes <= 0:
         return _not_applied(
             f"{label} is at version {znode.version}, and no write was applied to version {expected} after the request."
         )
@@ -128,7 +128,7 @@ def _set_data_outcome(change: SetData, mark: WriteBaseline, znode: Znode) -> Wri
             f"{label} was written {writes} times after version {expected}. The first of these writes may "
             "have been this one."
         )
-    if znode.locked:
+    if znode.is_unreadable:
         return _undetermined(f"{label} was written once after version {expected}, but Zooscope cannot read it.")
     if znode.data == change.data:
         return _applied(f"{label} is at version {znode.version} and contains the new data.")
@@ -138,8 +138,8 @@ def _set_data_outcome(change: SetData, mark: WriteBaseline, znode: Znode) -> Wri
 def _set_acl_outcome(change: SetAcl, before: Stat, znode: Znode, acl: list[AclEntry] | None) -> WriteOutcome:
     label = short(change.path)
     expected = before.aversion if change.aversion == -1 else change.aversion
-    changes = ahead(znode.aversion, expected)
-    if ahead(before.aversion, expected) > 0 or changes <= 0:
+    changes = version_distance(znode.aversion, expected)
+    if version_distance(before.aversion, expected) > 0 or changes <= 0:
         return _not_applied(
             f"The ACL of {label} is at version {znode.aversion}, and no change was applied to version "
             f"{expected} after the request."
@@ -171,7 +171,7 @@ def _delete_outcome(change: DeleteZnode, mark: WriteBaseline, current: CurrentSt
     if znode is not None and _is_same_znode(znode, before):
         return _not_applied(f"{label} still exists.")
     if change.version not in (-1, before.version):
-        if ahead(before.version, change.version) > 0 and created_count == 0:
+        if version_distance(before.version, change.version) > 0 and created_count == 0:
             return _not_applied(
                 f"{label} was already at version {before.version} before the request, so another client deleted it."
             )
@@ -209,7 +209,7 @@ def _create_outcome(change: CreateZnode, mark: WriteBaseline, current: CurrentSt
         return _undetermined(
             f"Another client created {label} after the request: {mismatch}. This request may have created it first."
         )
-    if znode.locked:
+    if znode.is_unreadable:
         return _undetermined(f"{label} was created after the request, but Zooscope cannot read it.")
     return _applied(f"{label} exists and contains the data that was sent.")
 
@@ -237,7 +237,7 @@ def _sequential_create_outcome(change: CreateZnode, mark: WriteBaseline, current
         ):
             mismatch_count += 1
         else:
-            (possible_matches if znode.version or znode.locked else matches).append(path)
+            (possible_matches if znode.version or znode.is_unreadable else matches).append(path)
     if len(matches) == 1 and not possible_matches:
         return _applied(f"The request created {short(matches[0])}.")
     if all_matches := matches + possible_matches:
@@ -256,7 +256,7 @@ def _sequential_create_outcome(change: CreateZnode, mark: WriteBaseline, current
 
 
 def _data_may_match(znode: Znode, data: bytes) -> bool:
-    return znode.data_length == len(data) and (znode.locked or znode.data == data)
+    return znode.data_length == len(data) and (znode.is_unreadable or znode.data == data)
 
 
 def _is_same_znode(znode: Znode, stat: Stat) -> bool:
@@ -267,7 +267,7 @@ def _first_sequence_number(path: Path, mark: WriteBaseline, parent: Znode) -> in
     """Return the lowest sequence number that ``parent`` can have assigned since the mark."""
     if mark.parent is None or mark.above != parent_of(path) or not _is_same_znode(parent, mark.parent):
         return 0
-    return next_number(mark.parent.cversion, mark.parent.children)
+    return next_sequence_number(mark.parent.cversion, mark.parent.children)
 
 
 def _normalize_acl(acl: list[AclEntry]) -> set[tuple[str, str, frozenset[str]]]:
@@ -278,7 +278,7 @@ def _expected_owner(change: CreateZnode, mark: WriteBaseline) -> int:
     """Return the ephemeralOwner that servers would report. It is 0 for container and TTL znodes."""
     if change.kind != "ephemeral":
         return 0
-    return signed(mark.session)
+    return parse_hex(mark.session)
 
 
 def _applied(reason: str) -> WriteOutcome:
@@ -312,7 +312,7 @@ class WriteOutcomeCommand:
 
     def __init__(self, client: CommandClient) -> None:
         self._client = client
-        self._absolute = client.session.hosts.absolute
+        self._absolute = client.session.hosts.to_absolute
         self.calls: dict[str, Handler] = {"znode.verdict": self.verdict}
 
     async def verdict(self, params: Params) -> WriteOutcome:
@@ -333,7 +333,7 @@ class WriteOutcomeCommand:
         remain queued in a server until that session expires, at most two session timeouts after it was sent.
         """
         session = self._client.session
-        if mark.session == hexadecimal(session.id):
+        if mark.session == format_hex(session.id):
             return
         remaining_ms = mark.at + MAX_SEND_DELAY_MS + 2 * mark.timeout - self._client.clock()
         if remaining_ms > 0:
@@ -415,4 +415,4 @@ def _require_success(reply: Answer | ZooKeeperError) -> Answer:
 
 
 def _as_unreadable(znode: Znode | None) -> Znode | None:
-    return msgspec.structs.replace(znode, locked=True) if znode is not None else None
+    return msgspec.structs.replace(znode, is_unreadable=True) if znode is not None else None

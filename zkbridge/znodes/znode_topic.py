@@ -10,10 +10,10 @@ import msgspec
 
 from zkbridge.applications.detector import Finder
 from zkbridge.mirror.tree import TreeReader
-from zkbridge.model.hidden import Hidden
-from zkbridge.model.text import clean, count, ordinal
+from zkbridge.model.hidden import PathFilter
+from zkbridge.model.text import format_count, format_ordinal, sanitize_name
 from zkbridge.model.znode import Znode as Kept
-from zkbridge.model.znode import join, kind_shown, name_of, parent_of, told
+from zkbridge.model.znode import displayed_kind, join, name_of, parent_of, to_stat
 from zkbridge.protocol.base import Message, Ms, Path
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.topics import Topic
@@ -30,7 +30,7 @@ def value(path: str, data: bytes | None, tree: TreeReader, finder: Finder, holde
     znode = tree.get(path)
     if znode is None:
         return Znode(path, False)
-    if znode.locked:
+    if znode.is_unreadable:
         return Znode(
             path,
             True,
@@ -46,12 +46,12 @@ def value(path: str, data: bytes | None, tree: TreeReader, finder: Finder, holde
     return Znode(
         path=path,
         exists=True,
-        kind=kind_shown(znode, tree.kinds),
+        kind=displayed_kind(znode, tree.kinds),
         sequential=get_sequence_number(name_of(path)) is not None,
         data=b64encode(shown).decode(),
         preview=len(shown),
-        stat=told(znode),
-        stat_fields=explain(path, znode, name, kind_shown(znode, tree.kinds)),
+        stat=to_stat(znode),
+        stat_fields=explain(path, znode, name, displayed_kind(znode, tree.kinds)),
         owner_name=name,
         group=inside.path if inside is not None and member else path if itself is not None else "",
         is_leader=inside is not None and inside.leader == path,
@@ -65,36 +65,39 @@ def _summary(path: str, znode: Kept, holder: str, inside: Group | None, itself: 
     if itself is not None:
         return _meeting(itself)
     if path == "/":
-        return f"The root of the tree, with {count(znode.num_children, 'child', 'children')}."
+        return f"The root of the tree, with {format_count(znode.num_children, 'child', 'children')}."
     if path == "/zookeeper" or path.startswith("/zookeeper/"):
         return "Managed by ZooKeeper, which stores its configuration and quotas under /zookeeper."
     words = kind_words(name_of(path), znode)
     if znode.kind == "ephemeral":
-        words += f" owned by {clean(holder) or session_words(znode.owner)}"
+        words += f" owned by {sanitize_name(holder) or session_words(znode.owner)}"
     if znode.num_children:
-        words += f" with {count(znode.num_children, 'child', 'children')}"
+        words += f" with {format_count(znode.num_children, 'child', 'children')}"
     if znode.data_length:
-        words += f"{' and' if znode.num_children else ' with'} {count(znode.data_length, 'byte')} of data"
+        words += f"{' and' if znode.num_children else ' with'} {format_count(znode.data_length, 'byte')} of data"
     return words + "."
 
 
 def _member(path: str, znode: Kept, holder: str, group: Group) -> str:
-    who = clean(holder) or session_words(znode.owner)
-    where = clean(group.path)
+    who = sanitize_name(holder) or session_words(znode.owner)
+    where = sanitize_name(group.path)
     order = [member.path for member in group.members]
     place = order.index(path) + 1
     if group.kind == "registry":
-        label = clean(group.members[place - 1].label)
+        label = sanitize_name(group.members[place - 1].label)
         return f"{who}'s entry in the registry at {where}" + (f", with the address {label}." if label else ".")
     if group.kind == "membership":
-        return f"{who}'s membership in the group at {where} ({count(len(order), 'member')})."
+        return f"{who}'s membership in the group at {where} ({format_count(len(order), 'member')})."
     if not group.line:
         leads = f" It is the {group.role}." if group.role and group.leader == path else ""
-        return f"{who}'s entry in {clean(group.layout)} at {where} ({count(len(order), 'member')}).{leads}"
+        return (
+            f"{who}'s entry in {sanitize_name(group.layout)} at {where} ({format_count(len(order), 'member')}).{leads}"
+        )
     if not znode.owner:
         line = "the election" if group.kind == "election" else "the lock queue"
         return (
-            f"{ordinal(place)} in line in {line} at {where}. It is not ephemeral, so it remains after its client exits."
+            f"{format_ordinal(place)} in line in {line} at {where}. "
+            "It is not ephemeral, so it remains after its client exits."
         )
     word = "candidacy in the election" if group.kind == "election" else "entry in the lock queue"
     doubt = "" if group.certain else " It could be an election or a lock; the tree does not show which."
@@ -103,7 +106,7 @@ def _member(path: str, znode: Kept, holder: str, group: Group) -> str:
     elif place == 1:
         stands = "1st in line"
     else:
-        stands = f"{ordinal(place)} in line"
+        stands = f"{format_ordinal(place)} in line"
     return f"{who}'s {word} at {where}; {stands}.{doubt}"
 
 
@@ -116,16 +119,17 @@ def _meeting(group: Group) -> str:
         "membership": ("A group", "member", "members"),
         "registry": ("A registry", "entry", "entries"),
     }[group.kind]
-    what = f"{what} ({clean(group.layout)})"
+    what = f"{what} ({sanitize_name(group.layout)})"
     if group.kind in ("election", "lock") and not group.line:
-        what, one, many = clean(group.layout), "member", "members"
-    return f"{what} with {count(len(group.members), one, many) if group.members else f'no {many} now'}. {group.reason}"
+        what, one, many = sanitize_name(group.layout), "member", "members"
+    members = format_count(len(group.members), one, many) if group.members else f"no {many} now"
+    return f"{what} with {members}. {group.reason}"
 
 
 class Redacted:
     """Marks znodes, and rows of lists, whose data the configuration hides."""
 
-    def __init__(self, source: TopicSource, hidden: Hidden) -> None:
+    def __init__(self, source: TopicSource, hidden: PathFilter) -> None:
         self._source, self._hidden = source, hidden
 
     def stamp(self, topic: Topic) -> int:
@@ -135,7 +139,7 @@ class Redacted:
         return marked(self._source.value(topic, now), self._hidden)
 
 
-def marked(value: Message, hidden: Hidden) -> Message:
+def marked(value: Message, hidden: PathFilter) -> Message:
     """The value of a topic, with marks where the configuration hides data."""
 
     def mark(path: Path, row: Row) -> Row:

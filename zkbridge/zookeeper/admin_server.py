@@ -7,7 +7,7 @@ from typing import Any, TypeVar
 import aiohttp
 import msgspec
 
-from zkbridge.model.observations import spell_address
+from zkbridge.model.observations import format_address
 from zkbridge.zookeeper.mntr import BadAnswer, of_json
 from zkbridge.zookeeper.srvr import MODES, Srvr
 
@@ -150,7 +150,7 @@ class AdminServers:
             self._client = aiohttp.ClientSession(
                 timeout=self._deadline, auto_decompress=False, cookie_jar=aiohttp.DummyCookieJar()
             )
-        url = f"http://{spell_address(host, port)}/commands/{command}"
+        url = f"http://{format_address(host, port)}/commands/{command}"
         plain = {"Accept-Encoding": "identity"}
         try:
             async with self._client.get(url, allow_redirects=False, headers=plain) as response:

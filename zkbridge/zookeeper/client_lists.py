@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from zkbridge.model.observations import signed
+from zkbridge.model.observations import parse_hex
 from zkbridge.zookeeper.admin_server import Connection
 from zkbridge.zookeeper.four_letter_words import NoAnswer, not_allowed, refusal, send
 from zkbridge.zookeeper.tls import TlsContext
@@ -53,7 +53,7 @@ def connections(text: str) -> list[Connection]:
             continue
         lines += 1
         fields = dict(pair.split("=", 1) for pair in matched[2].split(",") if "=" in pair)
-        session = signed(fields.get("sid", ""))
+        session = parse_hex(fields.get("sid", ""))
         if session:
             heard, received = float(_number(fields.get("lresp", ""))), fields.get("recved")
             requests = None if received is None else _number(received)
@@ -69,7 +69,7 @@ def watchers(text: str) -> dict[str, list[int]]:
     path = ""
     for line in text.split("\n")[:MOST]:
         if line.startswith("\t"):
-            session = signed(line.strip())
+            session = parse_hex(line.strip())
             if path and session:
                 found.setdefault(path, []).append(session)
         elif line.startswith("/"):

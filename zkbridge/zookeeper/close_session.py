@@ -15,7 +15,7 @@ from typing import Any
 import msgspec
 from kazoo.protocol.serialization import Connect
 
-from zkbridge.model.observations import WatchEvent, spell_address
+from zkbridge.model.observations import WatchEvent, format_address
 from zkbridge.protocol.base import Ms
 from zkbridge.zookeeper.auth import Denied, Identity, admitted
 from zkbridge.zookeeper.connection import LOST, Lost, WireConnection
@@ -92,7 +92,7 @@ async def end(
         await _close(wire)
     finally:
         wire.abort("the connection is no longer needed")
-    return Closed(spell_address(host, port), round((time.monotonic() - began) * 1000, 1))
+    return Closed(format_address(host, port), round((time.monotonic() - began) * 1000, 1))
 
 
 async def _reach(wire: WireConnection, host: str, port: int, tls: TlsContext | None) -> None:

@@ -13,7 +13,7 @@ from contextvars import ContextVar
 from functools import partial
 from typing import Any
 
-from zkbridge.model.observations import spell_address
+from zkbridge.model.observations import format_address
 from zkbridge.model.transaction_size import expanded_auth_bytes
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import CommandError, Ms
@@ -192,7 +192,7 @@ class CommandClient:
                 self._measured, self._taken = asked, enough
                 return
         raise too_large(
-            length, [spell_address(*server) for server, taken in zip(servers, told, strict=True) if taken is False]
+            length, [format_address(*server) for server, taken in zip(servers, told, strict=True) if taken is False]
         )
 
     async def _send_all(self, requests: Sequence[Sent]) -> list[Answer | ZooKeeperError]:

@@ -16,7 +16,7 @@ from typing import Any
 import msgspec
 from kazoo.protocol.serialization import Connect
 
-from zkbridge.model.observations import EventKind, WatchEvent
+from zkbridge.model.observations import WatchEvent, WatchEventKind
 from zkbridge.protocol.base import Ms
 from zkbridge.zookeeper.requests import Malformed, Sent, read_text
 
@@ -36,7 +36,7 @@ _REQUEST = struct.Struct("!ii")
 _EVENT = struct.Struct("!ii")
 _EVENT_XID, _PING_XID, _AUTH_XID = -1, -2, -4
 _PING = _LENGTH.pack(8) + _REQUEST.pack(_PING_XID, 11)
-_KINDS: dict[int, EventKind] = {1: "created", 2: "deleted", 3: "data", 4: "children"}
+_KINDS: dict[int, WatchEventKind] = {1: "created", 2: "deleted", 3: "data", 4: "children"}
 
 
 class GrantedSession(msgspec.Struct, frozen=True):

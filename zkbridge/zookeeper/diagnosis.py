@@ -11,8 +11,8 @@ from typing import Literal
 
 import msgspec
 
-from zkbridge.model.observations import hexadecimal, spell_address
-from zkbridge.model.text import count
+from zkbridge.model.observations import format_address, format_hex
+from zkbridge.model.text import format_count
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.status import ACCEPT_HINT, SEPARATE_INSTALLATIONS_HINT
 from zkbridge.zookeeper import tls
@@ -149,7 +149,7 @@ def problem(attempts: Sequence[Attempt]) -> Problem | None:
     by_words: dict[str, list[str]] = {}
     for attempt in attempts:
         where = by_words.setdefault(attempt.words, [])
-        name = attempt.host if attempt.code == "does-not-resolve" else spell_address(attempt.host, attempt.port)
+        name = attempt.host if attempt.code == "does-not-resolve" else format_address(attempt.host, attempt.port)
         if name not in where:
             where.append(name)
     parts = [f"{_list(names)}: {words}" for words, names in by_words.items()]
@@ -168,7 +168,7 @@ def refused(host: str, port: int, error: BaseException) -> Attempt:
 
 def behind(server: str, zxid: int, floor: int) -> Problem:
     """The problem of a server that knows less than was already shown: ``zxid`` instead of ``floor``."""
-    text = f"{server} is at zxid {hexadecimal(zxid)}, but Zooscope has already shown {hexadecimal(floor)}."
+    text = f"{server} is at zxid {format_hex(zxid)}, but Zooscope has already shown {format_hex(floor)}."
     return Problem("moved-backwards", text, HINTS["moved-backwards"])
 
 
@@ -199,15 +199,15 @@ async def examine(failure: NoSessionGranted, floor: int, tls_context: TlsContext
         return attempt("too-old", f"this is ZooKeeper {answer.version}, which is older than 3.6")
     # A server that is merely behind closes the connection at once; only a stalled one lets the request time out.
     if failure.timed_out and (queued := await _count_stalled_requests(failure, answer, tls_context)):
-        message = f"the server has {count(queued, 'outstanding request')} and its zxid is not advancing"
+        message = f"the server has {format_count(queued, 'outstanding request')} and its zxid is not advancing"
         return attempt("stalled", message, STANDALONE_STALLED_HINT if answer.mode == "standalone" else "")
     if answer.zxid is not None and answer.zxid < floor:
-        zxids = f"the server is at zxid {hexadecimal(answer.zxid)}"
+        zxids = f"the server is at zxid {format_hex(answer.zxid)}"
         if answer.mode in ("leader", "standalone"):
             return attempt(
-                "moved-backwards", f"the ensemble has lost transactions: {zxids}, but was at {hexadecimal(floor)}"
+                "moved-backwards", f"the ensemble has lost transactions: {zxids}, but was at {format_hex(floor)}"
             )
-        return attempt("session-refused", f"{zxids}, behind the {hexadecimal(floor)} that Zooscope has already seen")
+        return attempt("session-refused", f"{zxids}, behind the {format_hex(floor)} that Zooscope has already seen")
     name = f"ZooKeeper {answer.version}".strip()
     return attempt("session-refused", f"{name} responds but does not open a session")
 

@@ -15,11 +15,11 @@ from itertools import cycle
 
 import msgspec
 
-from zkbridge.model.client_addresses import FOREIGN, SEVERAL, Address
-from zkbridge.model.connect_string import Hosts
-from zkbridge.model.dynamic_config import read
-from zkbridge.model.members import lists_every_server, members
-from zkbridge.model.observations import Member, spell_address
+from zkbridge.model.client_addresses import FOREIGN_SERVER, MULTIPLE_SERVERS, Address
+from zkbridge.model.connect_string import ConnectString
+from zkbridge.model.dynamic_config import parse_config
+from zkbridge.model.members import lists_every_server, resolve_members
+from zkbridge.model.observations import Member, format_address
 from zkbridge.zookeeper import installation
 from zkbridge.zookeeper.auth import Identity
 from zkbridge.zookeeper.connection import WireConnection
@@ -67,7 +67,7 @@ class _AddressState:
 
     @property
     def server(self) -> int:
-        return self.samples[0] if len(set(self.samples)) == 1 else SEVERAL
+        return self.samples[0] if len(set(self.samples)) == 1 else MULTIPLE_SERVERS
 
 
 class Discovery:
@@ -83,7 +83,7 @@ class Discovery:
     def __init__(
         self,
         config: Callable[[], str | None],
-        hosts: Callable[[], Hosts],
+        hosts: Callable[[], ConnectString],
         session: Session,
         tree: installation.ShownTree,
         tls: TlsContext | None = None,
@@ -112,16 +112,20 @@ class Discovery:
     def members(self) -> tuple[Member, ...]:
         """The servers of the installation, with their addresses as far as they are known."""
         config = self._config()
-        if config is not None and self._own is not None and not read(config).specs:
+        if config is not None and self._own is not None and not parse_config(config).specs:
             # Every other address is an alias or another installation. The id stays when the session moves to an alias.
             address = self._own[0]
-            self._standalone_id = self._standalone_id or spell_address(*address)
+            self._standalone_id = self._standalone_id or format_address(*address)
             return (
-                Member(self._standalone_id, *address, where="nowhere" if self._reaches_foreign(address) else "known"),
+                Member(
+                    self._standalone_id,
+                    *address,
+                    address_certainty="nowhere" if self._reaches_foreign(address) else "known",
+                ),
             )
         servers = {address: state.server for address, state in self._states.items() if state.samples}
         addresses = self._hosts().servers if config else self.usable_addresses
-        return members(config, addresses, secure=self._tls is not None, found=servers)
+        return resolve_members(config, addresses, secure=self._tls is not None, discovered=servers)
 
     @property
     def foreign_addresses(self) -> tuple[Address, ...]:
@@ -131,7 +135,7 @@ class Discovery:
     @property
     def usable_addresses(self) -> tuple[Address, ...]:
         """The connect string without the addresses that lead only to other installations."""
-        return tuple(address for address in self._hosts().servers if self._state(address).server != FOREIGN)
+        return tuple(address for address in self._hosts().servers if self._state(address).server != FOREIGN_SERVER)
 
     async def run(self, on_step: Callable[[], None]) -> None:
         """Identify servers until cancelled. ``on_step`` is called whenever the results may have changed."""
@@ -155,7 +159,7 @@ class Discovery:
             for state in self._states.values():
                 state.is_suspect = state.is_suspect or bool(state.samples)
         candidates = (*self.members, *self._configured_members())
-        advertised = [(member.host, member.port) for member in candidates if member.where != "nowhere"]
+        advertised = [(member.host, member.port) for member in candidates if member.address_certainty != "nowhere"]
         tasks = map(self._identify_if_due, dict.fromkeys([*self._hosts().servers, *advertised]))
         return [task for task in tasks if task is not None]
 
@@ -169,7 +173,7 @@ class Discovery:
         state = self._state(address)
         previous = state.last_reply
         state.last_reply = reply
-        if reply is None or reply.mode not in _GRANTS_SESSIONS or not member.named:
+        if reply is None or reply.mode not in _GRANTS_SESSIONS or not member.has_final_id:
             return member
         if previous is None or not reply.continues(previous):
             state.is_suspect = state.is_suspect or bool(state.samples) or self._is_rival(address, reply)
@@ -177,8 +181,12 @@ class Discovery:
             state.retry_delay_seconds = 0.0
         if (task := self._identify_if_due(address)) is not None and not state.retry_delay_seconds:
             await asyncio.wait([task], timeout=CONFIRM_TIMEOUT_SECONDS)
-        confirmed = {(server.id, server.host, server.port) for server in self.members if server.where == "known"}
-        return msgspec.structs.replace(member, where="known") if (member.id, *address) in confirmed else None
+        confirmed = {
+            (server.id, server.host, server.port) for server in self.members if server.address_certainty == "known"
+        }
+        return (
+            msgspec.structs.replace(member, address_certainty="known") if (member.id, *address) in confirmed else None
+        )
 
     async def admits(self, wire: WireConnection, address: Address, ip: str, resumed: bool) -> bool:
         """Return whether the session may continue on a new connection without changing the installation.
@@ -207,10 +215,10 @@ class Discovery:
         return self._states.setdefault(address, _AddressState())
 
     def _configured_members(self) -> tuple[Member, ...]:
-        return members(self._config(), self._hosts().servers, secure=self._tls is not None)
+        return resolve_members(self._config(), self._hosts().servers, secure=self._tls is not None)
 
     def _reaches_foreign(self, address: Address) -> bool:
-        return FOREIGN in self._state(address).samples
+        return FOREIGN_SERVER in self._state(address).samples
 
     def _is_direct(self) -> bool:
         return self._tls is None and lists_every_server(self._config() or "", self._hosts().servers)
@@ -238,7 +246,7 @@ class Discovery:
             return not self._is_direct()
         if self._monotonic() - state.identified_at < REIDENTIFY_INTERVAL_SECONDS:
             return False
-        if state.server in (FOREIGN, SEVERAL):
+        if state.server in (FOREIGN_SERVER, MULTIPLE_SERVERS):
             return True
         return not any(
             (member.host, member.port) == address and (not member.id.isdigit() or int(member.id) & 0xFF == state.server)
@@ -250,7 +258,7 @@ class Discovery:
         try:
             samples = await self._collect_samples(address, state)
         except Exception:
-            logger.exception("Failed to identify the server at %s", spell_address(*address))
+            logger.exception("Failed to identify the server at %s", format_address(*address))
             samples = []
         if not samples:
             state.is_suspect = True
@@ -260,12 +268,12 @@ class Discovery:
             return
         state.identified_at = self._monotonic()
         state.retry_delay_seconds = 0.0
-        if state.server != SEVERAL:
+        if state.server != MULTIPLE_SERVERS:
             state.samples.clear()
         state.samples.extend(samples)
-        if state.server == FOREIGN and self._own is not None and self._own[0] == address:
+        if state.server == FOREIGN_SERVER and self._own is not None and self._own[0] == address:
             # The session reached the shown installation through this very address.
-            state.samples.append(SEVERAL)
+            state.samples.append(MULTIPLE_SERVERS)
 
     async def _collect_samples(self, address: Address, state: _AddressState) -> list[int]:
         """Open one session if that confirms the previous result, and several otherwise."""
@@ -287,7 +295,7 @@ class Discovery:
             except NoSession:
                 failed_ips.add(ip)
                 continue
-            if samples[-1] == FOREIGN:
+            if samples[-1] == FOREIGN_SERVER:
                 state.verified_ips.discard(ip)
             else:
                 state.verified_ips.add(ip)
@@ -309,7 +317,7 @@ class Discovery:
             self._on_probe_session()
         if epoch != self._session.epoch:
             raise NoSession("Zooscope's session moved during the comparison")
-        return sample.server_byte if is_same else FOREIGN
+        return sample.server_byte if is_same else FOREIGN_SERVER
 
 
 class LeaderCheck:

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 
 import msgspec
 
-from zkbridge.model.observations import hexadecimal
-from zkbridge.model.znode import Znode, ahead, parent_of
+from zkbridge.model.observations import format_hex
+from zkbridge.model.znode import Znode, parent_of, version_distance
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import CreateZnode, DeleteZnode, SetAcl, SetData
 from zkbridge.zookeeper import errors
@@ -76,7 +76,7 @@ def explain(error: int, change: Change, path: str, now: FoundAfterwards) -> Comm
             "Delete its children first, or delete the whole subtree.",
         )
     if error == NO_CHILDREN_FOR_EPHEMERALS:
-        owner = f" of session {hexadecimal(now.parent.owner)}" if now.parent is not None else ""
+        owner = f" of session {format_hex(now.parent.owner)}" if now.parent is not None else ""
         return CommandError(
             "ephemeral-parent",
             f"{short(parent)} is an ephemeral znode{owner}, and ephemeral znodes cannot have children.",
@@ -115,7 +115,7 @@ def _versions(asked: int, now: int | None) -> str:
     """It may never have been at the version that somebody named."""
     if now is None:
         return f"is not at version {asked}"
-    if ahead(now, asked) < 0:
+    if version_distance(now, asked) < 0:
         return f"is not at version {asked}: it is at version {now}"
     return f"is no longer at version {asked}: it is at version {now}"
 

@@ -16,10 +16,10 @@ from typing import Any, TypeVar
 
 import msgspec
 
-from zkbridge.model.connect_string import Hosts
-from zkbridge.model.hidden import Hidden
-from zkbridge.model.transactions import Missed, Transaction
-from zkbridge.model.znode import STAT, Packed, join, parent_of, with_fewer_children
+from zkbridge.model.connect_string import ConnectString
+from zkbridge.model.hidden import PathFilter
+from zkbridge.model.transactions import Transaction, TransactionGap
+from zkbridge.model.znode import STAT, PackedZnode, join, parent_of, with_fewer_children
 from zkbridge.protocol.base import Path
 from zkbridge.zookeeper.connection import Done
 from zkbridge.zookeeper.requests import (
@@ -48,9 +48,9 @@ NOWHERE = "/zookeeper/config/none"
 class Filter:
     """All paths here are full paths in the ensemble."""
 
-    def __init__(self, hidden: Hidden, hosts: Hosts) -> None:
-        self._hidden = _Prefixes(map(hosts.absolute, hidden.hidden))
-        self._redacted = _Prefixes(map(hosts.absolute, hidden.redacted))
+    def __init__(self, hidden: PathFilter, hosts: ConnectString) -> None:
+        self._hidden = _Prefixes(map(hosts.to_absolute, hidden.hidden))
+        self._redacted = _Prefixes(map(hosts.to_absolute, hidden.redacted))
         self._hosts, self._veils = hosts, bool(hidden or hosts.chroot)
         self._below: dict[Path, list[Path]] = {}
         """Hidden children, by their parent; and which of them are there, as far as was asked last."""
@@ -61,12 +61,14 @@ class Filter:
     def hides(self, path: Path) -> bool:
         return path in self._hidden
 
-    def heard(self, one: Transaction | Missed) -> Transaction | Missed:
+    def heard(self, one: Transaction | TransactionGap) -> Transaction | TransactionGap:
         """The same without znodes outside the chroot or hidden ones, and without redacted data."""
         if not self._veils:
             return one
-        if isinstance(one, Missed):
-            return msgspec.structs.replace(one, unusual=self._among(one.unusual), owners=self._among(one.owners))
+        if isinstance(one, TransactionGap):
+            return msgspec.structs.replace(
+                one, custom_acls=self._among(one.custom_acls), owners=self._among(one.owners)
+            )
         writes = tuple(
             unread(write) if write.path in self._redacted and write.kind != "deleted" else write
             for write in one.writes
@@ -78,7 +80,7 @@ class Filter:
         return None if found is None else {path: one for path, one in found.items() if self._shows(path)}
 
     def _shows(self, path: Path) -> bool:
-        return path not in self._hidden and self._hosts.relative(path) is not None
+        return path not in self._hidden and self._hosts.to_relative(path) is not None
 
     def asked(self, asked: Iterable[tuple[Sent, Done]]) -> Iterator[tuple[Sent, Done]]:
         """The requests to send instead of these, in the same order."""
@@ -129,7 +131,7 @@ class Filter:
             value = self._shown(getattr(request, "path", ""), value)
         done(value, error)
 
-    def _shown(self, path: Path, found: Packed | list[str] | int) -> Packed | list[str] | int:
+    def _shown(self, path: Path, found: PackedZnode | list[str] | int) -> PackedZnode | list[str] | int:
         """A znode or the names of its children, without what is hidden; an error's code as it is."""
         hidden = self._below.get(path)
         if isinstance(found, list):

@@ -12,8 +12,8 @@ from collections.abc import Collection
 from itertools import islice
 from typing import Protocol
 
-from zkbridge.model.connect_string import Hosts
-from zkbridge.model.dynamic_config import read
+from zkbridge.model.connect_string import ConnectString
+from zkbridge.model.dynamic_config import parse_config
 from zkbridge.model.znode import Znode, join, unpack
 from zkbridge.zookeeper.connection import WireConnection
 from zkbridge.zookeeper.probe_session import COMMIT_DELAY_SECONDS, NoSession, SessionSample, request
@@ -39,7 +39,7 @@ async def synced_zxid(session: Session) -> int:
     if not session.connected or session.read_only:
         raise NoSession("Zooscope has no session to compare with")
     try:
-        await session.ask(Sync(session.hosts.absolute("/")), SYNC_TIMEOUT_SECONDS)
+        await session.ask(Sync(session.hosts.to_absolute("/")), SYNC_TIMEOUT_SECONDS)
     except (ZooKeeperError, TimeoutError):
         raise NoSession("Zooscope's session did not sync") from None
     return session.zxid
@@ -75,19 +75,19 @@ async def has_same_members(wire: WireConnection, config: str) -> bool:
     return bool(ours & theirs) or ours == theirs
 
 
-async def has_same_znodes(wire: WireConnection, hosts: Hosts, tree: ShownTree) -> bool:
+async def has_same_znodes(wire: WireConnection, hosts: ConnectString, tree: ShownTree) -> bool:
     """Return whether the server has one of the oldest znodes of ``tree``, created by the same transaction."""
     paths = ["/", *(join("/", name) for name in islice(tree.names("/"), MAX_ANCHOR_CANDIDATES))]
     znodes = {path: znode for path in paths if (znode := tree.get(path)) and znode.czxid and not znode.session}
     for path in heapq.nsmallest(MAX_ANCHORS, znodes, key=lambda path: znodes[path].czxid):
-        packed = await request(wire, ReadStat(hosts.absolute(path)))
+        packed = await request(wire, ReadStat(hosts.to_absolute(path)))
         if packed is not None and _creation(unpack(packed)) == _creation(znodes[path]):
             return True
     if znodes:
         return False
     # An empty tree has only the counters of its root.
     root = tree.get("/")
-    packed = await request(wire, ReadStat(hosts.absolute("/")))
+    packed = await request(wire, ReadStat(hosts.to_absolute("/")))
     if root is None or packed is None:
         return root is None and packed is None
     return unpack(packed).pzxid == root.pzxid
@@ -98,4 +98,4 @@ def _creation(znode: Znode) -> tuple[int, int]:
 
 
 def _quorum_addresses(config: str) -> set[tuple[str, str, int]]:
-    return {(spec.id, spec.host, spec.quorum) for spec in read(config).specs.values()}
+    return {(spec.id, spec.host, spec.quorum) for spec in parse_config(config).specs.values()}

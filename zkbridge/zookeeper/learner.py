@@ -1,7 +1,7 @@
 """Hears every transaction from the leader, as an observer does: a learner without a vote, which serves no clients.
 
 The leader sends each commit to its learners, and what one has missed when it comes back: a DIFF has the missed
-transactions one by one, and a SNAP has the whole tree instead. After a SNAP, the learner tells that some are `Missed`.
+transactions one by one, and a SNAP has the whole tree instead. After a SNAP, the learner reports a `TransactionGap`.
 
 The port between servers is trusted: whoever reaches it can read everything, whatever the ACLs say. So the learner
 itself leaves out the data that Zooscope may not read.
@@ -20,8 +20,8 @@ from typing import Any
 
 import msgspec
 
-from zkbridge.model.observations import spell_address
-from zkbridge.model.transactions import Missed, Transaction, Unusual
+from zkbridge.model.observations import format_address
+from zkbridge.model.transactions import AclState, Transaction, TransactionGap
 from zkbridge.model.znode import CONTAINER_OWNER, TTL_MASK
 from zkbridge.protocol.base import Path, Problem
 from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, AclEntry
@@ -59,7 +59,7 @@ DOUBTS = 5
 """How often a leader may say that it does not have what it sent. It sends a commit before it has applied it itself, and
 under load it can need seconds. After that, the ensemble has lost transactions."""
 
-Heard = Transaction | Missed
+Heard = Transaction | TransactionGap
 
 _PROPOSAL, _ACK, _COMMIT, _PING, _INFORM, _NEWLEADER, _UPTODATE = 2, 3, 4, 5, 8, 10, 12
 _DIFF, _TRUNC, _SNAP, _OBSERVERINFO, _LEADERINFO, _ACKEPOCH, _INFORMANDACTIVATE = 13, 14, 15, 16, 17, 18, 19
@@ -91,7 +91,7 @@ class Leader(msgspec.Struct, frozen=True):
     port: int
 
     def __str__(self) -> str:
-        return spell_address(self.host, self.port)
+        return format_address(self.host, self.port)
 
 
 class Refusal(Exception):
@@ -151,7 +151,7 @@ class Learner:
         """Whether the ensemble has lost transactions that were told."""
         self._whole = False
         """Whether the next leader is asked for a snapshot in any case."""
-        self._earlier: Missed | None = None
+        self._earlier: TransactionGap | None = None
         """To tell once the leader continues an earlier run."""
         self._problem: Problem | None = None
 
@@ -161,11 +161,11 @@ class Learner:
         return _PLACE.pack(self._before, self.last) + self._header if self.last else b""
 
     def resume(self, place: bytes, owners: dict[Path, int]) -> None:
-        """Continue after the `place` of an earlier run. ``owners``: as in `Missed`, at that place. Without a snapshot,
+        """Continue after an earlier run. ``owners``: as in `TransactionGap`. Without a snapshot,
         it is not known which data Zooscope may not read. So this is only for a Zooscope that may read everything."""
         self._before, self.last = _PLACE.unpack_from(place)
         self._header = place[_PLACE.size :]
-        self.until, self._earlier = self.last, Missed(self.last, self.last, owners=owners)
+        self.until, self._earlier = self.last, TransactionGap(self.last, self.last, owners=owners)
 
     async def run(self) -> None:
         """Listen to whoever leads, until cancelled."""
@@ -307,7 +307,7 @@ class Learner:
             self._due = self._restored = self._whole = False
             if restored or before != self.last or told:
                 unusual = snapshot.unusual if len(snapshot.unusual) <= UNUSUAL else None
-                told = [Missed(before, self.last, restored, unusual, snapshot.owners)]
+                told = [TransactionGap(before, self.last, restored, unusual, snapshot.owners)]
         self._earlier = None
         self._tell(told)
         self._say(None)
@@ -331,7 +331,7 @@ class Learner:
                 told.append(self.znodes.take(read(record)))
             except Malformed as error:
                 logger.warning("Cannot parse transaction %#x: %s", zxid, error)
-                told.append(Missed(self.last, zxid))
+                told.append(TransactionGap(self.last, zxid))
             self._before, self.last, self._header = self.last, zxid, record[:HEADER]
         if told:
             self.until = self.last
@@ -349,7 +349,7 @@ class _Snapshot:
         """By their numbers. Servers do not send the one with -1."""
         self.locks: set[int] = set()
         """Numbers of ACLs that do not let Zooscope read."""
-        self.unusual: dict[Path, Unusual] = {}
+        self.unusual: dict[Path, AclState] = {}
         self.owners: dict[Path, int] = {}
 
 
@@ -602,7 +602,7 @@ class _Connection(asyncio.Protocol):
                 self._snapshot.owners[buffer[start:end].decode(errors="replace")] = owner
             if (aversion or acls[acl] != OPEN_ACL) and len(unusual) <= UNUSUAL:
                 path = buffer[start:end].decode(errors="replace") or "/"
-                unusual[path] = Unusual(acls[acl], aversion)
+                unusual[path] = AclState(acls[acl], aversion)
             offset = offset_after
         if offset == begun:
             raise _Short

@@ -9,7 +9,7 @@ from typing import Any
 
 import msgspec
 
-from zkbridge.model.observations import Details, SessionCounters, Tally
+from zkbridge.model.observations import MetricSummary, ServerMetricsReport, SessionCounters
 from zkbridge.protocol.base import Ms
 
 _LINE = re.compile(r"^zk_([a-z_]{1,60})\t([^\n\r]{1,400})\r?$", re.MULTILINE)
@@ -67,7 +67,7 @@ def of_json(answer: Mapping[str, msgspec.Raw]) -> dict[str, Any]:
     return found
 
 
-def details(server: str, at: Ms, source: Any, told: Mapping[str, Any]) -> Details:
+def details(server: str, at: Ms, source: Any, told: Mapping[str, Any]) -> ServerMetricsReport:
     """The details from the answer ``told`` at ``at``. Values that are not possible are left out."""
 
     def number(name: str) -> float | None:
@@ -85,9 +85,9 @@ def details(server: str, at: Ms, source: Any, told: Mapping[str, Any]) -> Detail
         value = number(name)
         return None if value is None or value > at else at - value
 
-    def tally(name: str) -> Tally | None:
+    def tally(name: str) -> MetricSummary | None:
         count, total = whole(f"cnt_{name}"), number(f"sum_{name}")
-        return Tally(count, total) if count is not None and total is not None else None
+        return MetricSummary(count, total) if count is not None and total is not None else None
 
     def session_counters() -> SessionCounters | None:
         requests = whole("connection_request_count")
@@ -101,7 +101,7 @@ def details(server: str, at: Ms, source: Any, told: Mapping[str, Any]) -> Detail
         return SessionCounters(is_leader, requests - reconnects, closed, global_count, whole("local_sessions") or 0)
 
     # Pings count as reads, what a server does for its own sake as neither.
-    return Details(
+    return ServerMetricsReport(
         server,
         at,
         source,
@@ -121,5 +121,9 @@ def details(server: str, at: Ms, source: Any, told: Mapping[str, Any]) -> Detail
     )
 
 
-def _both(one: Tally | None, other: Tally | None) -> Tally | None:
-    return Tally(one.count + other.count, one.total + other.total) if one is not None and other is not None else None
+def _both(one: MetricSummary | None, other: MetricSummary | None) -> MetricSummary | None:
+    return (
+        MetricSummary(one.count + other.count, one.total_ms + other.total_ms)
+        if one is not None and other is not None
+        else None
+    )

@@ -11,7 +11,7 @@ from typing import Protocol
 
 import msgspec
 
-from zkbridge.model.observations import Member, Probe, SessionSeen
+from zkbridge.model.observations import ClientConnection, Member, Probe
 from zkbridge.protocol.base import Ms
 from zkbridge.zookeeper.admin_server import AdminServers, Connection, NotTold
 from zkbridge.zookeeper.cons import Cons
@@ -140,7 +140,7 @@ class ServerProbes:
         await self._admin.close()
 
     async def _probe(self, member: Member) -> Probe:
-        if member.where == "nowhere":
+        if member.address_certainty == "nowhere":
             return Probe(member, self._clock(), reason=_NOWHERE)
         epoch = self._own.epoch if self._own is not None else 0
         try:
@@ -152,7 +152,7 @@ class ServerProbes:
         if self._confirm is not None:
             confirmed = await self._confirm(member, told)
             if confirmed is None:
-                unplaced = msgspec.structs.replace(member, where="nowhere")
+                unplaced = msgspec.structs.replace(member, address_certainty="nowhere")
                 return Probe(unplaced, self._clock(), reason=_UNCONFIRMED.format(member.address))
             member = confirmed
         self._said[member.id] = (epoch, told)
@@ -173,7 +173,7 @@ class ServerProbes:
         self._skews.pop(member.id, None)
         if silence.closed:
             return await self._probe_closing(member)
-        return Probe(member, self._clock(), reason=str(silence), late=silence.late)
+        return Probe(member, self._clock(), reason=str(silence), timed_out=silence.late)
 
     async def _probe_closing(self, member: Member) -> Probe:
         """Tell a server at its connection limit from a proxy without a backend, by connecting and sending nothing.
@@ -191,7 +191,7 @@ class ServerProbes:
             if writer.get_extra_info("socket").getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
                 raise ConnectionResetError
         except ConnectionResetError:
-            return Probe(member, self._clock(), reason=_RESETS, at_limit=True)
+            return Probe(member, self._clock(), reason=_RESETS, at_connection_limit=True)
         except ConnectionRefusedError:
             # A process that is exiting closes one connection and refuses the next.
             return Probe(member, self._clock(), reason="connection refused")
@@ -203,7 +203,7 @@ class ServerProbes:
         return Probe(member, self._clock(), reason=_CLOSES)
 
     async def _stats(self, member: Member) -> Srvr | None:
-        if member.admin_port is None or member.where == "guess":
+        if member.admin_port is None or member.address_certainty == "guess":
             return None
         try:
             async with asyncio.timeout(DEADLINE):
@@ -273,13 +273,13 @@ class ServerProbes:
             self._skews[member.id] = skew
         return skew
 
-    def _silent(self, session: SessionSeen) -> bool:
-        if session.heard is None or not session.timeout:
+    def _silent(self, session: ClientConnection) -> bool:
+        if session.last_seen is None or not session.timeout_ms:
             return False
-        return self._clock() - session.heard > session.timeout / 3 + LATE
+        return self._clock() - session.last_seen > session.timeout_ms / 3 + LATE
 
 
-def _clients(told: Srvr, sessions: tuple[SessionSeen, ...] | None) -> int | None:
+def _clients(told: Srvr, sessions: tuple[ClientConnection, ...] | None) -> int | None:
     """Connections of clients. Where they are told one by one, those that have a session. What ``srvr`` counts is all
     connections: the one that asked for it among them, which is taken off, and others that ask."""
     if sessions is not None:
@@ -287,10 +287,10 @@ def _clients(told: Srvr, sessions: tuple[SessionSeen, ...] | None) -> int | None
     return max(0, told.connections - 1) if told.connections is not None else None
 
 
-def _seen(connection: Connection, skew: float) -> SessionSeen:
+def _seen(connection: Connection, skew: float) -> ClientConnection:
     heard = connection.last_response_time + skew if connection.last_response_time else None
     client = (connection.remote_socket_address or "").lstrip("/")[:100]
-    return SessionSeen(
+    return ClientConnection(
         connection.session_id or 0, client, connection.session_timeout, heard, connection.packets_received
     )
 

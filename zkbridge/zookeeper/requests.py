@@ -12,7 +12,7 @@ from typing import Any, ClassVar, Protocol
 
 import msgspec
 
-from zkbridge.model.znode import STAT, Packed, without_data
+from zkbridge.model.znode import STAT, PackedZnode, with_null_data
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.znodes import ZnodeKind
 
@@ -33,7 +33,7 @@ _DATA_HEADER = struct.Struct("!iBii")
 _END = _HEADER.pack(-1, True, -1)
 _GET_DATA, _GET_CHILDREN = 4, 8
 
-Result = Packed | list[str] | int
+Result = PackedZnode | list[str] | int
 """The result of one operation in a `MultiRead`: a packed znode, the names of children, or the (negative) code of an
 error."""
 
@@ -104,7 +104,7 @@ class ReadStat(msgspec.Struct, frozen=True):
     def serialize(self) -> bytes:
         return text(self.path) + (b"\1" if self.watch else b"\0")
 
-    def deserialize(self, body: bytes, offset: int) -> Packed:
+    def deserialize(self, body: bytes, offset: int) -> PackedZnode:
         return _slice(body, offset, STAT.size)
 
 
@@ -118,12 +118,12 @@ class ReadData(msgspec.Struct, frozen=True):
     def serialize(self) -> bytes:
         return text(self.path) + b"\0"
 
-    def deserialize(self, body: bytes, offset: int) -> Packed:
+    def deserialize(self, body: bytes, offset: int) -> PackedZnode:
         (length,) = _INT.unpack_from(body, offset)
         packed = _slice(body, offset + 4, max(length, 0) + STAT.size)
         if self.preview is not None and length > self.preview:
             return packed[: self.preview] + packed[length:]
-        return without_data(packed) if length < 0 else packed
+        return with_null_data(packed) if length < 0 else packed
 
 
 class ReadChildren(msgspec.Struct, frozen=True):
@@ -148,7 +148,7 @@ class ReadConfig(msgspec.Struct, frozen=True):
     def serialize(self) -> bytes:
         return ReadData(CONFIG).serialize()
 
-    def deserialize(self, body: bytes, offset: int) -> Packed:
+    def deserialize(self, body: bytes, offset: int) -> PackedZnode:
         return ReadData(CONFIG).deserialize(body, offset)
 
 
@@ -230,7 +230,7 @@ class MultiRead(msgspec.Struct, frozen=True):
                 if after > end:
                     raise Malformed("a truncated znode in a reply")
                 if number < 0:
-                    add(without_data(body[offset:after]))
+                    add(with_null_data(body[offset:after]))
                 elif length <= preview:
                     add(body[offset:after])
                 else:
@@ -313,7 +313,7 @@ class Make(msgspec.Struct, frozen=True):
         ttl = _LONG.pack(self.ttl) if self.kind == "ttl" else b""
         return text(self.path) + _blob(self.data) + write_acl(self.acl) + flags + ttl
 
-    def deserialize(self, body: bytes, offset: int) -> tuple[str, Packed]:
+    def deserialize(self, body: bytes, offset: int) -> tuple[str, PackedZnode]:
         path, offset = read_text(body, offset)
         return path, read_stat(body, offset)
 
@@ -329,7 +329,7 @@ class WriteData(msgspec.Struct, frozen=True):
     def serialize(self) -> bytes:
         return text(self.path) + _blob(self.data) + _INT.pack(self.version)
 
-    def deserialize(self, body: bytes, offset: int) -> Packed:
+    def deserialize(self, body: bytes, offset: int) -> PackedZnode:
         return read_stat(body, offset)
 
 
@@ -356,7 +356,7 @@ class ReadAcl(msgspec.Struct, frozen=True):
     def serialize(self) -> bytes:
         return text(self.path)
 
-    def deserialize(self, body: bytes, offset: int) -> tuple[list[AclEntry], Packed]:
+    def deserialize(self, body: bytes, offset: int) -> tuple[list[AclEntry], PackedZnode]:
         at = len(body) - STAT.size
         if at < offset:
             raise Malformed("a truncated reply")
@@ -374,7 +374,7 @@ class WriteAcl(msgspec.Struct, frozen=True):
     def serialize(self) -> bytes:
         return text(self.path) + write_acl(self.acl) + _INT.pack(self.aversion)
 
-    def deserialize(self, body: bytes, offset: int) -> Packed:
+    def deserialize(self, body: bytes, offset: int) -> PackedZnode:
         return read_stat(body, offset)
 
 
@@ -436,7 +436,7 @@ def _read_whole_acl(body: bytes) -> tuple[AclEntry, ...]:
     return tuple(acl)
 
 
-def read_stat(body: bytes, offset: int) -> Packed:
+def read_stat(body: bytes, offset: int) -> PackedZnode:
     if offset + STAT.size > len(body):
         raise Malformed("a truncated reply")
     return body[offset : offset + STAT.size]

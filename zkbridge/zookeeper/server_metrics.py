@@ -11,7 +11,7 @@ from collections.abc import Callable
 
 import msgspec
 
-from zkbridge.model.observations import Details, Member
+from zkbridge.model.observations import Member, ServerMetricsReport
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import MissingMetrics
 from zkbridge.zookeeper import mntr
@@ -64,7 +64,7 @@ class MetricsReader:
         self._admin = AdminServers(deadline)
         self._refused: dict[str, tuple[float, MissingMetrics]] = {}
 
-    async def run(self, on_details: Callable[[Details], None]) -> None:
+    async def run(self, on_details: Callable[[ServerMetricsReport], None]) -> None:
         """Ask in rounds, until cancelled."""
         try:
             while True:
@@ -77,7 +77,7 @@ class MetricsReader:
         finally:
             await self.close()
 
-    async def round(self, on_details: Callable[[Details], None]) -> None:
+    async def round(self, on_details: Callable[[ServerMetricsReport], None]) -> None:
         """Ask every server that serves, once. Each answer is passed on at once."""
         members = [member for member, mode in self._serving().items() if mode in _SERVES]
         for gone in self._refused.keys() - {member.id for member in members}:
@@ -97,17 +97,17 @@ class MetricsReader:
     def _modes(self) -> dict[str, str]:
         return {member.id: mode for member, mode in self._serving().items()}
 
-    async def inspect(self, member: Member) -> Details | None:
+    async def inspect(self, member: Member) -> ServerMetricsReport | None:
         """The report of one server; None if it no longer serves."""
         try:
             found, (snapshot, lack) = await asyncio.gather(self._monitored(member), self._snapshot(member))
         except _NotServing:
             return None
-        lacks = dict.fromkeys((*found.lacks, *([lack] if lack is not None else ())))
+        lacks = dict.fromkeys((*found.missing_metrics, *([lack] if lack is not None else ())))
         zxid, at = snapshot if snapshot is not None else (None, None)
-        return msgspec.structs.replace(found, snapshot_zxid=zxid, snapshot_at=at, lacks=tuple(lacks))
+        return msgspec.structs.replace(found, snapshot_zxid=zxid, snapshot_at=at, missing_metrics=tuple(lacks))
 
-    async def _monitored(self, member: Member) -> Details:
+    async def _monitored(self, member: Member) -> ServerMetricsReport:
         """By ``mntr``, or else by AdminServer."""
         try:
             told, at = await self._mntr(member)
@@ -121,7 +121,7 @@ class MetricsReader:
                 return mntr.details(member.id, self._between(begun), "AdminServer", answer)
             except NotTold:
                 pass  # Its last snapshot is asked for too, and says why.
-        return Details(member.id, self._clock(), lacks=(lack,))
+        return ServerMetricsReport(member.id, self._clock(), missing_metrics=(lack,))
 
     def _between(self, begun: Ms) -> Ms:
         """When a server reckoned what it says, as near as can be told: halfway from the question to its answer."""

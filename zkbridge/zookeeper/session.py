@@ -17,9 +17,9 @@ from typing import Any, Protocol
 
 from kazoo.protocol.serialization import Connect
 
-from zkbridge.model.connect_string import Hosts
-from zkbridge.model.hidden import NOTHING, Hidden
-from zkbridge.model.observations import SessionFacts, WatchEvent, spell_address
+from zkbridge.model.connect_string import ConnectString
+from zkbridge.model.hidden import NO_FILTER, PathFilter
+from zkbridge.model.observations import SessionStatus, WatchEvent, format_address
 from zkbridge.protocol.base import Ms, Problem
 from zkbridge.zookeeper import diagnosis
 from zkbridge.zookeeper.auth import Denied, Digest, Identity, admitted
@@ -94,13 +94,13 @@ class Session:
 
     def __init__(
         self,
-        hosts: Hosts,
+        hosts: ConnectString,
         clock: Callable[[], Ms],
         *,
         timeout: float = 6.0,
         identity: Identity | Digest | None = None,
         tls: TlsContext | None = None,
-        hidden: Hidden = NOTHING,
+        hidden: PathFilter = NO_FILTER,
         tick: float = TICK,
     ) -> None:
         self.hosts = hosts
@@ -202,7 +202,7 @@ class Session:
                 found = await asyncio.get_running_loop().getaddrinfo(host, port, proto=6)
                 if not self.connected or self._last_address not in [(str(entry[4][0]), port) for entry in found]:
                     return False
-                await self.ask(ReadStat(self.hosts.absolute("/")), deadline)
+                await self.ask(ReadStat(self.hosts.to_absolute("/")), deadline)
         except ZooKeeperError as refused:
             return refused.code != LOST
         except (OSError, UnicodeError, TimeoutError):
@@ -335,7 +335,7 @@ class Session:
             except (Lost, TimeoutError) as error:
                 return NoSessionGranted(host, address, port, wire.broken, isinstance(error, TimeoutError))
             self._last_address = (address, port)
-            self.server = spell_address(host, port)
+            self.server = format_address(host, port)
             await self._serve(wire, granted)
             if not self._steady and not self._closing:
                 keeper = await diagnosis.detect_keeper(host, address, port, self._tls)
@@ -412,7 +412,7 @@ class Session:
     def _relay(self, event: WatchEvent) -> None:
         if self.listener is None:
             return
-        path = self.hosts.relative(event.path)
+        path = self.hosts.to_relative(event.path)
         if self._filter is not None and self._filter.hides(event.path):
             if event.path != CONFIG:
                 return
@@ -431,7 +431,7 @@ async def _rest(longest: float) -> None:
 
 def session_facts(
     session: Session,
-    before: SessionFacts,
+    before: SessionStatus,
     *,
     live: bool,
     behind: Ms | None,
@@ -440,7 +440,7 @@ def session_facts(
     read: int,
     transactions: bool,
     now: Ms,
-) -> SessionFacts:
+) -> SessionStatus:
     """The current facts. ``behind``: since when the tree is out of date, if that is too long for 'live'. ``published``:
     a tree has been shown. ``read``: znodes that the current walk has read. ``transactions``: the leader drives the
     tree."""
@@ -454,7 +454,7 @@ def session_facts(
         since = behind
     elif state != before.state:
         since = min(now, session.heard or now) if state == "stale" else now
-    return SessionFacts(
+    return SessionStatus(
         state,
         since,
         session.epoch,

@@ -54,11 +54,11 @@ def read(record: bytes) -> Transaction:
         session, request, zxid, at, kind = _HEADER.unpack_from(record)
         rest = HEADER
         if kind == _OPEN:
-            return Transaction(zxid, at, session, opened=_INT.unpack_from(record, rest)[0])
+            return Transaction(zxid, at, session, opened_timeout_ms=_INT.unpack_from(record, rest)[0])
         if kind == _CLOSE:
             gone = tuple(Write("deleted", path) for path in _listed(record, rest))
             # Only requests of clients have numbers.
-            return Transaction(zxid, at, session, gone, closed=True, expired=request == 0)
+            return Transaction(zxid, at, session, gone, closes_session=True, is_expiry=request == 0)
         return Transaction(zxid, at, session, tuple(_writes(kind, record, rest)))
     except (struct.error, IndexError) as error:
         raise Malformed(f"a truncated transaction ({error})") from None
@@ -76,7 +76,7 @@ def _writes(kind: int, record: bytes, at: int) -> Iterable[Write]:
         ephemeral = kind in _MAY_BE_EPHEMERAL and record[at]
         ttl = _LONG.unpack_from(record, at + _INT.size)[0] if _CREATES[kind] == "ttl" else 0
         znode_kind = "ephemeral" if ephemeral else _CREATES[kind]
-        return (Write("created", path, 0, data, acl=tuple(acl), znode_kind=znode_kind, ttl=ttl),)
+        return (Write("created", path, 0, data, acl=tuple(acl), znode_kind=znode_kind, ttl_ms=ttl),)
     if kind in _DELETES:
         return (Write("deleted", read_text(record, at)[0]),)
     if kind == _SET_ACL:
@@ -151,7 +151,7 @@ class Znodes:
         """The same transaction, with all znodes that went with a session, and without data that Zooscope may not
         read."""
         writes = transaction.writes
-        if transaction.closed:
+        if transaction.closes_session:
             told = {write.path for write in writes}
             rest = [path for path in self._owned.get(transaction.session, ()) if path not in told]
             writes = (*writes, *(Write("deleted", path) for path in rest))
@@ -180,7 +180,7 @@ class Znodes:
 
 def unread(write: Write) -> Write:
     """The same without its data."""
-    if write.unread:
+    if write.is_data_unknown:
         return write
     length = -1 if write.data is None else len(write.data)
-    return msgspec.structs.replace(write, data=None, unread=True, length=length)
+    return msgspec.structs.replace(write, data=None, is_data_unknown=True, length=length)

@@ -17,7 +17,7 @@ from zkbridge.bridge import Bridge, ReadAlong
 from zkbridge.lab import description
 from zkbridge.launcher import options
 from zkbridge.model import connect_string
-from zkbridge.model.hidden import Hidden
+from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol.clusters import Cluster, ConfigError
 from zkbridge.runtime.server import CannotListen
 from zkbridge.zookeeper.auth import Identity
@@ -75,7 +75,7 @@ class Command(ZooscopeCommand):
             if cluster:
                 start.reject_cluster_options(arguments, "--cluster")
             found = self._named(cluster) if cluster else start.one(**arguments)
-            where = connect_string.parse(found.zookeeper)
+            where = connect_string.parse_connect_string(found.zookeeper)
             if not cluster and socket is None:
                 raise CommandError("--zookeeper requires --socket, the Unix socket to listen on.")
             path = Path(socket or found.socket).absolute()
@@ -93,7 +93,7 @@ class Command(ZooscopeCommand):
                     found.preview_bytes,
                     tls,
                     identity,
-                    Hidden(found.hidden, found.redacted),
+                    PathFilter(found.hidden, found.redacted),
                     found.admin_port,
                     seen,
                     found.allow_changes,
@@ -105,7 +105,7 @@ class Command(ZooscopeCommand):
 
             asyncio.run(main())
         except (
-            connect_string.BadHosts,
+            connect_string.ConnectStringError,
             options.BadOption,
             ConfigError,
             BadSetting,

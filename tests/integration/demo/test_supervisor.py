@@ -19,7 +19,7 @@ from zkbridge.lab.client import LabClient, LabError
 from zkbridge.launcher import run_dir
 from zkbridge.launcher.process_log import Tail
 from zkbridge.launcher.run_dir import Registry, end, start_of
-from zkbridge.model.process_log import Record
+from zkbridge.model.process_log import ProcessRecord
 
 SCRIPT = """
 import asyncio, signal, sys
@@ -64,9 +64,9 @@ class Lab:
         self.path = Path(path)
         self.client = LabClient(endpoint)
         self._tail = Tail(self.path / "records.jsonl")
-        self._said: list[Record] = []
+        self._said: list[ProcessRecord] = []
 
-    def said(self, who: str, kind: str) -> list[Record]:
+    def said(self, who: str, kind: str) -> list[ProcessRecord]:
         self._said += self._tail.read_new()
         return [record for record in self._said if record.who == who and record.kind == kind]
 

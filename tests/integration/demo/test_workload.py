@@ -24,7 +24,16 @@ from tests.support.mirroring import mirroring
 from tests.support.reckoning import faults
 from zkbridge.lab.workload.commands import WorkloadCommands
 from zkbridge.lab.workload.worker import Master, NodeTasks, NoLongerLeads, Worker, commit
-from zkbridge.model.workload import ASSIGN, STATUS, TASKS, Ledger, Order, Reassignments, Task, write
+from zkbridge.model.workload import (
+    ASSIGN_PATH,
+    STATUS_PATH,
+    TASKS_PATH,
+    CompletedTasks,
+    Reassignments,
+    Task,
+    WorkloadSpec,
+    encode_json,
+)
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.status import Status
 from zkbridge.zookeeper.command_client import CommandClient
@@ -159,7 +168,7 @@ async def test_a_workload_is_stopped_and_cleared_away(ensemble: RunningEnsemble,
         await ordering.clear({})
         await working.made.until("nothing is shown", lambda: working.workload.state == "")
         with ensemble.client() as client:
-            assert [client.get_children(root) for root in (TASKS, ASSIGN, STATUS)] == [[], [], []]
+            assert [client.get_children(root) for root in (TASKS_PATH, ASSIGN_PATH, STATUS_PATH)] == [[], [], []]
         with pytest.raises(CommandError, match="no workload"):
             await ordering.clear({})
         third = await ordering.start({"tasks": 200, "work": 0})
@@ -177,7 +186,7 @@ async def test_two_that_order_at_once_do_not_clear_each_others_tasks_away(ensemb
         ordering = WorkloadCommands(asker, True)
         await ordering.start({"tasks": 1})
         with ensemble.client() as client:
-            results = [client.create_async(f"{STATUS}/task-{number:010d}") for number in range(1_500)]
+            results = [client.create_async(f"{STATUS_PATH}/task-{number:010d}") for number in range(1_500)]
             assert all(one.get(20) for one in results)
         await ordering.stop({})
         making = asyncio.create_task(ordering.run())
@@ -185,7 +194,7 @@ async def test_two_that_order_at_once_do_not_clear_each_others_tasks_away(ensemb
             ends = await asyncio.gather(*(ordering.start({"tasks": 300}) for _ in range(2)), return_exceptions=True)
             refused = [one for one in ends if isinstance(one, CommandError)]
             assert len(refused) == 1 and refused[0].problem.code == "invalid-state", ends
-            await made.until("all tasks are there", lambda: len(made.tree.names(TASKS)) == 300)
+            await made.until("all tasks are there", lambda: len(made.tree.names(TASKS_PATH)) == 300)
         finally:
             making.cancel()
 
@@ -203,12 +212,12 @@ def client(ensemble: RunningEnsemble) -> Iterator[KazooClient]:
             client.create(path, ephemeral=True)
         for path in ("/service_registry/n_0000000000", "/service_registry/n_0000000001"):
             client.create(path, ephemeral=True)
-        client.create(ASSIGN, write(Reassignments()))
-        client.create(STATUS, write(Ledger()))
-        client.create(TASKS, write(Order("run", 0, 2, 0, 0, "creating")))
-        client.create(f"{ASSIGN}/n_0000000000")
-        client.create(f"{ASSIGN}/n_0000000000/task-0000000000", write(Task()))
-        client.create(f"{TASKS}/task-0000000001", write(Task()))
+        client.create(ASSIGN_PATH, encode_json(Reassignments()))
+        client.create(STATUS_PATH, encode_json(CompletedTasks()))
+        client.create(TASKS_PATH, encode_json(WorkloadSpec("run", 0, 2, 0, 0, "creating")))
+        client.create(f"{ASSIGN_PATH}/n_0000000000")
+        client.create(f"{ASSIGN_PATH}/n_0000000000/task-0000000000", encode_json(Task()))
+        client.create(f"{TASKS_PATH}/task-0000000001", encode_json(Task()))
         yield client
 
 
@@ -226,11 +235,11 @@ def test_a_deposed_leader_hands_out_nothing(client: KazooClient, made: type[Mast
     master = made(client, "/election/c_0000000000", lambda *_: None, lambda *words: told.append(words))
     master.workers = ["n_0000000001"]
     client.delete("/election/c_0000000000")
-    places = (TASKS, f"{ASSIGN}/n_0000000000", ASSIGN, STATUS)
+    places = (TASKS_PATH, f"{ASSIGN_PATH}/n_0000000000", ASSIGN_PATH, STATUS_PATH)
     before = [client.get_children(place) for place in places]
     if made is Reckless:  # so that what follows can be seen to fail
         master.step()
-        assert client.get_children(TASKS) != before[0]
+        assert client.get_children(TASKS_PATH) != before[0]
         return
     with pytest.raises(NoLongerLeads):
         master.step()
@@ -244,9 +253,9 @@ def test_a_new_leader_takes_over_and_hands_out_again(client: KazooClient) -> Non
     while master.step() == 0.02:
         pass
     assert told[0] == ("inherited", "/election/c_0000000001", 2)
-    assert told[1] == ("reassigned", f"{ASSIGN}/n_0000000000", 1)
-    assert client.get_children(ASSIGN) == ["n_0000000001"] and client.get_children(TASKS) == []
-    assert sorted(client.get_children(f"{ASSIGN}/n_0000000001")) == ["task-0000000000", "task-0000000001"]
+    assert told[1] == ("reassigned", f"{ASSIGN_PATH}/n_0000000000", 1)
+    assert client.get_children(ASSIGN_PATH) == ["n_0000000001"] and client.get_children(TASKS_PATH) == []
+    assert sorted(client.get_children(f"{ASSIGN_PATH}/n_0000000001")) == ["task-0000000000", "task-0000000001"]
 
 
 @pytest.mark.parametrize("idle", [False, True])
@@ -254,7 +263,7 @@ def test_nodes_that_meet_elsewhere_take_no_part(client: KazooClient, idle: bool)
     node = NodeTasks(client, "node-9", lambda *_, **__: None, idle=idle)
     node.lead("/election/c_0000000001", ["n_0000000001"])
     done = threading.Event()
-    client.get_children(TASKS, watch=lambda _: done.set())
+    client.get_children(TASKS_PATH, watch=lambda _: done.set())
     assert done.wait(0.5 if idle else 10) is not idle
     node.forget()
 
@@ -276,31 +285,35 @@ def test_a_task_that_another_has_is_not_completed(client: KazooClient) -> None:
     notes, task = Notes(), "task-0000000000"
     zombie = worker_of(client, "n_0000000000", notes)
     zombie._finished = [task]
-    client.create(f"{ASSIGN}/n_0000000001")
-    commit(client, ("delete", f"{ASSIGN}/n_0000000000/{task}", -1), ("create", f"{ASSIGN}/n_0000000001/{task}", b""))
+    client.create(f"{ASSIGN_PATH}/n_0000000001")
+    commit(
+        client,
+        ("delete", f"{ASSIGN_PATH}/n_0000000000/{task}", -1),
+        ("create", f"{ASSIGN_PATH}/n_0000000001/{task}", b""),
+    )
     zombie._send()
     zombie._settle()
     assert notes.lines == [("sent", [task]), ("refused", [task])]
-    assert client.get_children(STATUS) == []
+    assert client.get_children(STATUS_PATH) == []
     other = Notes()
     worker_of(client, "n_0000000001", other).step()
     assert other.lines == [("sent", [task]), ("done", [task])]
-    assert client.get_children(STATUS) == [task]
+    assert client.get_children(STATUS_PATH) == [task]
 
 
 def test_a_node_that_is_no_worker_any_more_leaves_its_work(client: KazooClient) -> None:
     """Such as one that leads now: a task of a minute must not keep it from handing out others."""
     notes, until = Notes(), time.monotonic() + 0.3
-    client.set(f"{ASSIGN}/n_0000000000/task-0000000000", write(Task(60_000)))
+    client.set(f"{ASSIGN_PATH}/n_0000000000/task-0000000000", encode_json(Task(60_000)))
     entry = "/service_registry/n_0000000000"
     worker = Worker(client, "node-9", entry, lambda *_: None, lambda: time.monotonic() < until, notes)
     worker.step()
-    assert time.monotonic() - until < 5 and notes.lines == [] and client.get_children(STATUS) == []
+    assert time.monotonic() - until < 5 and notes.lines == [] and client.get_children(STATUS_PATH) == []
 
 
 def test_a_worker_that_is_taken_for_dead_completes_nothing(client: KazooClient) -> None:
     notes = Notes()
     client.delete("/service_registry/n_0000000000")
     worker_of(client, "n_0000000000", notes).step()
-    assert ("refused", ["task-0000000000"]) in notes.lines and client.get_children(STATUS) == []
-    assert client.get_children(f"{ASSIGN}/n_0000000000") == ["task-0000000000"], "it waits for its leader"
+    assert ("refused", ["task-0000000000"]) in notes.lines and client.get_children(STATUS_PATH) == []
+    assert client.get_children(f"{ASSIGN_PATH}/n_0000000000") == ["task-0000000000"], "it waits for its leader"

@@ -28,7 +28,7 @@ from zkbridge.ensemble.reconfig import MAX_SEND_DELAY_MS, ReconfigCommands
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.lab.credentials import set_acl
 from zkbridge.launcher.readiness import free_ports
-from zkbridge.model.dynamic_config import read
+from zkbridge.model.dynamic_config import parse_config
 from zkbridge.protocol.base import CommandError, Problem
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.ensemble import Preview, Reconfigured, Server, ServerSpec
@@ -72,7 +72,7 @@ class Bridge:
         await self.mirroring.until(f"{ids} serve", lambda: self.mirroring.mirror.live and serve())
 
     async def version(self) -> str:
-        return (await self._reconfiguring.read_configuration()).hex
+        return (await self._reconfiguring.read_configuration()).version_hex
 
     async def preview(self, **wanted: Any) -> Preview:
         """As soon as the connection lives: it may have been to a server that was killed."""
@@ -138,7 +138,7 @@ async def bridged(ensemble: RunningEnsemble, hosts: str = "", **coming: Any) -> 
 
 async def grow(ensemble: RunningEnsemble, role: str = "participant") -> ServerSpec:
     line = await asyncio.to_thread(ensemble.grow, role)
-    (spec,) = read(line).specs.values()
+    (spec,) = parse_config(line).specs.values()
     return spec
 
 
@@ -357,7 +357,7 @@ async def test_a_restarted_server_knows_the_present_members(bridge: Bridge, thre
     await bridge.ready("1", "2", "3")
     port = three.plan.ports[int(follower) - 1].client
     with connected(f"127.0.0.1:{port}") as client:
-        assert set(read(client.get("/zookeeper/config")[0].decode()).specs) == {"1", "2", "3"}
+        assert set(parse_config(client.get("/zookeeper/config")[0].decode()).specs) == {"1", "2", "3"}
 
 
 @pytest.mark.thorough

@@ -8,7 +8,7 @@ import pytest
 
 from tests.integration.conftest import Factory
 from tests.support.mirroring import clock
-from zkbridge.model.connect_string import parse
+from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.zookeeper.session import Session
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
@@ -20,7 +20,7 @@ async def test_stalled_transaction_log_is_diagnosed(make_ensemble: Factory) -> N
     # Opening a FIFO for writing blocks until it has a reader, so the first transaction is never logged.
     os.mkfifo(ensemble.home("1") / "data" / "version-2" / "log.1")
 
-    session = Session(parse(ensemble.hosts), clock)
+    session = Session(parse_connect_string(ensemble.hosts), clock)
     assert not await session.step()
 
     assert session.problem is not None

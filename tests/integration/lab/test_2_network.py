@@ -15,7 +15,7 @@ from tests.support.ensemble import SCALE, wait_for
 from zkbridge.lab import description
 from zkbridge.lab.client import LabClient
 from zkbridge.launcher.process_log import Tail
-from zkbridge.model.process_log import TIME_LIMIT, Record
+from zkbridge.model.process_log import TIME_LIMIT, ProcessRecord
 from zkbridge.zookeeper.srvr import mode_of
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]
@@ -30,9 +30,9 @@ class Lab:
         self.lab = description.read(command.path)
         self.client = LabClient(self.lab.endpoint)
         self._tail = Tail(self.lab.records)
-        self._said: list[Record] = []
+        self._said: list[ProcessRecord] = []
 
-    def said(self, who: str, kind: str, since: float = 0.0) -> list[Record]:
+    def said(self, who: str, kind: str, since: float = 0.0) -> list[ProcessRecord]:
         while new := self._tail.read_new():
             self._said += new
         return [record for record in self._said if (record.who, record.kind) == (who, kind) and record.at >= since]

@@ -29,9 +29,17 @@ from zkbridge.lab.scenario_cli import CannotPlay, Player
 from zkbridge.lab.scenarios.engine import SCENARIOS
 from zkbridge.lab.scenarios.script import PAUSE
 from zkbridge.launcher import run_dir
-from zkbridge.model.process_log import Record
-from zkbridge.model.workload import ASSIGN, STATUS, TASKS, Ledger, in_order, number_of, read
-from zkbridge.model.znode import next_number
+from zkbridge.model.process_log import ProcessRecord
+from zkbridge.model.workload import (
+    ASSIGN_PATH,
+    STATUS_PATH,
+    TASKS_PATH,
+    CompletedTasks,
+    decode_json,
+    parse_task_number,
+    sort_tasks,
+)
+from zkbridge.model.znode import next_sequence_number
 from zkbridge.protocol.events import Summary
 from zkbridge.protocol.scenarios import FinishedRun, ScenarioRun
 
@@ -100,10 +108,10 @@ def standing(demo: Command) -> tuple[set[str], int, set[str]]:
     return {n for n in running if n.startswith("server-")}, sum(n.startswith("node-") for n in running), top
 
 
-def records(demo: Command) -> list[Record]:
+def records(demo: Command) -> list[ProcessRecord]:
     """What people and scenarios asked of the lab, oldest first."""
     lines = (demo.path / "records.jsonl").read_bytes().splitlines()
-    return [msgspec.json.decode(line, type=Record) for line in lines if b'"asked"' in line]
+    return [msgspec.json.decode(line, type=ProcessRecord) for line in lines if b'"asked"' in line]
 
 
 def at(words: str, do: Callable[[ScenarioRun], object]) -> Callable[[ScenarioRun], None]:
@@ -302,27 +310,36 @@ async def test_a_workload_goes_on_after_the_bridge_was_killed(demo: Command, ope
         between = made(client, started["first"])
         assert between < 300, "the rest is for the next bridge"
         await asyncio.to_thread(wait_for, "all is done", lambda: done(client) >= 300, 30)
-        ledger, kept = read(client.get(STATUS)[0], Ledger), in_order(client.get_children(STATUS))
+        ledger, kept = (
+            decode_json(client.get(STATUS_PATH)[0], CompletedTasks),
+            sort_tasks(client.get_children(STATUS_PATH)),
+        )
         assert made(client, started["first"]) == 300 and ledger.twice == 0
-        assert ledger.done + len(kept) == 300 and not any(ledger.has(number_of(name) or 0) for name in kept)
-        assert all(client.exists(f"{STATUS}/{name}").version == 0 for name in kept), "each result was written once"
+        assert ledger.done + len(kept) == 300 and not any(
+            ledger.contains(parse_task_number(name) or 0) for name in kept
+        )
+        assert all(client.exists(f"{STATUS_PATH}/{name}").version == 0 for name in kept), "each result was written once"
         assert (
-            client.get_children(TASKS)
+            client.get_children(TASKS_PATH)
             == []
-            == [task for worker in client.get_children(ASSIGN) for task in client.get_children(f"{ASSIGN}/{worker}")]
+            == [
+                task
+                for worker in client.get_children(ASSIGN_PATH)
+                for task in client.get_children(f"{ASSIGN_PATH}/{worker}")
+            ]
         )
     status, cleared = await asyncio.to_thread(operator.post, "/api/workload/clear")
     assert status == 200, cleared
 
 
 def made(client: KazooClient, first: int) -> int:
-    stat = client.exists(TASKS)
-    return next_number(stat.cversion, stat.numChildren) - first
+    stat = client.exists(TASKS_PATH)
+    return next_sequence_number(stat.cversion, stat.numChildren) - first
 
 
 def done(client: KazooClient) -> int:
-    data, stat = client.get(STATUS)
-    return read(data, Ledger).done + stat.numChildren
+    data, stat = client.get(STATUS_PATH)
+    return decode_json(data, CompletedTasks).done + stat.numChildren
 
 
 async def reached(demo: Command) -> Player:

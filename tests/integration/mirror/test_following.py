@@ -13,9 +13,9 @@ from tests.integration.zookeeper.test_learner import disturb, end, load
 from tests.support.ensemble import BOB, LOCKED, SCALE, RunningEnsemble
 from tests.support.listening import Listening
 from tests.support.mirroring import Mirroring, mirroring
-from zkbridge.model.observations import hexadecimal
+from zkbridge.model.observations import format_hex
 from zkbridge.model.transactions import Transaction
-from zkbridge.model.znode import Znode, kind_shown
+from zkbridge.model.znode import Znode, displayed_kind
 from zkbridge.protocol.editing import OPEN_ACL
 from zkbridge.zookeeper.requests import Make
 
@@ -27,14 +27,14 @@ async def following(ensemble: RunningEnsemble) -> AsyncIterator[tuple[Mirroring,
     listening = Listening(ensemble)
     async with listening.running(), mirroring(ensemble.hosts, listening=listening) as made:
         await made.live()
-        await made.until("it follows the leader", lambda: made.mirror.facts.transactions)
+        await made.until("it follows the leader", lambda: made.mirror.facts.uses_transaction_stream)
         yield made, listening
 
 
 def told(listening: Listening) -> list[tuple[str, str, str]]:
     """What the leader told, as the change log has it."""
     return [
-        (write.kind, write.path, hexadecimal(one.zxid))
+        (write.kind, write.path, format_hex(one.zxid))
         for one in listening.heard
         if isinstance(one, Transaction)
         for write in one.writes
@@ -95,14 +95,14 @@ async def test_watches_drive_the_tree_while_the_leader_tells_nothing(ensemble: R
         async with mirroring(ensemble.hosts, listening=(listening := Listening(ensemble))) as made:
             for turn in range(2):
                 async with listening.running():
-                    await made.until("it follows the leader", lambda: made.mirror.facts.transactions)
+                    await made.until("it follows the leader", lambda: made.mirror.facts.uses_transaction_stream)
                     await made.session.ask(Make(f"/{turn}", b"", OPEN_ACL, "container"))
                     await made.equal(client)
                 await asyncio.to_thread(client.create, f"/{turn}/below")
-                await made.until("watches tell", lambda: not made.mirror.facts.transactions)
+                await made.until("watches tell", lambda: not made.mirror.facts.uses_transaction_stream)
                 await made.equal(client)
                 kinds = [
-                    kind_shown(made.tree.get(path) or Znode(), made.tree.kinds) for path in ("/0", f"/{turn}/below")
+                    displayed_kind(made.tree.get(path) or Znode(), made.tree.kinds) for path in ("/0", f"/{turn}/below")
                 ]
                 assert kinds == ["container", "unknown"]
             assert made.mirror.self_check.mismatches == 0

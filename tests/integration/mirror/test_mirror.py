@@ -15,7 +15,7 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 from tests import claims
 from tests.support.ensemble import BOB, LOCKED, RunningEnsemble
 from tests.support.mirroring import mirroring
-from zkbridge.model.hidden import Hidden
+from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import Znode
 from zkbridge.zookeeper.requests import MultiRead
 
@@ -188,9 +188,9 @@ async def test_locked_znodes_are_shown_as_locked_and_their_end_is_noticed(ensemb
         async with mirroring(ensemble.hosts) as m:
             await m.live()
             closed = m.tree.get("/closed")
-            assert closed is not None and closed.locked and closed.data == b"" and closed.data_length == 1
+            assert closed is not None and closed.is_unreadable and closed.data == b"" and closed.data_length == 1
             client.set_acls("/open", secret)
-            await m.until("the change of ACL is noticed", lambda: (m.tree.get("/open") or Znode()).locked)
+            await m.until("the change of ACL is noticed", lambda: (m.tree.get("/open") or Znode()).is_unreadable)
             assert [c.kind for c in m.changes] == ["acl"]
             client.delete("/open")
             client.delete("/closed")
@@ -270,7 +270,7 @@ async def test_what_may_not_be_listed_is_found_by_who_knows_its_path(ensemble: R
         async with mirroring(ensemble.hosts) as m:
             await m.live()
             mid = m.tree.get("/mid")
-            assert mid is not None and mid.locked and mid.num_children == 2 and not m.tree.names("/mid")
+            assert mid is not None and mid.is_unreadable and mid.num_children == 2 and not m.tree.names("/mid")
             await m.mirror.catch_up("/mid/open/deep")
             assert set(m.tree.names("/mid")) == {"open"} and m.tree.get("/mid/open/deep").data == b"for all"
             client.set("/mid/open", b"changed")
@@ -280,7 +280,7 @@ async def test_what_may_not_be_listed_is_found_by_who_knows_its_path(ensemble: R
             assert "/mid/open/deep" in m.tree, "what is known of it is kept over a lost connection"
             client.set_acls("/mid", OPEN_ACL_UNSAFE)
             await m.mirror.catch_up("/mid")
-            assert set(m.tree.names("/mid")) == {"open", "hers"} and set(m.tree.locked) == {"/mid/hers"}
+            assert set(m.tree.names("/mid")) == {"open", "hers"} and set(m.tree.unreadable) == {"/mid/hers"}
             assert m.mirror.self_check.mismatches == 0
 
 
@@ -293,7 +293,7 @@ async def test_a_znode_that_was_made_unreadable_is_there_for_who_looks(ensemble:
             client.create("/app/hers", b"x", acl=LOCKED)
             await m.mirror.catch_up("/app")
             hers = m.tree.get("/app/hers")
-            assert hers is not None and hers.locked
+            assert hers is not None and hers.is_unreadable
             client.delete("/app/hers")
             await m.mirror.catch_up("/app")
             assert "/app/hers" not in m.tree and m.mirror.self_check.mismatches == 0
@@ -304,7 +304,7 @@ async def test_what_is_hidden_is_neither_in_the_tree_nor_in_the_log(ensemble: Ru
     with ensemble.client() as client:
         client.create("/app/hush/a", b"hush", makepath=True)
         client.create("/keys/one", b"secret", makepath=True)
-        async with mirroring(ensemble.hosts, hidden=Hidden(["/app/hush", "/gone"], ["/keys"])) as m:
+        async with mirroring(ensemble.hosts, hidden=PathFilter(["/app/hush", "/gone"], ["/keys"])) as m:
             await m.live()
 
             def change() -> None:
@@ -320,7 +320,7 @@ async def test_what_is_hidden_is_neither_in_the_tree_nor_in_the_log(ensemble: Ru
                 seen = {path: znode.num_children for path, znode in m.tree.walk() if not path.startswith("/zoo")}
                 assert seen == {"/": 3, "/app": 0, "/keys": 1, "/keys/one": 0}
                 one = m.tree.get("/keys/one")
-                assert one is not None and (one.data, one.data_length, one.locked) == (b"", 6, False)
+                assert one is not None and (one.data, one.data_length, one.is_unreadable) == (b"", 6, False)
                 assert m.mirror.self_check.mismatches == 0 and not m.tree.owners
 
             await asyncio.to_thread(change)

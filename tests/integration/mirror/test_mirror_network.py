@@ -190,7 +190,7 @@ async def test_a_path_that_comes_and_goes_a_thousand_times_during_a_walk(ensembl
             proxy.rate = SLOW
             async with mirroring(f"127.0.0.1:{proxy.port}") as m:
                 for epoch in (1, 2):
-                    await m.until("a walk is under way", lambda: m.mirror.facts.read > 1)
+                    await m.until("a walk is under way", lambda: m.mirror.facts.znodes_read > 1)
                     assert not m.mirror.live
                     await asyncio.to_thread(come_and_go, client, 1_000)
                     proxy.rate = 0

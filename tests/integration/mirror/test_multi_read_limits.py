@@ -10,7 +10,7 @@ import pytest
 from tests.support.ensemble import RunningEnsemble
 from tests.support.mirroring import clock, mirroring
 from tests.zookeeper.fakes import serving
-from zkbridge.model.hidden import Hidden
+from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import unpack
 from zkbridge.protocol.status import Status
 from zkbridge.zookeeper.command_client import Answer, CommandClient
@@ -111,7 +111,7 @@ async def test_retried_read_keeps_its_position_and_omits_hidden_znodes(ensemble:
         client.create("/app/secret", b"password", makepath=True)
         client.create("/app/public", b"0123456789")
     proxy = LimitingProxy(ensemble, max_reply_bytes=0)
-    async with serving(proxy) as port, mirroring(f"127.0.0.1:{port}", hidden=Hidden(("/app/secret",))) as mirror:
+    async with serving(proxy) as port, mirroring(f"127.0.0.1:{port}", hidden=PathFilter(("/app/secret",))) as mirror:
         await mirror.live()
         commands = CommandClient(mirror.session, lambda: Status("live", 0, "test", 1), clock)
         read, stat = await commands.read(MultiRead(["/app/public", "/app/secret"], ["/app"], 4), ReadStat("/app"))

@@ -18,8 +18,8 @@ from zkbridge.cluster_state import ClusterState
 from zkbridge.events.sentence import format_plain
 from zkbridge.lab.servers import TICK_TIME_MS
 from zkbridge.launcher.process_log import Tail, Writer
-from zkbridge.model.observations import LabFacts
-from zkbridge.model.process_log import Record
+from zkbridge.model.observations import LabInfo
+from zkbridge.model.process_log import ProcessRecord
 from zkbridge.protocol.events import Summary, Timeline
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import parse_topic
@@ -33,7 +33,7 @@ class Watching:
 
     def __init__(self, made: Mirroring, ensemble: RunningEnsemble, nodes: Nodes) -> None:
         self.made, self.nodes = made, nodes
-        self.cluster_state = ClusterState(made.tree, made.log, "demo", LabFacts(TICK_TIME_MS), clock())
+        self.cluster_state = ClusterState(made.tree, made.log, "demo", LabInfo(TICK_TIME_MS), clock())
         self._tail, self._writer = Tail(nodes.records), Writer(nodes.records)
         self._ended: set[str] = set()
         made.mirror.on_session = lambda facts: self.cluster_state.on_session(facts, clock())
@@ -58,7 +58,7 @@ class Watching:
                     self._ended.add(name)
                     code = process.returncode
                     self._writer.write(
-                        Record(
+                        ProcessRecord(
                             clock(),
                             name,
                             "exited",
@@ -71,7 +71,7 @@ class Watching:
             await asyncio.sleep(0.02)
 
     def act(self, name: str, action: str, number: signal.Signals) -> None:
-        self._writer.write(Record(clock(), name, "asked", action=f"node.{action}"))
+        self._writer.write(ProcessRecord(clock(), name, "asked", action=f"node.{action}"))
         self.nodes.signal(name, number)
 
     @property

@@ -17,7 +17,7 @@ from tests.integration.conftest import Factory
 from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
 from tests.support.person import Person
 from tests.support.stack import Page, Stack
-from zkbridge.model.observations import Member, hexadecimal
+from zkbridge.model.observations import Member, format_hex
 from zkbridge.zookeeper.close_session import Closed, Gone, NotEnded, end, password
 from zkbridge.zookeeper.probes import ServerProbes
 from zkbridge.zookeeper.watches import WatchReader
@@ -154,7 +154,7 @@ async def test_a_foreign_clusters_watches_are_drawn_once_somebody_has_asked(make
     with Stack(ensemble.hosts) as stack, clients(ensemble, "1", "1", "1") as found:
         unheld = found[0].kazoo.create("/election/c_", sequence=True, makepath=True)
         paths = [one.kazoo.create("/election/c_", ephemeral=True, sequence=True) for one in found]
-        second, third = (hexadecimal(one.session) for one in found[1:])
+        second, third = (format_hex(one.session) for one in found[1:])
         for client, path in ((found[1], paths[0]), (found[2], paths[0]), (found[0], unheld)):
             client.kazoo.exists(path, watch=print)
         async with Page(stack, "diagram") as page:
@@ -168,7 +168,7 @@ async def test_a_foreign_clusters_watches_are_drawn_once_somebody_has_asked(make
             await page.until("all stand in line", lambda: len(stage().get("nodes", {})) == 4)
             assert (stage().get("leader", ""), stage()["blocked_by"], watches()) == ("", unheld, {})
             await asyncio.to_thread(Person(stack.links["operator"]).get, "/api/watches")
-            first = hexadecimal(found[0].session)
+            first = format_hex(found[0].session)
             drawn = {first: [unheld], second: [first], third: [first]}
             await page.until("they are drawn", lambda: watches() == drawn)
             await page.until("the servers are not asked again", lambda: "listed" in stage())
@@ -183,9 +183,9 @@ async def test_connections_by_word_where_there_is_no_adminserver(ensemble: Runni
         with clients(ensemble, "2") as (one,):
             probes = {probe.member.id: probe for probe in await server_probes.round()}
             (seen,) = [seen for seen in probes["2"].sessions or () if seen.session == one.session]
-            assert seen.timeout == 6_000 and seen.client.startswith("127.0.0.1:")
-            assert seen.heard is not None and abs(clock() - seen.heard) < 10_000
-            assert all("Exact expiry times are unavailable" in probe.missing for probe in probes.values())
+            assert seen.timeout_ms == 6_000 and seen.client.startswith("127.0.0.1:")
+            assert seen.last_seen is not None and abs(clock() - seen.last_seen) < 10_000
+            assert all("Exact expiry times are unavailable" in probe.missing_hint for probe in probes.values())
     finally:
         await server_probes.close()
 
@@ -218,7 +218,7 @@ async def test_somebody_ends_a_session_with_a_name_and_everybody_is_told(
         for number, client in enumerate(found):
             client.kazoo.create("/election/c_", f"node {number}".encode(), ephemeral=True, sequence=True, makepath=True)
         first = found[0]
-        ident = hexadecimal(first.session)
+        ident = format_hex(first.session)
         await page.until("it is listed", lambda: page.values["sessions"]["sessions"].get(ident, {}).get("server"))
         listed = page.values["sessions"]["sessions"][ident]
         assert listed["name"] == "node 0" and listed["server"] == "1" and listed["timeout"] == 6_000
@@ -251,7 +251,7 @@ async def test_somebody_ends_a_session_with_a_name_and_everybody_is_told(
 async def test_a_viewer_ends_nothing_and_asks_for_no_watches(stack: Stack, ensemble: RunningEnsemble) -> None:
     viewer = Person(stack.links["viewer"])
     with clients(ensemble, "1") as (one,):
-        ident = hexadecimal(one.session)
+        ident = format_hex(one.session)
         _, refused = await asyncio.to_thread(viewer.post, f"/api/sessions/{ident}/expire", {})
         assert refused["problem"]["code"] == "not-permitted" and "LOST" not in one.states()
         _, refused = await asyncio.to_thread(viewer.send, "GET", "/api/watches")

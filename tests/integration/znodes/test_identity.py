@@ -12,7 +12,7 @@ from kazoo.security import ACL, make_acl, make_digest_acl
 
 from tests.support.ensemble import BOB, RunningEnsemble
 from tests.support.mirroring import clock, mirroring
-from zkbridge.model.hidden import Hidden
+from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol.editing import AclEntry, IdentityChild, IdentityReadResult, make_digest_id
 from zkbridge.protocol.status import Status
 from zkbridge.znodes.impersonation import MAX_LISTED_CHILDREN, ImpersonationCommand, check_password
@@ -33,7 +33,9 @@ async def look(ensemble: RunningEnsemble) -> AsyncIterator[Look]:
             facts = found.mirror.facts
             return Status(facts.state, 0, "tested", facts.epoch, server=facts.server)
 
-        command = ImpersonationCommand(CommandClient(found.session, standing, clock), Hidden(["/app/hush"], ["/keys"]))
+        command = ImpersonationCommand(
+            CommandClient(found.session, standing, clock), PathFilter(["/app/hush"], ["/keys"])
+        )
 
         async def use(path: str, user: str = "eve", password: str = "secret") -> IdentityReadResult:  # noqa: S107
             seen = await command.use({"path": path, "user": user, "password": password})

@@ -16,7 +16,7 @@ from tests.support.ensemble import BOB, LOCKED, SCALE, RunningEnsemble
 from tests.support.mirroring import clock, mirroring
 from zkbridge.cluster_state import ClusterState
 from zkbridge.mirror.change_log import ChangeLog
-from zkbridge.model.observations import hexadecimal
+from zkbridge.model.observations import format_hex
 from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES, close_session_bytes
 from zkbridge.protocol.base import CommandError, Problem
 from zkbridge.protocol.editing import AclEntry, Operation
@@ -87,7 +87,7 @@ def delete_all(client: KazooClient, paths: list[str]) -> None:
 
 
 def session_id(client: KazooClient) -> str:
-    return hexadecimal(client.client_id[0])
+    return format_hex(client.client_id[0])
 
 
 def restart(ensemble: RunningEnsemble) -> None:

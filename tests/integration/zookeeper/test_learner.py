@@ -24,8 +24,8 @@ from tests.support.stack import Page, Stack
 from tests.zookeeper.certificates import Authority
 from zkbridge.lab import java
 from zkbridge.lab.links import HOST
-from zkbridge.model.observations import hexadecimal
-from zkbridge.model.transactions import Missed, Transaction
+from zkbridge.model.observations import format_hex
+from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.protocol.clusters import Tls
 from zkbridge.zookeeper.tls import TlsContext
 
@@ -123,14 +123,14 @@ def test_every_transaction_is_heard_once_whoever_leads(make_ensemble: Factory) -
 
     listening = asyncio.run(main())
     first, *rest = listening.heard
-    assert isinstance(first, Missed) and listening.missed == [first], listening.missed
+    assert isinstance(first, TransactionGap) and listening.missed == [first], listening.missed
     logs = logged(ensemble)
-    expected = {zxid: logs[zxid] for zxid in sorted(logs) if first.until < zxid <= listening.learner.last}
+    expected = {zxid: logs[zxid] for zxid in sorted(logs) if first.until_zxid < zxid <= listening.learner.last}
     heard = [(one.zxid, told(one)) for one in listening.transactions]
     assert heard == list(expected.items())
     assert len({zxid >> 32 for zxid in expected}) >= 3
-    closed = [one for one in listening.transactions if one.closed]
-    assert any(len(one.writes) > 1 for one in closed) and any(one.opened for one in listening.transactions)
+    closed = [one for one in listening.transactions if one.closes_session]
+    assert any(len(one.writes) > 1 for one in closed) and any(one.opened_timeout_ms for one in listening.transactions)
 
 
 async def test_servers_that_use_tls_with_each_other(
@@ -181,7 +181,7 @@ async def test_the_list_of_changes_and_the_history_say_who_made_them(ensemble: R
                 )
                 await asyncio.to_thread(change)
                 assert client.client_id is not None
-                session = hexadecimal(client.client_id[0])
+                session = format_hex(client.client_id[0])
                 await page.until("all have an author", lambda: made()[-1:] == [("deleted", session)])
                 assert {author for _, author in made()} == {session}
 

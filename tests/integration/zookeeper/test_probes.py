@@ -12,7 +12,7 @@ from tests.integration.conftest import Factory
 from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
 from tests.support.mirroring import clock, mirroring
 from tests.support.stack import Page, Stack
-from zkbridge.model.observations import Details, Probe
+from zkbridge.model.observations import Probe, ServerMetricsReport
 from zkbridge.zookeeper import mntr
 from zkbridge.zookeeper.probes import ServerProbes
 from zkbridge.zookeeper.server_metrics import MetricsReader
@@ -27,17 +27,17 @@ async def test_a_real_ensemble(ensemble: RunningEnsemble) -> None:
             session = client.client_id[0]
             probes = await server_probes.round()
             deadline = time.monotonic() + 20 * SCALE
-            while any(p.missing for p in probes):  # a fresh AdminServer is slow to answer for the first time
+            while any(p.missing_hint for p in probes):  # a fresh AdminServer is slow to answer for the first time
                 assert time.monotonic() < deadline, probes
                 probes = await server_probes.round()
             assert sorted(p.mode for p in probes) == ["follower", "follower", "leader"]
             (leader,) = [p for p in probes if p.mode == "leader"]
-            assert leader.version.startswith("3.") and leader.zxid and leader.missing == ""
+            assert leader.version.startswith("3.") and leader.zxid and leader.missing_hint == ""
             assert [p.expiries is None for p in probes if p.mode == "follower"] == [True, True]
             seen = {s.session: s for p in probes for s in p.sessions or ()}
-            assert seen[session].timeout == 4_000
+            assert seen[session].timeout_ms == 4_000
             now = clock()
-            heard = seen[session].heard
+            heard = seen[session].last_seen
             assert heard is not None and now - 4_000 < heard <= now + 50
             assert leader.expiries is not None and now < leader.expiries[session] < now + 4_000 + 2 * 2_000
     finally:
@@ -66,22 +66,22 @@ async def test_rounds_come_on_time(ensemble: RunningEnsemble) -> None:
 async def test_what_real_servers_tell_beyond_srvr(ensemble: RunningEnsemble) -> None:
     server_probes = ServerProbes(lambda: ensemble.plan.members, clock)
     metrics_reader = MetricsReader(lambda: server_probes.answering, clock)
-    told: dict[str, Details] = {}
+    told: dict[str, ServerMetricsReport] = {}
     try:
         with ensemble.client(timeout=4.0) as client:
             client.create("/seen", ephemeral=True)
             client.get("/seen", watch=lambda event: None)
             await server_probes.round()
             deadline = time.monotonic() + 20 * SCALE
-            while len(told) < 3 or any(details.lacks for details in told.values()):
+            while len(told) < 3 or any(details.missing_metrics for details in told.values()):
                 assert time.monotonic() < deadline, told
                 await metrics_reader.round(lambda details: told.update({details.server: details}))
             assert all(details.source == "mntr" for details in told.values())
             assert sum(details.watches or 0 for details in told.values()) >= 1
             assert [details.ephemerals for details in told.values()] == [1, 1, 1]
             assert all(details.data_size and details.open_files and details.max_files for details in told.values())
-            assert all(details.serving and details.serving < clock() for details in told.values())
-            (leading,) = [details for details in told.values() if details.leading is not None]
+            assert all(details.serving_since and details.serving_since < clock() for details in told.values())
+            (leading,) = [details for details in told.values() if details.leading_since is not None]
             assert leading.followers == 2 and leading.outages is not None and leading.outages.count >= 1
             assert all(details.elections is not None and details.elections.count for details in told.values())
             assert leading.snapshot_at is not None and leading.snapshot_at < clock() + 1_000
@@ -94,7 +94,7 @@ async def test_what_real_servers_tell_beyond_srvr(ensemble: RunningEnsemble) -> 
             rises = []
             for server, first in before.items():
                 last = told[server].requests
-                assert first is not None and last is not None and last.total >= first.total
+                assert first is not None and last is not None and last.total_ms >= first.total_ms
                 rises.append(last.count - first.count)
             assert max(rises) >= 100
             # AdminServer's monitor tells the same.
@@ -103,8 +103,8 @@ async def test_what_real_servers_tell_beyond_srvr(ensemble: RunningEnsemble) -> 
             answer = await metrics_reader._admin.monitor(member.host, member.admin_port)
             again = mntr.details(member.id, clock(), "AdminServer", answer)
             assert (again.followers, again.ephemerals, again.max_files) == (2, 1, leading.max_files)
-            assert again.leading is not None and leading.leading is not None
-            assert abs(again.leading - leading.leading) < 1_000
+            assert again.leading_since is not None and leading.leading_since is not None
+            assert abs(again.leading_since - leading.leading_since) < 1_000
     finally:
         await server_probes.close()
         await metrics_reader.close()
@@ -125,7 +125,7 @@ async def test_a_server_that_takes_no_more_connections_is_up(make_ensemble: Fact
             assert probe.mode == "mute" and probe.zxid == own.session.zxid
             assert "has reached its connection limit" in probe.reason
             without_session = ServerProbes(lambda: (alone,), clock)
-            assert (await without_session.round())[0].at_limit
+            assert (await without_session.round())[0].at_connection_limit
             await without_session.close()
             asked = member
             deadline = time.monotonic() + 20 * SCALE
@@ -135,7 +135,12 @@ async def test_a_server_that_takes_no_more_connections_is_up(make_ensemble: Fact
             assert "has reached its connection limit" in probe.reason
             ensemble.kill(member.id)
             (probe,) = await server_probes.round()
-            assert (probe.mode, probe.at_limit, probe.late, probe.reason) == ("", False, False, "connection refused")
+            assert (probe.mode, probe.at_connection_limit, probe.timed_out, probe.reason) == (
+                "",
+                False,
+                False,
+                "connection refused",
+            )
         finally:
             await server_probes.close()
 

@@ -143,7 +143,7 @@ async def test_the_digest_opens_what_is_locked_to_others(ensemble: RunningEnsemb
                 async with mirroring(ensemble.hosts, **coming(cluster)) as m:
                     await m.live()
                     found = m.tree.get("/locked")
-                    assert found is not None and found.locked == (not digest)
+                    assert found is not None and found.is_unreadable == (not digest)
                     assert found.data == (b"hers" if digest else b"")
         finally:
             client.delete("/locked")

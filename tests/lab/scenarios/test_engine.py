@@ -17,7 +17,7 @@ from zkbridge.lab.scenarios import audience
 from zkbridge.lab.scenarios.engine import LIMIT, LOOKS, SCENARIOS, Engine
 from zkbridge.lab.scenarios.script import Denied, NotSo, Question, Scenario, ScenarioContext, Script, World, shuffled
 from zkbridge.lab.variants import HERD
-from zkbridge.model.process_log import LabState, Record
+from zkbridge.model.process_log import LabState, ProcessRecord
 from zkbridge.protocol.base import CommandError, Message, Ms, Problem
 from zkbridge.protocol.ensemble import Ensemble, Quorum, Server
 from zkbridge.protocol.frames import Call, Result
@@ -121,7 +121,7 @@ class Bench:
         self,
         play: Callable[[Script], Awaitable[None]],
         place: FakeLab | None = None,
-        records: list[Record] | None = None,
+        records: list[ProcessRecord] | None = None,
         questions: tuple[Question, ...] = (),
         lock: Callable[[], IO[bytes] | None] = BytesIO,
         **more: Any,
@@ -146,7 +146,7 @@ class Bench:
             self.engine.on_record(record)
         self.engine.tick()
 
-    def write(self, record: Record) -> None:
+    def write(self, record: ProcessRecord) -> None:
         if self.full:
             raise OSError(28, "No space left on device")
         self.records.append(record)
@@ -330,7 +330,7 @@ async def test_what_hinders_is_told_as_time_passes() -> None:
 
 
 async def test_records_are_those_of_the_run() -> None:
-    seen: list[Record] = []
+    seen: list[ProcessRecord] = []
 
     async def listens(script: Script) -> None:
         await asyncio.sleep(0.02)
@@ -338,10 +338,10 @@ async def test_records_are_those_of_the_run() -> None:
         script.fact("Fired", 1, len(seen))
 
     bench = Bench(listens)
-    bench.engine.on_record(Record(1.0, "node-1", "fired", path="/a"))
+    bench.engine.on_record(ProcessRecord(1.0, "node-1", "fired", path="/a"))
     await bench.run()
-    bench.engine.on_record(Record(2.0, "node-2", "fired", path="/a"))
-    bench.engine.on_record(Record(3.0, "node-3", "fired", path="/b"))
+    bench.engine.on_record(ProcessRecord(2.0, "node-2", "fired", path="/a"))
+    bench.engine.on_record(ProcessRecord(3.0, "node-3", "fired", path="/b"))
     assert (await bench.end()).state == "passed" and [record.who for record in seen] == ["node-2"]
 
 

@@ -7,8 +7,8 @@ import asyncio
 import pytest
 
 from zkbridge.lab.workload.commands import WorkloadCommands, validate_start
-from zkbridge.model.connect_string import parse
-from zkbridge.model.hidden import NOTHING, Hidden
+from zkbridge.model.connect_string import parse_connect_string
+from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.workload import StartWorkload
@@ -16,8 +16,8 @@ from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.session import Session
 
 
-def ordering(lab: bool = True, hidden: Hidden = NOTHING) -> WorkloadCommands:
-    session = Session(parse("host"), lambda: 1_000.0)
+def ordering(lab: bool = True, hidden: PathFilter = NO_FILTER) -> WorkloadCommands:
+    session = Session(parse_connect_string("host"), lambda: 1_000.0)
     return WorkloadCommands(
         CommandClient(session, lambda: Status("live", 0, "tested", 1), lambda: 1_000.0), lab, hidden=hidden
     )
@@ -65,8 +65,8 @@ async def test_only_a_lab_has_nodes_that_work(method: str) -> None:
     assert refused.value.problem.code == "no-lab"
 
 
-@pytest.mark.parametrize("hidden", [Hidden(["/tasks"]), Hidden(["/assign"]), Hidden([], ["/status"])])
-async def test_what_is_hidden_is_not_worked_on(hidden: Hidden) -> None:
+@pytest.mark.parametrize("hidden", [PathFilter(["/tasks"]), PathFilter(["/assign"]), PathFilter([], ["/status"])])
+async def test_what_is_hidden_is_not_worked_on(hidden: PathFilter) -> None:
     for method in ("workload.stop", "workload.clear"):
         with pytest.raises(CommandError) as refused:
             await ordering(hidden=hidden).calls[method]({})

@@ -7,7 +7,7 @@ from typing import Any
 import msgspec
 
 from tests.support.simulated_cluster import SimulatedCluster
-from zkbridge.model.workload import Ledger, Order, Reassignments, Result, Task, write
+from zkbridge.model.workload import CompletedTasks, Reassignments, Task, TaskResult, WorkloadSpec, encode_json
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.topics import parse_topic
 from zkbridge.protocol.workload import Workload
@@ -24,20 +24,20 @@ class Working(SimulatedCluster):
         super().__init__(**more)
         self.start_nodes(3)
         self.advance(5_000)
-        self.put("/assign", write(Reassignments(3)))
-        self.put("/status", write(Ledger(2, 0, [(0, 1)])))
-        self.order(Order("run", 0, 10, 0, 20, "creating"))
+        self.put("/assign", encode_json(Reassignments(3)))
+        self.put("/status", encode_json(CompletedTasks(2, 0, [(0, 1)])))
+        self.order(WorkloadSpec("run", 0, 10, 0, 20, "creating"))
         entry = self.entry(2)
         self.put(f"/assign/{entry}/{name(3)}")
-        self.put(f"/tasks/{name(4)}", write(Task(20)))
-        self.put(f"/tasks/{name(5)}", write(Task(20)))
+        self.put(f"/tasks/{name(4)}", encode_json(Task(20)))
+        self.put(f"/tasks/{name(5)}", encode_json(Task(20)))
 
     def entry(self, number: int) -> str:
         return self.registry_entries[f"node-{number}"].rpartition("/")[2]
 
-    def order(self, order: Order, made: int = 6) -> None:
+    def order(self, order: WorkloadSpec, made: int = 6) -> None:
         """/tasks as it is after ``made`` creates: what its Stat counts."""
-        self.put("/tasks", write(order))
+        self.put("/tasks", encode_json(order))
         self.made(made)
 
     def made(self, made: int) -> None:
@@ -59,13 +59,13 @@ def test_there_is_none_until_it_is_ordered() -> None:
     world.put("/tasks", b"somebody else's")
     assert world.advance(1_000).value("workload") == Workload("")
     foreign = SimulatedCluster(lab=False)
-    foreign.put("/tasks", write(Order("run", 0, 10, 0, 20, "creating")))
+    foreign.put("/tasks", encode_json(WorkloadSpec("run", 0, 10, 0, 20, "creating")))
     assert foreign.advance(1_000).value("workload") == Workload("")
 
 
 def test_places_are_counted() -> None:
     world = Working()
-    world.put(f"/status/{name(2)}", write(Result("node-2", world.entry(2))))
+    world.put(f"/status/{name(2)}", encode_json(TaskResult("node-2", world.entry(2))))
     value = world.advance(1_200).value_
     assert (value.state, value.tasks, value.created, value.waiting, value.assigned) == ("creating", 10, 6, 2, 1)
     assert (value.done, value.reassigned, value.work, value.checked, value.violation_count) == (3, 3, 20, 6, 0)
@@ -86,10 +86,10 @@ def test_the_dead_keep_what_is_to_be_handed_out_again() -> None:
 
 def test_a_task_that_is_nowhere_is_found_and_one_in_two_places() -> None:
     world = Working()
-    world.put(f"/status/{name(2)}", write(Result()))
+    world.put(f"/status/{name(2)}", encode_json(TaskResult()))
     world.advance(3_000)
     world.delete(f"/tasks/{name(4)}")
-    world.put(f"/status/{name(3)}", write(Result()))
+    world.put(f"/status/{name(3)}", encode_json(TaskResult()))
     assert world.advance(3_000).value_.violation_count == 0, "the other half may be on its way"
     value = world.advance(5_000).value_
     assert {(one.task, one.kind) for one in value.violations} == {(3, "double"), (4, "lost")}
@@ -98,22 +98,22 @@ def test_a_task_that_is_nowhere_is_found_and_one_in_two_places() -> None:
 
 def test_a_result_that_is_written_again_is_found_at_once() -> None:
     world = Working()
-    world.put(f"/status/{name(2)}", write(Result()))
-    world.put(f"/status/{name(2)}", write(Result()))
+    world.put(f"/status/{name(2)}", encode_json(TaskResult()))
+    world.put(f"/status/{name(2)}", encode_json(TaskResult()))
     assert [(one.task, one.kind) for one in world.advance(600).value_.violations] == [(2, "twice")]
 
 
 def test_its_end() -> None:
     world = Working()
     for number in (2, 3, 4, 5):
-        world.put(f"/status/{name(number)}", write(Result()))
+        world.put(f"/status/{name(number)}", encode_json(TaskResult()))
     world.delete(f"/tasks/{name(4)}", f"/tasks/{name(5)}", f"/assign/{world.entry(2)}/{name(3)}")
     world.made(6)
     assert world.advance(600).value_.state == "creating"
-    world.order(Order("run", 0, 10, 0, 20, "stopped"))
+    world.order(WorkloadSpec("run", 0, 10, 0, 20, "stopped"))
     value = world.advance(600).value_
     assert (value.state, value.stopped, value.done) == ("done", True, 6)
-    world.order(Order())
+    world.order(WorkloadSpec())
     assert world.advance(600).value_ == Workload("")
 
 
@@ -121,7 +121,7 @@ def test_the_story_is_not_flooded() -> None:
     world = Working()
     before = world.headline
     for number in range(2, 400):
-        world.put(f"/status/{name(number)}", write(Result()))
+        world.put(f"/status/{name(number)}", encode_json(TaskResult()))
     assert world.advance(600).headline == before
     assert isinstance(world.tree.get("/status"), Znode)
 
@@ -131,7 +131,7 @@ def test_values_change_twice_a_second_at_the_most() -> None:
     world.advance(600)
     stamps = set()
     for number in range(2, 102):
-        world.put(f"/status/{name(number)}", write(Result()))
+        world.put(f"/status/{name(number)}", encode_json(TaskResult()))
         world.advance(50)
         stamps.add(world.cluster_state.stamp(parse_topic("workload")))
     assert len(stamps) <= 11
@@ -142,16 +142,16 @@ def test_values_change_twice_a_second_at_the_most() -> None:
 
 def ordered(world: SimulatedCluster, **more: Any) -> SimulatedCluster:
     """A workload of ten tasks, as the bridge orders it."""
-    world.put("/assign", write(Reassignments()))
-    world.put("/status", write(Ledger()))
-    world.put("/tasks", write(Order("run", 0, 10, 0, 20, "creating")))
+    world.put("/assign", encode_json(Reassignments()))
+    world.put("/status", encode_json(CompletedTasks()))
+    world.put("/tasks", encode_json(WorkloadSpec("run", 0, 10, 0, 20, "creating")))
     return world.advance(1_000)
 
 
 def done(world: Working, count: int) -> None:
     world.made(count)
     for number in range(count):
-        world.put(f"/status/{name(number)}", write(Result("node-2", "n_0000000000")))
+        world.put(f"/status/{name(number)}", encode_json(TaskResult("node-2", "n_0000000000")))
         world.advance(10)
 
 
@@ -171,8 +171,8 @@ def test_that_it_was_ordered_and_how_it_ended_is_told() -> None:
     ]
     Working.made(world, 10)  # type: ignore[arg-type]
     for number in range(10):
-        world.put(f"/status/{name(number)}", write(Result("node-2", "n_0000000000")))
-    world.put("/assign", write(Reassignments(3)))
+        world.put(f"/status/{name(number)}", encode_json(TaskResult("node-2", "n_0000000000")))
+    world.put("/assign", encode_json(Reassignments(3)))
     last = world.now
     world.advance(3_000)
     assert world.summary[len(before) + 1 :] == [
@@ -189,13 +189,13 @@ def test_that_it_was_stopped_and_cleared_away_is_told() -> None:
     ordered(world)
     Working.made(world, 6)  # type: ignore[arg-type]
     world.advance(1_000)
-    entry = world.put("/tasks", write(Order("run", 0, 10, 0, 20, "stopped")), notify=False)
+    entry = world.put("/tasks", encode_json(WorkloadSpec("run", 0, 10, 0, 20, "stopped")), notify=False)
     Working.made(world, 6)  # type: ignore[arg-type]
     world.notify_changes([entry])
     assert world.advance(1_000).headline == (
         "The workload was stopped: no new tasks are created, and the 6 of 10 tasks that exist will still be done (1)."
     )
-    world.put("/tasks", write(Order()))
+    world.put("/tasks", encode_json(WorkloadSpec()))
     assert world.advance(1_000).headline == (
         "The workload was cleared. At the last count, 0 of its 6 tasks were done (1)."
     )
@@ -204,7 +204,7 @@ def test_that_it_was_stopped_and_cleared_away_is_told() -> None:
 def test_one_that_was_under_way_already_is_told_as_such() -> None:
     world = Working()
     world.cluster_state._workload._told = ""
-    world.put(f"/tasks/{name(6)}", write(Task(20)))
+    world.put(f"/tasks/{name(6)}", encode_json(Task(20)))
     world.advance(1_000)
     assert world.headline == (
         "A workload of 10 tasks of 20 ms each is running: 6 tasks were created so far, and "
@@ -226,8 +226,8 @@ def test_what_stays_wrong_is_told_at_the_end() -> None:
     ordered(world)
     Working.made(world, 10)  # type: ignore[arg-type]
     for number in range(10):
-        world.put(f"/status/{name(number)}", write(Result("node-2", "n_0000000000")))
-    world.put(f"/status/{name(4)}", write(Result("node-3", "n_0000000001")))
+        world.put(f"/status/{name(number)}", encode_json(TaskResult("node-2", "n_0000000000")))
+    world.put(f"/status/{name(4)}", encode_json(TaskResult("node-3", "n_0000000001")))
     assert world.advance(8_000).headline.endswith(
         "after the workload was requested; 1 task was lost, duplicated or run twice (1)."
     )

@@ -37,7 +37,7 @@ from zkbridge.lab.classroom.nicknames import NAMES
 from zkbridge.lab.classroom.poll import Poll
 from zkbridge.lab.credentials import FILE_NAME as IDENTITY
 from zkbridge.lab.supervisor import SupervisorRequest
-from zkbridge.model.connect_string import Hosts, parse
+from zkbridge.model.connect_string import ConnectString, parse_connect_string
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.znode import join, name_of, unpack
 from zkbridge.protocol.base import CommandError, Message, Ms, Problem
@@ -138,12 +138,12 @@ class Servers:
         identity = str(run_dir / IDENTITY) if lab.guarded else ""
         self._identity = Identity(Cluster("demo", digest_file=identity)) if identity else None
         self.acl: tuple[AclEntry, ...] = READ_ONLY_ACL if identity else OPEN_ACL
-        self.hosts = parse(lab.hosts)
+        self.hosts = parse_connect_string(lab.hosts)
 
-    def look(self) -> Hosts:
+    def look(self) -> ConnectString:
         """Read them again."""
         with contextlib.suppress(description.NoLabError):
-            self.hosts = parse(description.read(self.run_dir).hosts)
+            self.hosts = parse_connect_string(description.read(self.run_dir).hosts)
         return self.hosts
 
     def session(self) -> Session:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 
 from zkbridge.lab.scenarios.script import PATIENCE, SOON, Line, NotSo, Question, Scenario, Script, World, count, line
-from zkbridge.model.observations import hexadecimal
+from zkbridge.model.observations import format_hex
 from zkbridge.protocol.groups import Node
 from zkbridge.zookeeper.admin_server import AdminServers, NotTold
 
@@ -87,7 +87,7 @@ async def _watches(world: World) -> dict[str, set[str]]:
                 raise NotSo(f"The AdminServer address of server {member.id} is unknown.")
             told = await admin.tell(member.host, member.admin_port, "watches_by_path", ByPath)
             for path, sessions in told.path_to_session_ids.items():
-                held.setdefault(path, set()).update(map(hexadecimal, sessions))
+                held.setdefault(path, set()).update(map(format_hex, sessions))
     except NotTold as error:
         raise NotSo(f"Cannot list the servers' watches: {error}.") from None
     finally:

@@ -35,7 +35,7 @@ from zkbridge.lab.scenarios.audience import Audience
 from zkbridge.lab.scenarios.restore import broken, lab_state, put_back
 from zkbridge.lab.scenarios.script import NotSo, Scenario, ScenarioContext, Script, World, count
 from zkbridge.model.observations import Member
-from zkbridge.model.process_log import LabState, Record
+from zkbridge.model.process_log import LabState, ProcessRecord
 from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import CommandError, Hex, Message, Ms
 from zkbridge.protocol.frames import Call, Result
@@ -107,7 +107,7 @@ class Engine:
         self._task: asyncio.Task[None] | None = None
         self._cancelled = False
         self._hold = Hold()
-        self._left: Record | None = None
+        self._left: ProcessRecord | None = None
         """The first record of a run that another bridge began and has not put back."""
         self._lock: IO[bytes] | None = None
         """Held during a run."""
@@ -126,7 +126,7 @@ class Engine:
     def running(self) -> bool:
         return self._task is not None and not self._task.done()
 
-    def on_record(self, record: Record) -> None:
+    def on_record(self, record: ProcessRecord) -> None:
         if record.kind == "playing" and (self._play is None or record.run != self._play.run):
             self._left = record
         elif record.kind == "played":
@@ -214,7 +214,7 @@ class Engine:
                 "invalid-state", "Another bridge of this lab is running a scenario.", "Wait for it to finish."
             )
         earlier, self._play = self._play, play
-        record = Record(world.began, WHO, "playing", action=scenario.name, by=by, run=play.run, before=before)
+        record = ProcessRecord(world.began, WHO, "playing", action=scenario.name, by=by, run=play.run, before=before)
         try:
             self._around.write(record)
         except OSError as error:
@@ -312,7 +312,7 @@ class Engine:
         )
         self._world = None
         try:
-            self._around.write(Record(done.ended_at, WHO, "played", action=done.name, run=done.run))
+            self._around.write(ProcessRecord(done.ended_at, WHO, "played", action=done.name, run=done.run))
         except OSError:
             logger.exception("Cannot record the end of the scenario; the next bridge may reset the lab again")
         if self._lock is not None:
@@ -434,7 +434,7 @@ def staged(
     session: Callable[[], Session],
     members: Callable[[], tuple[Member, ...]],
     tell: Callable[[Scenarios], None],
-    write: Callable[[Record], None],
+    write: Callable[[ProcessRecord], None],
     lock: Callable[[], IO[bytes] | None],
     cut_off: Callable[[Hex], Awaitable[None]],
     *,

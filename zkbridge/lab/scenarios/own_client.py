@@ -96,9 +96,9 @@ async def _join(world: World, group: Path, name: str, ending: AsyncExitStack) ->
     closed."""
     own = await ending.enter_async_context(AsyncExitStack())
     other = await own.enter_async_context(watcher(world))
-    wanted = other.session.hosts.absolute(join(group, "c_"))
+    wanted = other.session.hosts.to_absolute(join(group, "c_"))
     path, _ = await other.session.ask(Make(wanted, name.encode(), OPEN_ACL, "ephemeral", sequential=True))
-    return other.session.hosts.relative(path) or path, own
+    return other.session.hosts.to_relative(path) or path, own
 
 
 async def _leave(world: World, others: list[tuple[Path, AsyncExitStack]], number: int) -> Ms:

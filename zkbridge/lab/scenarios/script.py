@@ -18,7 +18,7 @@ import msgspec
 from zkbridge.lab.faults import EXPIRING_KINDS, MAX_FAULT_SECONDS
 from zkbridge.lab.variants import CHAIN
 from zkbridge.model.observations import Member, WatchEvent
-from zkbridge.model.process_log import Record, RecordKind
+from zkbridge.model.process_log import ProcessRecord, RecordKind
 from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import Hex, Message, Ms, Path
 from zkbridge.protocol.editing import WriteResult, ZnodeContents
@@ -76,7 +76,7 @@ class ScenarioContext(msgspec.Struct, frozen=True):
     members: Callable[[], tuple[Member, ...]]
     tick: int
     """tickTime of the lab's servers, ms."""
-    write: Callable[[Record], None]
+    write: Callable[[ProcessRecord], None]
     """Adds a record to the lab's records. Raises `OSError` if that fails."""
     answers: Callable[[ScenarioQuestion], Awaitable[None]] = nobody
     """Returns when the class has answered a question."""
@@ -98,7 +98,7 @@ class World:
     def __init__(self, around: ScenarioContext, by: str, began: Ms | None = None) -> None:
         self.around, self.by = around, by
         self.began = around.clock() if began is None else began
-        self.records: list[Record] = []
+        self.records: list[ProcessRecord] = []
         self.scale = float(os.environ.get(SCALE, "1"))
 
     # ── seeing ──────────────────────────────────────────────────────────────
@@ -154,7 +154,7 @@ class World:
         node = self.stage().nodes.get(ident)
         return node if node is not None and node.state == state else None
 
-    def said(self, kind: RecordKind, who: str = "", path: Path = "", since: Ms = 0.0) -> list[Record]:
+    def said(self, kind: RecordKind, who: str = "", path: Path = "", since: Ms = 0.0) -> list[ProcessRecord]:
         """Records of this run, oldest first. ``path`` and ``who`` are optional filters."""
         return [
             record
@@ -472,7 +472,7 @@ class Succession(msgspec.Struct, frozen=True):
     """What followed the end of a leader. Times are in ms, by the nodes' own clocks. ``detect``: from the end to the
     first watch that fired. ``elect``: from then until the new leader knew that it leads."""
 
-    woken: tuple[Record, ...]
+    woken: tuple[ProcessRecord, ...]
     detect: float
     elect: float
     leader: str
@@ -498,7 +498,7 @@ async def succession(world: World, before: Line, end: Ms, woken: int = 1) -> Suc
     fell = before.leader
     left = {node.id for node in before.but(fell)}
 
-    def elected() -> Record | None:
+    def elected() -> ProcessRecord | None:
         found = [record for record in world.said("elected", since=end) if record.who in left]
         return found[0] if found else None
 
@@ -512,7 +512,7 @@ async def succession(world: World, before: Line, end: Ms, woken: int = 1) -> Suc
         SOON,
     )
 
-    def awake() -> list[Record]:
+    def awake() -> list[ProcessRecord]:
         return [record for record in world.said("fired", path=fell.znode, since=end) if record.who in left]
 
     with contextlib.suppress(NotSo):
@@ -609,7 +609,7 @@ class Watcher:
     async def watch(self, kind: Kind, path: Path) -> bool:
         """Set a watch; False if the znode does not exist. Only exists can watch a znode that does not exist yet."""
         try:
-            await self.session.ask(Watching(kind, self.session.hosts.absolute(path)))
+            await self.session.ask(Watching(kind, self.session.hosts.to_absolute(path)))
         except ZooKeeperError as refusal:
             if refusal.code != NO_NODE:
                 raise
@@ -619,9 +619,9 @@ class Watcher:
     async def catch_up(self, path: Path) -> None:
         """Return when this client has seen everything that was done before. Events come before replies that show their
         effects. So an event that has not come by then will never come."""
-        await self.session.ask(Sync(self.session.hosts.absolute(path)))
+        await self.session.ask(Sync(self.session.hosts.to_absolute(path)))
         with contextlib.suppress(ZooKeeperError):
-            await self.session.ask(Watching("exists", self.session.hosts.absolute(path), watch=False))
+            await self.session.ask(Watching("exists", self.session.hosts.to_absolute(path), watch=False))
 
 
 @contextlib.asynccontextmanager

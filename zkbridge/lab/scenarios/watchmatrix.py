@@ -145,7 +145,7 @@ async def _again(script: Script, client: Watcher) -> None:
                 seen = version_of(value)
 
         def again(_: WatchEvent) -> None:
-            client.session.send(Watching("getData", client.session.hosts.absolute(path)), read)
+            client.session.send(Watching("getData", client.session.hosts.to_absolute(path)), read)
 
         client.on_event = again
         await client.watch("getData", path)

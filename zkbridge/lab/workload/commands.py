@@ -15,25 +15,25 @@ from collections.abc import Mapping, Sequence
 
 import msgspec
 
-from zkbridge.model.hidden import NOTHING, Hidden
+from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.workload import (
-    ASSIGN,
-    MOST_RATE,
-    MOST_SECONDS,
-    MOST_TASKS,
-    MOST_WORK,
-    ROOTS,
-    STATUS,
-    TASK,
-    TASKS,
-    Ledger,
-    Order,
+    ASSIGN_PATH,
+    MAX_DURATION_SECONDS,
+    MAX_TASKS,
+    MAX_TASKS_PER_SECOND,
+    MAX_WORK_MS,
+    STATUS_PATH,
+    TASK_PREFIX,
+    TASKS_PATH,
+    WORKLOAD_ROOTS,
+    CompletedTasks,
     Reassignments,
     Task,
-    read,
-    write,
+    WorkloadSpec,
+    decode_json,
+    encode_json,
 )
-from zkbridge.model.znode import Znode, join, next_number, unpack
+from zkbridge.model.znode import Znode, join, next_sequence_number, unpack
 from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import OPEN_ACL, READ_ONLY_ACL
@@ -63,8 +63,8 @@ class Roots(msgspec.Struct, frozen=True):
     status: Znode | None
 
     @property
-    def order(self) -> Order:
-        return read(self.tasks.data, Order) if self.tasks is not None else Order()
+    def order(self) -> WorkloadSpec:
+        return decode_json(self.tasks.data, WorkloadSpec) if self.tasks is not None else WorkloadSpec()
 
 
 class WorkloadCommands:
@@ -75,12 +75,12 @@ class WorkloadCommands:
         guarded: Whether other clients get read-only access to the workload's znodes.
     """
 
-    def __init__(self, client: CommandClient, lab: bool, guarded: bool = False, hidden: Hidden = NOTHING) -> None:
-        self._is_hidden = any(hidden.hides(path) or hidden.redacts(path) for path in ROOTS)
+    def __init__(self, client: CommandClient, lab: bool, guarded: bool = False, hidden: PathFilter = NO_FILTER) -> None:
+        self._is_hidden = any(hidden.hides(path) or hidden.redacts(path) for path in WORKLOAD_ROOTS)
         self._client = client
         self._is_lab = lab
         self._acl = READ_ONLY_ACL if guarded else OPEN_ACL
-        self._absolute = client.session.hosts.absolute
+        self._absolute = client.session.hosts.to_absolute
         self._order_written = asyncio.Event()
         # Serializes start, stop and clear. Otherwise clearing an old workload could delete the tasks of a new one.
         self._lock = asyncio.Lock()
@@ -111,14 +111,18 @@ class WorkloadCommands:
         if any(root is not None and root.num_children for root in (roots.tasks, roots.assign, roots.status)):
             await self._delete_descendants()
             roots = await self._read_roots()
-        first = next_number(roots.tasks.cversion, roots.tasks.num_children) if roots.tasks is not None else 0
+        first = next_sequence_number(roots.tasks.cversion, roots.tasks.num_children) if roots.tasks is not None else 0
         tasks = request.tasks or request.rate * request.seconds
-        order = Order(
+        order = WorkloadSpec(
             uuid.uuid4().hex[:8], first, tasks, 0 if request.tasks else request.rate, request.work, "creating"
         )
         # The order is written last, so a client that sees it also finds the other two roots.
-        data = {ASSIGN: write(Reassignments()), STATUS: write(Ledger()), TASKS: write(order)}
-        existing = dict(zip(ROOTS, (roots.tasks, roots.assign, roots.status), strict=True))
+        data = {
+            ASSIGN_PATH: encode_json(Reassignments()),
+            STATUS_PATH: encode_json(CompletedTasks()),
+            TASKS_PATH: encode_json(order),
+        }
+        existing = dict(zip(WORKLOAD_ROOTS, (roots.tasks, roots.assign, roots.status), strict=True))
         for path, root in existing.items():
             if root is not None:  # Another client may have created it with a different ACL.
                 await self._client.change(WriteAcl(self._absolute(path), self._acl, -1))
@@ -149,10 +153,10 @@ class WorkloadCommands:
         self._require_lab()
         async with self._lock:
             roots = await self._read_roots()
-            if roots.tasks is None or not roots.order.state and not await self._list_children(ROOTS):
+            if roots.tasks is None or not roots.order.state and not await self._list_children(WORKLOAD_ROOTS):
                 raise CommandError("invalid-state", "There is no workload.", "Start one first.")
             first = roots.order.first
-            await self._write_order(roots, Order())
+            await self._write_order(roots, WorkloadSpec())
             created_count = self._count_created(await self._read_roots(), first)
             return WorkloadStopped(created_count, await self._delete_descendants())
 
@@ -176,7 +180,7 @@ class WorkloadCommands:
     async def step(self) -> float | None:
         """Create the tasks that are due, and return the seconds until the next step, or None if no tasks remain."""
         # Sync first: a lagging server would report too few tasks, especially right after the bridge reconnects.
-        roots = await self._read_roots(Sync(self._absolute(TASKS)))
+        roots = await self._read_roots(Sync(self._absolute(TASKS_PATH)))
         order = roots.order
         root = roots.tasks
         created_count = self._count_created(roots)
@@ -187,9 +191,9 @@ class WorkloadCommands:
             # The order's mtime is the only record of when the workload started.
             count = min(count, round((time.time() - root.mtime / 1000) * order.rate) - created_count)
         if count > 0:
-            data = write(Task(order.work))
-            version_check = Check(self._absolute(TASKS), root.version)
-            create = Make(self._absolute(join(TASKS, TASK)), data, self._acl, "persistent", True)
+            data = encode_json(Task(order.work))
+            version_check = Check(self._absolute(TASKS_PATH), root.version)
+            create = Make(self._absolute(join(TASKS_PATH, TASK_PREFIX)), data, self._acl, "persistent", True)
             await self._commit([version_check, *[create] * count])
         return STEP_INTERVAL_SECONDS
 
@@ -211,7 +215,7 @@ class WorkloadCommands:
 
     async def _read_roots(self, *preceding_requests: Sent) -> Roots:
         *_, response = await self._client.read(
-            *preceding_requests, MultiRead([self._absolute(path) for path in ROOTS], preview=1 << 20)
+            *preceding_requests, MultiRead([self._absolute(path) for path in WORKLOAD_ROOTS], preview=1 << 20)
         )
         if isinstance(response, ZooKeeperError):
             raise response
@@ -231,7 +235,7 @@ class WorkloadCommands:
 
     async def _count_unfinished(self, roots: Roots) -> int:
         """Count the tasks that are pending or assigned to a worker."""
-        workers = await self._list_children([ASSIGN]) if roots.assign is not None else []
+        workers = await self._list_children([ASSIGN_PATH]) if roots.assign is not None else []
         waiting = roots.tasks.num_children if roots.tasks is not None else 0
         return waiting + (len(await self._list_children(workers)) if workers else 0)
 
@@ -240,14 +244,14 @@ class WorkloadCommands:
         deleted = 0
         deadline = time.monotonic() + CLEAR_TIMEOUT_SECONDS
         while time.monotonic() < deadline:
-            children = await self._list_children(ROOTS)
-            workers = [path for path in children if path.startswith(f"{ASSIGN}/")]
+            children = await self._list_children(WORKLOAD_ROOTS)
+            workers = [path for path in children if path.startswith(f"{ASSIGN_PATH}/")]
             paths = [*(await self._list_children(workers) if workers else []), *children]
             if not paths:
                 await self._commit(
                     [
-                        WriteData(self._absolute(STATUS), write(Ledger()), -1),
-                        WriteData(self._absolute(ASSIGN), write(Reassignments()), -1),
+                        WriteData(self._absolute(STATUS_PATH), encode_json(CompletedTasks()), -1),
+                        WriteData(self._absolute(ASSIGN_PATH), encode_json(Reassignments()), -1),
                     ]
                 )
                 return deleted
@@ -276,9 +280,9 @@ class WorkloadCommands:
                 "Check the workload, then try again.",
             )
 
-    async def _write_order(self, roots: Roots, order: Order) -> None:
+    async def _write_order(self, roots: Roots, order: WorkloadSpec) -> None:
         assert roots.tasks is not None
-        await self._commit([WriteData(self._absolute(TASKS), write(order), roots.tasks.version)])
+        await self._commit([WriteData(self._absolute(TASKS_PATH), encode_json(order), roots.tasks.version)])
 
     def _build_upsert(self, path: str, data: bytes, existing: Znode | None) -> Sent:
         if existing is None:
@@ -290,7 +294,7 @@ class WorkloadCommands:
         if roots.tasks is None:
             return 0
         first = roots.order.first if first is None else first
-        return max(0, next_number(roots.tasks.cversion, roots.tasks.num_children) - first)
+        return max(0, next_sequence_number(roots.tasks.cversion, roots.tasks.num_children) - first)
 
 
 def validate_start(request: StartWorkload) -> None:
@@ -302,10 +306,10 @@ def validate_start(request: StartWorkload) -> None:
             'For example {"tasks": 1000, "work": 20} or {"rate": 50, "seconds": 60}.',
         )
     bounds: Mapping[str, tuple[int, int, int]] = {
-        "tasks": (request.tasks, 0, MOST_TASKS),
-        "rate": (request.rate, 0, MOST_RATE),
-        "seconds": (request.seconds, 1, MOST_SECONDS),
-        "work": (request.work, 0, MOST_WORK),
+        "tasks": (request.tasks, 0, MAX_TASKS),
+        "rate": (request.rate, 0, MAX_TASKS_PER_SECOND),
+        "seconds": (request.seconds, 1, MAX_DURATION_SECONDS),
+        "work": (request.work, 0, MAX_WORK_MS),
     }
     for name, (value, minimum, maximum) in bounds.items():
         if not minimum <= value <= maximum:
@@ -313,9 +317,9 @@ def validate_start(request: StartWorkload) -> None:
                 "bad-request", f"The parameter {name!r} is {value}. It must be from {minimum:,} to {maximum:,}."
             )
     total = request.tasks or request.rate * request.seconds
-    if total > MOST_TASKS:
+    if total > MAX_TASKS:
         raise CommandError(
             "too-many",
-            f"{request.rate} tasks per second for {request.seconds} s is {total:,} tasks. The limit is {MOST_TASKS:,}.",
+            f"{request.rate} tasks per second for {request.seconds} s is {total:,} tasks. The limit is {MAX_TASKS:,}.",
             "Reduce the rate or the duration.",
         )

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable, Mapping
 
 import msgspec
 
-from zkbridge.model.workload import Ledger, Span, number_of, read
+from zkbridge.model.workload import CompletedTasks, Span, decode_json, parse_task_number
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.workload import Violation
 
@@ -33,23 +33,23 @@ class Places(msgspec.Struct):
     waiting: Collection[int]
     worked: Mapping[str, Collection[int]]
     kept: Collection[int]
-    ledger: Ledger
+    ledger: CompletedTasks
     known_to: int
     """The ledger is complete for numbers below this. The rest of it may be cut off."""
 
 
 def numbers(names: Iterable[str]) -> set[int]:
-    return {number for name in names if (number := number_of(name)) is not None}
+    return {number for name in names if (number := parse_task_number(name)) is not None}
 
 
-def read_ledger(data: bytes, whole: bool, beyond: int) -> tuple[Ledger, int]:
+def read_ledger(data: bytes, whole: bool, beyond: int) -> tuple[CompletedTasks, int]:
     """The ledger, and up to where it can be believed; ``beyond`` where it is ``whole``. The tree keeps the beginning
     of long data only."""
     if whole:
-        return read(data, Ledger), beyond
+        return decode_json(data, CompletedTasks), beyond
     done, twice = _DONE.search(data), _TWICE.search(data)
     spans: list[Span] = [(int(low), int(high)) for low, high in _SPAN.findall(data)]
-    ledger = Ledger(int(done.group(1)) if done else 0, int(twice.group(1)) if twice else 0, spans)
+    ledger = CompletedTasks(int(done.group(1)) if done else 0, int(twice.group(1)) if twice else 0, spans)
     return ledger, spans[-1][1] + 1 if spans else 0
 
 
@@ -60,7 +60,7 @@ def doubtful(places: Places) -> dict[tuple[int, str], None]:
     for one in (places.waiting, *places.worked.values(), places.kept):
         double.update(seen.intersection(one))
         seen.update(one)
-    double.update(number for number in seen if places.ledger.has(number))
+    double.update(number for number in seen if places.ledger.contains(number))
     lost = [number for low, high in _holes(places) for number in range(low, high + 1) if number not in seen]
     wrong = {(number, "double"): None for number in double} | {(number, "lost"): None for number in lost}
     return dict.fromkeys(sorted(wrong))

@@ -12,19 +12,19 @@ from zkbridge.events.types import WorkloadPhase, WorkloadReport
 from zkbridge.lab.workload.invariant import Places, TaskCheck, numbers, read_ledger
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.workload import (
-    ASSIGN,
-    ROOTS,
-    STATUS,
-    TASKS,
-    Ledger,
-    Order,
+    ASSIGN_PATH,
+    STATUS_PATH,
+    TASKS_PATH,
+    WORKLOAD_ROOTS,
+    CompletedTasks,
     Reassignments,
-    Result,
-    in_order,
-    number_of,
-    read,
+    TaskResult,
+    WorkloadSpec,
+    decode_json,
+    parse_task_number,
+    sort_tasks,
 )
-from zkbridge.model.znode import Znode, join, next_number, parent_of
+from zkbridge.model.znode import Znode, join, next_sequence_number, parent_of
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.workload import Worker, Workload
 from zkbridge.protocol.znodes import Change
@@ -44,7 +44,7 @@ MOST = 200
 
 
 def is_part(path: str) -> bool:
-    return path in ROOTS or path.startswith((f"{TASKS}/", f"{ASSIGN}/", f"{STATUS}/"))
+    return path in WORKLOAD_ROOTS or path.startswith((f"{TASKS_PATH}/", f"{ASSIGN_PATH}/", f"{STATUS_PATH}/"))
 
 
 class Counter(msgspec.Struct):
@@ -83,7 +83,7 @@ class WorkloadView:
         self._placing = TaskCheck()
         self._results = Counter()
         self._by: dict[str, Counter] = {}
-        self._order = Order()
+        self._order = WorkloadSpec()
         self._nodes: dict[str, str] = {}
         """Entry to node, as long as its results or tasks are spoken of."""
         self._value = Workload("")
@@ -110,10 +110,10 @@ class WorkloadView:
                 self._dirty = True
             elif is_part(change.path):
                 self._dirty = True
-                if change.path == TASKS:
+                if change.path == TASKS_PATH:
                     before = self._order
                     self._note_order(change, before, self._take_order())
-                if parent_of(change.path) == STATUS and change.kind in ("created", "data"):
+                if parent_of(change.path) == STATUS_PATH and change.kind in ("created", "data"):
                     self._result(change)
 
     def owns(self, change: Change) -> bool:
@@ -121,9 +121,9 @@ class WorkloadView:
         together."""
         if not self._registry or not is_part(change.path):
             return False
-        if change.path == TASKS:
+        if change.path == TASKS_PATH:
             return change.zxid in self._spoken
-        return bool(self._order.run) or change.path in ROOTS and change.kind == "created"
+        return bool(self._order.run) or change.path in WORKLOAD_ROOTS and change.kind == "created"
 
     def news(self) -> list[WorkloadReport]:
         """The news since the last call."""
@@ -156,19 +156,19 @@ class WorkloadView:
         return self._value
 
     def _result(self, change: Change) -> None:
-        found, number = self._tree.get(change.path), number_of(change.path.rpartition("/")[2])
+        found, number = self._tree.get(change.path), parse_task_number(change.path.rpartition("/")[2])
         if number is None or change.inferred or number < self._order.first:
             return
         self._results.add(1, change.at)
         self._latest = change.at
         if change.kind == "data" or found is not None and found.version:
             self._placing.twice(number, change.at)
-        result = read(found.data, Result) if found is not None else Result()
+        result = decode_json(found.data, TaskResult) if found is not None else TaskResult()
         if result.entry:
             self._nodes[result.entry] = result.node
             self._by.setdefault(result.entry, Counter()).add(1, change.at)
 
-    def _note_order(self, change: Change, before: Order, after: Order) -> None:
+    def _note_order(self, change: Change, before: WorkloadSpec, after: WorkloadSpec) -> None:
         """/tasks was created, or its data changed."""
         if change.inferred or change.kind not in ("created", "data") or before == after:
             return
@@ -202,11 +202,11 @@ class WorkloadView:
                 self._ended = order.run
                 self._news.append(self._report("done", at, order))
 
-    def _report(self, kind: WorkloadPhase, at: Ms, order: Order) -> WorkloadReport:
-        value, root = self._value, self._tree.get(TASKS)
+    def _report(self, kind: WorkloadPhase, at: Ms, order: WorkloadSpec) -> WorkloadReport:
+        value, root = self._value, self._tree.get(TASKS_PATH)
         made = value.created
         if kind == "stopped" and root is not None:
-            made = max(0, next_number(root.cversion, root.num_children) - order.first)
+            made = max(0, next_sequence_number(root.cversion, root.num_children) - order.first)
         return WorkloadReport(
             kind,
             at,
@@ -222,22 +222,22 @@ class WorkloadView:
         )
 
     def _make(self, now: Ms) -> Workload:
-        tree, root = self._tree, self._tree.get(TASKS)
+        tree, root = self._tree, self._tree.get(TASKS_PATH)
         order = self._take_order()
         if root is None or not order.state:
             return Workload("")
-        status, assign = tree.get(STATUS) or Znode(), tree.get(ASSIGN) or Znode()
-        following = next_number(root.cversion, root.num_children)
+        status, assign = tree.get(STATUS_PATH) or Znode(), tree.get(ASSIGN_PATH) or Znode()
+        following = next_sequence_number(root.cversion, root.num_children)
         made = max(0, following - order.first)
-        waiting, kept = tree.names(TASKS), tree.names(STATUS)
+        waiting, kept = tree.names(TASKS_PATH), tree.names(STATUS_PATH)
         ledger, known = read_ledger(status.data, len(status.data) >= status.data_length, following)
         if now >= self._check_due:
             self._check_due = now + CHECK
             self._check(order, following, ledger, known, now)
         done = ledger.done + len(kept)
         finishing = order.state == "stopped" or made >= order.tasks
-        oldest = min(in_order(waiting), default="")
-        first = tree.get(join(TASKS, oldest)) if oldest else None
+        oldest = min(sort_tasks(waiting), default="")
+        first = tree.get(join(TASKS_PATH, oldest)) if oldest else None
         placing = self._placing
         return Workload(
             state="done" if finishing and done >= made else "finishing" if finishing else "creating",
@@ -247,9 +247,9 @@ class WorkloadView:
             work=order.work,
             created=made,
             waiting=len(waiting),
-            assigned=sum(len(tree.names(join(ASSIGN, name))) for name in tree.names(ASSIGN)),
+            assigned=sum(len(tree.names(join(ASSIGN_PATH, name))) for name in tree.names(ASSIGN_PATH)),
             done=done,
-            reassigned=read(assign.data, Reassignments).again,
+            reassigned=decode_json(assign.data, Reassignments).again,
             oldest=float(first.ctime) if first is not None else None,
             rate=self._results.rate(now),
             rates=self._results.history(now),
@@ -259,31 +259,37 @@ class WorkloadView:
             violation_count=placing.violated + ledger.twice,
         )
 
-    def _take_order(self) -> Order:
-        root = self._tree.get(TASKS)
-        order = read(root.data, Order) if root is not None else Order()
+    def _take_order(self) -> WorkloadSpec:
+        root = self._tree.get(TASKS_PATH)
+        order = decode_json(root.data, WorkloadSpec) if root is not None else WorkloadSpec()
         if order.run != self._order.run:
             self._placing.clear()
             self._results, self._by, self._nodes = Counter(), {}, {}
         self._order = order
         return order
 
-    def _check(self, order: Order, following: int, ledger: Ledger, known: int, now: Ms) -> None:
+    def _check(self, order: WorkloadSpec, following: int, ledger: CompletedTasks, known: int, now: Ms) -> None:
         tree = self._tree
-        worked = {name: numbers(tree.names(join(ASSIGN, name))) for name in tree.names(ASSIGN)}
+        worked = {name: numbers(tree.names(join(ASSIGN_PATH, name))) for name in tree.names(ASSIGN_PATH)}
         self._placing.look(
             Places(
-                order.first, following, numbers(tree.names(TASKS)), worked, numbers(tree.names(STATUS)), ledger, known
+                order.first,
+                following,
+                numbers(tree.names(TASKS_PATH)),
+                worked,
+                numbers(tree.names(STATUS_PATH)),
+                ledger,
+                known,
             ),
             now,
         )
 
     def _workers(self, now: Ms) -> dict[str, Worker]:
         """Those that have an entry, that have tasks, or that had some of the results."""
-        alive, places = self._tree.names(self._registry), self._tree.names(ASSIGN)
+        alive, places = self._tree.names(self._registry), self._tree.names(ASSIGN_PATH)
         found: dict[str, Worker] = {}
         for name in sorted({*alive, *places, *self._by})[-MOST:]:
-            queue, counter = len(self._tree.names(join(ASSIGN, name))), self._by.get(name, Counter())
+            queue, counter = len(self._tree.names(join(ASSIGN_PATH, name))), self._by.get(name, Counter())
             if name in alive or queue or counter.total:
                 found[name] = Worker(self._node(name), queue, counter.total, counter.rate(now), gone=name not in alive)
         return found

@@ -19,21 +19,21 @@ from kazoo.exceptions import KazooException, NoNodeError, RolledBackError, Runti
 from kazoo.interfaces import IAsyncResult
 
 from zkbridge.model.workload import (
-    ASSIGN,
-    DEPTH,
-    KEPT,
-    STATUS,
-    TASKS,
-    Ledger,
-    Order,
+    ASSIGN_PATH,
+    MAX_RESULT_ZNODES,
+    MAX_TASKS_PER_WORKER,
+    STATUS_PATH,
+    TASKS_PATH,
+    CompletedTasks,
     Reassignments,
-    Result,
     Task,
-    hand_out,
-    in_order,
-    number_of,
-    read,
-    write,
+    TaskResult,
+    WorkloadSpec,
+    assign_tasks,
+    decode_json,
+    encode_json,
+    parse_task_number,
+    sort_tasks,
 )
 from zkbridge.model.znode import join, name_of
 
@@ -127,18 +127,18 @@ class Master:
     def _step(self, workers: Sequence[str]) -> float | None:
         client = self._client
         try:
-            order = read(client.get(TASKS, watch=self._wake)[0], Order)
+            order = decode_json(client.get(TASKS_PATH, watch=self._wake)[0], WorkloadSpec)
         except NoNodeError:
-            return 0.0 if client.exists(TASKS, watch=self._wake) else None
+            return 0.0 if client.exists(TASKS_PATH, watch=self._wake) else None
         if not order.state:
             return None
-        waiting = in_order(client.get_children(TASKS, watch=self._wake))
+        waiting = sort_tasks(client.get_children(TASKS_PATH, watch=self._wake))
         queues = self._queues()
         if not self._began:
             self._began = True
             self._tell("inherited", self.candidate, len(waiting) + sum(queues.values()))
         missing = [worker for worker in workers if worker not in queues]
-        self._commit([("create", join(ASSIGN, worker), b"") for worker in missing])
+        self._commit([("create", join(ASSIGN_PATH, worker), b"") for worker in missing])
         alive = {worker: queues.get(worker, 0) for worker in workers}
         again = self._take_back([worker for worker in queues if worker not in alive], alive)
         given = self._hand_out(waiting, alive)
@@ -149,15 +149,15 @@ class Master:
 
     def _queues(self) -> dict[str, int]:
         """The number of tasks that each worker still has, including dead workers."""
-        names = self._client.get_children(ASSIGN)
-        stats = self._all(self._client.exists_async(join(ASSIGN, name)) for name in names)
+        names = self._client.get_children(ASSIGN_PATH)
+        stats = self._all(self._client.exists_async(join(ASSIGN_PATH, name)) for name in names)
         return {name: stat.numChildren for name, stat in zip(names, stats, strict=True) if stat is not None}
 
     def _hand_out(self, waiting: Sequence[str], queues: dict[str, int]) -> int:
-        given = hand_out(waiting, queues, DEPTH)
+        given = assign_tasks(waiting, queues, MAX_TASKS_PER_WORKER)
         for worker, tasks in given.items():
             for batch in _batches(tasks):
-                self._move(TASKS, join(ASSIGN, worker), batch)
+                self._move(TASKS_PATH, join(ASSIGN_PATH, worker), batch)
             queues[worker] += len(tasks)
         return sum(map(len, given.values()))
 
@@ -165,12 +165,12 @@ class Master:
         """Give the tasks of dead workers to others. While there are no other workers, the tasks stay where they are."""
         total = 0
         for worker in dead:
-            place = join(ASSIGN, worker)
-            left = in_order(self._client.get_children(place))
-            given = hand_out(left, alive)
+            place = join(ASSIGN_PATH, worker)
+            left = sort_tasks(self._client.get_children(place))
+            given = assign_tasks(left, alive)
             for taker, tasks in given.items():
                 for batch in _batches(tasks):
-                    self._count_again(place, join(ASSIGN, taker), batch)
+                    self._count_again(place, join(ASSIGN_PATH, taker), batch)
                     # One record for each batch. If this is interrupted, the records are still right.
                     self._tell("reassigned", place, len(batch))
                 alive[taker] += len(tasks)
@@ -180,9 +180,9 @@ class Master:
         return total
 
     def _count_again(self, here: str, there: str, tasks: Sequence[str]) -> None:
-        data, stat = self._client.get(ASSIGN)
-        counted = Reassignments(read(data, Reassignments).again + len(tasks))
-        self._move(here, there, tasks, ("set", ASSIGN, write(counted), stat.version))
+        data, stat = self._client.get(ASSIGN_PATH)
+        counted = Reassignments(decode_json(data, Reassignments).again + len(tasks))
+        self._move(here, there, tasks, ("set", ASSIGN_PATH, encode_json(counted), stat.version))
 
     def _move(self, here: str, there: str, tasks: Sequence[str], *more: Operation) -> None:
         """Move tasks in one transaction, so that each task is always in exactly one place."""
@@ -196,13 +196,18 @@ class Master:
 
     def _fold(self) -> None:
         """Move the oldest results from the tree into the ledger, so that the tree stays small."""
-        data, stat = self._client.get(STATUS)
-        if stat.numChildren <= KEPT:
+        data, stat = self._client.get(STATUS_PATH)
+        if stat.numChildren <= MAX_RESULT_ZNODES:
             return
-        oldest = in_order(self._client.get_children(STATUS))[:-KEPT][:LARGEST]
-        ledger = read(data, Ledger).with_numbers(number for name in oldest if (number := number_of(name)) is not None)
+        oldest = sort_tasks(self._client.get_children(STATUS_PATH))[:-MAX_RESULT_ZNODES][:LARGEST]
+        ledger = decode_json(data, CompletedTasks).with_numbers(
+            number for name in oldest if (number := parse_task_number(name)) is not None
+        )
         self._commit(
-            [("set", STATUS, write(ledger), stat.version), *(("delete", join(STATUS, name), -1) for name in oldest)]
+            [
+                ("set", STATUS_PATH, encode_json(ledger), stat.version),
+                *(("delete", join(STATUS_PATH, name), -1) for name in oldest),
+            ]
         )
 
     def _commit(self, operations: list[Operation]) -> None:
@@ -256,7 +261,7 @@ class Worker:
     ) -> None:
         self._client, self._node, self._entry = client, node, entry
         self._wake, self._current, self._journal = wake, current, journal
-        self._place = join(ASSIGN, name_of(entry))
+        self._place = join(ASSIGN_PATH, name_of(entry))
         self._finished: list[str] = []
         self._sent: list[str] = []
         self._flight: Sent | None = None
@@ -269,7 +274,7 @@ class Worker:
         except NoNodeError:
             self._refused.clear()
             return 0.0 if self._client.exists(self._place, watch=self._wake) else None
-        tasks = [name for name in in_order(names) if name not in self._refused]
+        tasks = [name for name in sort_tasks(names) if name not in self._refused]
         # results that were lost with a connection are done again, because their tasks are still there
         self._finished = []
         for at in range(0, len(tasks), AHEAD):
@@ -285,7 +290,7 @@ class Worker:
             if not self._current():
                 return
             try:
-                task = read(answer.get(timeout=PATIENCE)[0], Task)
+                task = decode_json(answer.get(timeout=PATIENCE)[0], Task)
             except NoNodeError:
                 continue
             self._work(task.work / 1000)
@@ -306,8 +311,8 @@ class Worker:
     def operations(self, task: str) -> list[Operation]:
         """The operations that complete ``task``. The result appears in the same transaction that removes the
         assignment."""
-        result = write(Result(self._node, name_of(self._entry)))
-        return [("delete", join(self._place, task), -1), ("create", join(STATUS, task), result)]
+        result = encode_json(TaskResult(self._node, name_of(self._entry)))
+        return [("delete", join(self._place, task), -1), ("create", join(STATUS_PATH, task), result)]
 
     def _send(self) -> None:
         self._sent, self._finished = self._finished, []
