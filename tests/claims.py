@@ -1,7 +1,7 @@
-"""The times that Zooscope promises, and what the tests measured.
+"""Assertions for the latencies that the documentation promises.
 
-On a busy machine, ZOOSCOPE_TIMEOUT_SCALE makes all limits longer. The end of a test run lists what was later than
-promised but passed because of this.
+``ZOOSCOPE_TIMEOUT_SCALE`` extends all targets on a busy machine. The summary of a test run marks the targets that
+passed only because of it.
 """
 
 from __future__ import annotations
@@ -9,28 +9,27 @@ from __future__ import annotations
 import os
 from typing import NamedTuple
 
-SCALE = float(os.environ.get("ZOOSCOPE_TIMEOUT_SCALE", "1"))
+TIMEOUT_SCALE = float(os.environ.get("ZOOSCOPE_TIMEOUT_SCALE", "1"))
 
 
-class Claim(NamedTuple):
-    what: str
-    took: float
-    limit: float
-    """Seconds."""
+class Measurement(NamedTuple):
+    description: str
+    elapsed_seconds: float
+    target_seconds: float
 
     @property
-    def kept(self) -> bool:
-        return self.took <= self.limit
+    def is_met(self) -> bool:
+        return self.elapsed_seconds <= self.target_seconds
 
     def __str__(self) -> str:
-        late = "" if self.kept else f" - LATE, and let pass by ZOOSCOPE_TIMEOUT_SCALE={SCALE:g}"
-        return f"{self.what}: {self.took:.3f} s of {self.limit:g} s{late}"
+        warning = "" if self.is_met else f" - MISSED, but allowed by ZOOSCOPE_TIMEOUT_SCALE={TIMEOUT_SCALE:g}"
+        return f"{self.description}: {self.elapsed_seconds:.3f} s of {self.target_seconds:g} s{warning}"
 
 
-made: list[Claim] = []
+measurements: list[Measurement] = []
 
 
-def hold(what: str, took: float, limit: float) -> None:
-    """Fail if ``took`` is longer than the ``limit`` on this machine. In any case, remember the result."""
-    made.append(Claim(what, took, limit))
-    assert took <= limit * SCALE, str(made[-1])
+def assert_within(description: str, elapsed_seconds: float, target_seconds: float) -> None:
+    """Record a measurement, and fail if it exceeds the scaled target."""
+    measurements.append(Measurement(description, elapsed_seconds, target_seconds))
+    assert elapsed_seconds <= target_seconds * TIMEOUT_SCALE, str(measurements[-1])

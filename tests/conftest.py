@@ -1,5 +1,4 @@
-"""For all tests. Hypothesis has no time limits, because they would depend on the machine. The end of a run lists the
-measured times."""
+"""Shared pytest configuration: port ranges, scheduling, the test database and the latency report."""
 
 from __future__ import annotations
 
@@ -13,103 +12,108 @@ from hypothesis import HealthCheck, settings
 from tests import claims
 from zkbridge.launcher import readiness
 
+# Deadlines would make Hypothesis tests depend on the speed of the machine.
 settings.register_profile("zooscope", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("zooscope")
 
-OWN = 1_000
-"""The ports of this process. Each process that runs tests has its own. The same number again is for the commands that
-it starts (`tests.support.commands`). So no process takes the port of a server that another one has just killed."""
+# Each xdist worker has its own port range, followed by an equal range for the commands that it starts. Otherwise a
+# worker could take the port of a server that another worker has just killed.
+PORTS_PER_WORKER = 1_000
 
-TOGETHER = ("tests/browser/", "tests/integration/lab/")
-"""The tests of each of these folders share a demo, so one process runs them."""
+# The tests in each of these directories share a demo, so they must run in one worker.
+SHARED_DEMO_DIRS = ("tests/browser/", "tests/integration/lab/")
 
-SLOW = (*TOGETHER, "tests/soak/", "tests/integration/")
-"""These start first, in this order: they take longest."""
+# The slowest directories, which are started first.
+SLOW_DIRS = (*SHARED_DEMO_DIRS, "tests/soak/", "tests/integration/")
 
 
 def pytest_configure(config: pytest.Config) -> None:
     worker = getattr(config, "workerinput", None)
     if worker is not None:
-        number, count = int(worker["workerid"].removeprefix("gw")), int(worker["workercount"])
-        own = min(OWN, len(readiness.PORTS) // (2 * count))
-        first = readiness.PORTS[0] + 2 * own * number
-        os.environ[readiness.SETTING] = f"{first}-{first + own - 1}"
+        worker_index, worker_count = int(worker["workerid"].removeprefix("gw")), int(worker["workercount"])
+        port_count = min(PORTS_PER_WORKER, len(readiness.PORTS) // (2 * worker_count))
+        first_port = readiness.PORTS[0] + 2 * port_count * worker_index
+        os.environ[readiness.SETTING] = f"{first_port}-{first_port + port_count - 1}"
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """If several processes run tests, start the longest files first."""
-    items.sort(key=lambda item: next((at for at, place in enumerate(SLOW) if item.nodeid.startswith(place)), len(SLOW)))
+    """Start the slowest tests first, so that the workers finish at about the same time."""
+    items.sort(key=lambda item: next((index for index, directory in enumerate(SLOW_DIRS) if item.nodeid.startswith(directory)), len(SLOW_DIRS)))
 
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> Any:
-    """Keep tests together if they share servers: those of one file, and those of a folder in `TOGETHER`."""
+    """Schedule tests that share servers together: those of one file, or of one of `SHARED_DEMO_DIRS`."""
     from xdist.scheduler import LoadScopeScheduling
 
-    class ByServers(LoadScopeScheduling):
+    class SharedServerScheduling(LoadScopeScheduling):
         def _split_scope(self, test: str) -> str:
-            return next((place for place in TOGETHER if test.startswith(place)), test.partition("::")[0])
+            return next((directory for directory in SHARED_DEMO_DIRS if test.startswith(directory)), test.partition("::")[0])
 
-    return ByServers(config, log)
+    return SharedServerScheduling(config, log)
 
 
 @pytest.fixture(scope="session")
-def migrated(
+def initial_rows(
     django_test_environment: None, django_db_modify_db_settings: None, django_db_blocker: Any
 ) -> dict[str, list[Any]]:
-    """The rows that the migrations have created, by table. The database belongs to the tests and is never removed.
-    Tests empty its tables, which the triggers of the audit log would refuse. Tests of the triggers create them
-    again."""
+    """Create the test database, and return the rows that the migrations inserted, by table.
+
+    The audit log's triggers are dropped so that the table can be emptied between tests. Tests of the triggers recreate
+    them.
+    """
     from django.db import connection
     from django.test.utils import setup_databases
 
     from dashboard.accounts import audit_triggers, revision
 
-    found = {}
+    rows_by_table = {}
     with django_db_blocker.unblock():
         setup_databases(verbosity=0, interactive=False, serialized_aliases=())
         audit_triggers.drop_triggers(connection)
         with connection.cursor() as cursor:
             for table in connection.introspection.django_table_names(only_existing=True, include_views=False):
                 cursor.execute(f"SELECT * FROM {table}")
-                found[table] = cursor.fetchall()
-    del found[revision.TABLE]  # it never decreases
-    return found
+                rows_by_table[table] = cursor.fetchall()
+    del rows_by_table[revision.TABLE]  # The revision must never decrease.
+    return rows_by_table
 
 
 @pytest.fixture
-def database(migrated: dict[str, list[Any]], django_db_blocker: Any) -> Iterator[None]:
-    """For tests whose code has its own threads and transactions. Django would clean up after them by creating all
-    permissions again, which takes longer than most of the tests."""
+def database(initial_rows: dict[str, list[Any]], django_db_blocker: Any) -> Iterator[None]:
+    """Give database access to tests whose code uses its own threads and transactions.
+
+    This replaces ``transactional_db``, whose cleanup recreates all permissions and takes longer than most tests.
+    """
     from django.db import connection, transaction
 
     from dashboard.accounts import permissions
 
-    permissions._get_cached_grants.cache_clear()  # the revision of all rights begins again
+    permissions._get_cached_grants.cache_clear()  # The cache is keyed by user IDs, which tests reuse.
     with django_db_blocker.unblock():
         yield
         with transaction.atomic(), connection.cursor() as cursor:
-            for table in migrated:
+            for table in initial_rows:
                 cursor.execute(f"DELETE FROM {table}")
-            for table, rows in migrated.items():
+            for table, rows in initial_rows.items():
                 if rows:
                     cursor.executemany(f"INSERT INTO {table} VALUES ({', '.join(['%s'] * len(rows[0]))})", rows)
 
 
 def pytest_sessionfinish(session: pytest.Session) -> None:
-    sent = getattr(session.config, "workeroutput", None)
-    if sent is not None:
-        sent["claims"] = [list(claim) for claim in claims.made]
+    worker_output = getattr(session.config, "workeroutput", None)
+    if worker_output is not None:
+        worker_output["latencies"] = [list(measurement) for measurement in claims.measurements]
 
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_testnodedown(node: Any, error: object) -> None:
-    """A process that ran tests has ended. Add its measured times to those of the others."""
-    claims.made += [claims.Claim(*claim) for claim in getattr(node, "workeroutput", {}).get("claims", [])]
+    """Collect the latency measurements of a worker that has finished."""
+    claims.measurements += [claims.Measurement(*measurement) for measurement in getattr(node, "workeroutput", {}).get("latencies", [])]
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    if claims.made:
-        terminalreporter.section("limits that are claimed")
-        for claim in claims.made:
-            terminalreporter.line(str(claim), yellow=not claim.kept)
+    if claims.measurements:
+        terminalreporter.section("latency targets")
+        for measurement in claims.measurements:
+            terminalreporter.line(str(measurement), yellow=not measurement.is_met)

@@ -1,7 +1,6 @@
-"""A PostgreSQL server for tests. ``python -m tests.postgres tests/web`` runs tests on it, and ends it afterwards.
+"""A temporary PostgreSQL server. ``python -m tests.postgres tests/web`` runs the given tests against it.
 
-Its files are in a temporary folder. It listens on a Unix socket in this folder. It runs as an unprivileged user,
-because it refuses to run as root.
+It listens on a Unix socket in a temporary directory.
 """
 
 from __future__ import annotations
@@ -19,21 +18,21 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-SCALE = float(os.environ.get("ZOOSCOPE_TIMEOUT_SCALE", "1"))
-MISSING = "PostgreSQL is not installed; on Debian: apt-get install postgresql"
+TIMEOUT_SCALE = float(os.environ.get("ZOOSCOPE_TIMEOUT_SCALE", "1"))
+NOT_INSTALLED_MESSAGE = "PostgreSQL is not installed; on Debian: apt-get install postgresql"
 
 
-def binaries() -> Path | None:
-    """The folder with initdb and postgres: the newest of Debian's, or the one in the path."""
-    debian = [path for path in Path("/usr/lib/postgresql").glob("*/bin") if (path / "initdb").exists()]
-    if debian:
-        return max(debian, key=lambda path: int(path.parent.name) if path.parent.name.isdigit() else 0)
-    found = shutil.which("initdb")
-    return Path(found).resolve().parent if found and shutil.which("postgres") else None
+def find_bin_dir() -> Path | None:
+    """Return the directory of ``initdb`` and ``postgres``: Debian's newest version, or else the one on the PATH."""
+    debian_dirs = [path for path in Path("/usr/lib/postgresql").glob("*/bin") if (path / "initdb").exists()]
+    if debian_dirs:
+        return max(debian_dirs, key=lambda path: int(path.parent.name) if path.parent.name.isdigit() else 0)
+    initdb = shutil.which("initdb")
+    return Path(initdb).resolve().parent if initdb and shutil.which("postgres") else None
 
 
-def somebody() -> str | None:
-    """The user for the server if the tests run as root."""
+def get_server_user() -> str | None:
+    """Return an unprivileged user if the tests run as root, which PostgreSQL does not allow."""
     if os.geteuid() != 0:
         return None
     with contextlib.suppress(KeyError):
@@ -42,19 +41,20 @@ def somebody() -> str | None:
 
 
 @contextlib.contextmanager
-def running() -> Iterator[dict[str, str]]:
-    """Environment variables for a running database. Its password is in a file."""
-    found = binaries()
-    assert found is not None, MISSING
-    folder = Path(tempfile.mkdtemp(prefix="zspg"))
-    user = somebody()
-    password, data = folder / "password", folder / "data"
+def run_postgres() -> Iterator[dict[str, str]]:
+    """Start the server, and yield the environment variables that configure Zooscope for it."""
+    bin_dir = find_bin_dir()
+    assert bin_dir is not None, NOT_INSTALLED_MESSAGE
+    directory = Path(tempfile.mkdtemp(prefix="zspg"))
+    user = get_server_user()
+    password = directory / "password"
+    data = directory / "data"
     server: subprocess.Popen[bytes] | None = None
     try:
         password.write_text(secrets.token_urlsafe(18) + "\n")
         password.chmod(0o600)
         if user is not None:
-            for path in (folder, password):
+            for path in (directory, password):
                 shutil.chown(path, user)
         options = [
             "-D",
@@ -70,43 +70,43 @@ def running() -> Iterator[dict[str, str]]:
             "UTF8",
             "--locale=C",
         ]
-        subprocess.run([found / "initdb", *options], check=True, capture_output=True, user=user, cwd=folder)
+        subprocess.run([bin_dir / "initdb", *options], check=True, capture_output=True, user=user, cwd=directory)
         settings = (
             "listen_addresses=",
-            f"unix_socket_directories={folder}",
+            f"unix_socket_directories={directory}",
             "fsync=off",
             "full_page_writes=off",
             "synchronous_commit=off",
         )
-        command = [str(found / "postgres"), "-D", str(data), *(part for one in settings for part in ("-c", one))]
-        with (folder / "log").open("wb") as log:
+        command = [str(bin_dir / "postgres"), "-D", str(data), *(part for setting in settings for part in ("-c", setting))]
+        with (directory / "log").open("wb") as log:
             server = subprocess.Popen(
                 command,
                 user=user,
-                cwd=folder,
+                cwd=directory,
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
                 start_new_session=True,
             )
-        _wait(folder / ".s.PGSQL.5432", server, folder / "log")
+        _wait_until_ready(directory / ".s.PGSQL.5432", server, directory / "log")
         yield {
-            "DATABASE_URL": f"postgres://zooscope@/postgres?host={folder}",
+            "DATABASE_URL": f"postgres://zooscope@/postgres?host={directory}",
             "ZOOSCOPE_DATABASE_PASSWORD_FILE": str(password),
         }
     finally:
         if server is not None:
             server.send_signal(signal.SIGINT)
             try:
-                server.wait(10 * SCALE)
+                server.wait(10 * TIMEOUT_SCALE)
             except subprocess.TimeoutExpired:
                 server.kill()
                 server.wait()
-        shutil.rmtree(folder, ignore_errors=True)
+        shutil.rmtree(directory, ignore_errors=True)
 
 
-def _wait(socket: Path, server: subprocess.Popen[bytes], log: Path) -> None:
-    deadline = time.monotonic() + 20 * SCALE
+def _wait_until_ready(socket: Path, server: subprocess.Popen[bytes], log: Path) -> None:
+    deadline = time.monotonic() + 20 * TIMEOUT_SCALE
     while b"ready to accept connections" not in log.read_bytes():
         assert server.poll() is None and time.monotonic() < deadline, log.read_text(errors="replace")
         time.sleep(0.05)
@@ -114,13 +114,13 @@ def _wait(socket: Path, server: subprocess.Popen[bytes], log: Path) -> None:
 
 
 def main(arguments: list[str]) -> int:
-    if binaries() is None:
-        print(MISSING, file=sys.stderr)
+    if find_bin_dir() is None:
+        print(NOT_INSTALLED_MESSAGE, file=sys.stderr)
         return 2
-    with running() as environment:
+    with run_postgres() as environment:
         return subprocess.call([sys.executable, "-m", "pytest", *arguments], env=os.environ | environment)
 
 
 if __name__ == "__main__":
-    signal.signal(signal.SIGTERM, lambda number, frame: sys.exit(128 + number))
+    signal.signal(signal.SIGTERM, lambda signum, frame: sys.exit(128 + signum))
     sys.exit(main(sys.argv[1:]))

@@ -1,4 +1,4 @@
-"""Claimed limits: what is beyond them is said, whatever the machine is allowed."""
+"""Tests for the latency report."""
 
 from __future__ import annotations
 
@@ -7,13 +7,13 @@ import pytest
 from tests import claims
 
 
-def test_what_only_the_scale_lets_pass_is_said(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(claims, "SCALE", 3.0)
-    monkeypatch.setattr(claims, "made", [])
-    claims.hold("quick", 0.4, 0.5)
-    claims.hold("slow", 0.6, 0.5)
+def test_report_marks_targets_that_pass_only_with_timeout_scale(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(claims, "TIMEOUT_SCALE", 3.0)
+    monkeypatch.setattr(claims, "measurements", [])
+    claims.assert_within("quick", 0.4, 0.5)
+    claims.assert_within("slow", 0.6, 0.5)
     with pytest.raises(AssertionError, match="too slow"):
-        claims.hold("too slow", 1.6, 0.5)
-    assert [claim.kept for claim in claims.made] == [True, False, False]
-    assert str(claims.made[0]) == "quick: 0.400 s of 0.5 s"
-    assert "LATE" in str(claims.made[1]) and "ZOOSCOPE_TIMEOUT_SCALE=3" in str(claims.made[1])
+        claims.assert_within("too slow", 1.6, 0.5)
+    assert [measurement.is_met for measurement in claims.measurements] == [True, False, False]
+    assert str(claims.measurements[0]) == "quick: 0.400 s of 0.5 s"
+    assert "MISSED" in str(claims.measurements[1]) and "ZOOSCOPE_TIMEOUT_SCALE=3" in str(claims.measurements[1])

@@ -1,4 +1,4 @@
-"""Style sheets hold no rule for what no page draws."""
+"""Checks that the style sheets have no unused rules."""
 
 from __future__ import annotations
 
@@ -8,28 +8,28 @@ from pathlib import Path
 ROOT = Path(__file__).parents[1]
 SOURCES = [
     path
-    for folder in ("static/src", "static/gallery", "templates")
-    for path in (ROOT / folder).rglob("*")
+    for directory in ("static/src", "static/gallery", "templates")
+    for path in (ROOT / directory).rglob("*")
     if path.suffix in (".ts", ".html")
 ]
-COMPOSED = ("is-", "on-")
-"""Beginnings of classes that are put together from a state: `is-${state}`."""
-OTHERS = ("u-", "cm-", "renderedMarkdown")
+DYNAMIC_CLASS_PREFIXES = ("is-", "on-")
+"""Classes that are built from a state, such as ``is-${state}``."""
+LIBRARY_CLASS_PREFIXES = ("u-", "cm-", "renderedMarkdown")
 """Classes of uPlot, CodeMirror and Swagger UI."""
 
 
-def classes(sheet: str) -> set[str]:
-    bare = re.sub(r"/\*.*?\*/", "", sheet, flags=re.DOTALL)
-    selectors = re.findall(r"([^{}]+)\{", bare)
+def find_class_names(sheet: str) -> set[str]:
+    without_comments = re.sub(r"/\*.*?\*/", "", sheet, flags=re.DOTALL)
+    selectors = re.findall(r"([^{}]+)\{", without_comments)
     return {name for selector in selectors for name in re.findall(r"\.([A-Za-z][\w-]*)", selector)}
 
 
-def test_each_class_is_drawn_somewhere() -> None:
-    drawn = set(re.findall(r"[A-Za-z][\w-]*", "\n".join(path.read_text() for path in SOURCES)))
-    unknown = {
+def test_every_css_class_is_used() -> None:
+    used_names = set(re.findall(r"[A-Za-z][\w-]*", "\n".join(path.read_text() for path in SOURCES)))
+    unused = {
         f"{sheet.relative_to(ROOT)}: .{name}"
         for sheet in (ROOT / "static/src").rglob("*.css")
-        for name in classes(sheet.read_text())
-        if name not in drawn and not name.startswith(COMPOSED + OTHERS)
+        for name in find_class_names(sheet.read_text())
+        if name not in used_names and not name.startswith(DYNAMIC_CLASS_PREFIXES + LIBRARY_CLASS_PREFIXES)
     }
-    assert not unknown, sorted(unknown)
+    assert not unused, sorted(unused)

@@ -40,7 +40,7 @@ class HaDeployment(Demo):
 
     def start(self) -> None:
         super().start()
-        database = self._exit_stack.enter_context(postgres.running())
+        database = self._exit_stack.enter_context(postgres.run_postgres())
         self.provider = self._exit_stack.enter_context(run_identity_provider())
         self._processes = _Processes(self, self.provider, database)
         self._exit_stack.callback(self._processes.stop)

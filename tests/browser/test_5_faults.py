@@ -288,7 +288,7 @@ def test_outages_longer_than_the_session(lab: Lab) -> None:
         deleted = next(one["at"] for one in changes if (one["kind"], one["path"]) == ("deleted", path))
         assert deleted - fired <= CLOCKS
         apart.append(max(abs(gone - fired), abs(deleted - fired)) / 1000)
-    claims.hold("Ends of sessions as shown, off the watches", statistics.median(apart), CLOCKS / SCALE / 1000)
+    claims.assert_within("Ends of sessions as shown, off the watches", statistics.median(apart), CLOCKS / SCALE / 1000)
     elected = lab.own_word(line[1], "elected", since)
     assert abs(lab.moment(line[1], "leads", since) - elected) <= CLOCKS
     lab.page.wait_until("the page shows who leads", lambda: lab.page.leader() == line[1])

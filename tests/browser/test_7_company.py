@@ -20,7 +20,7 @@ from tests.support.ensemble import SCALE
 pytestmark = [
     pytest.mark.thorough,
     pytest.mark.timeout(300 * SCALE),
-    pytest.mark.skipif(postgres.binaries() is None, reason=postgres.MISSING),
+    pytest.mark.skipif(postgres.find_bin_dir() is None, reason=postgres.NOT_INSTALLED_MESSAGE),
 ]
 
 

@@ -1,4 +1,4 @@
-"""Descriptions of clusters: what is understood, and that everything else is refused by its name."""
+"""Tests for parsing and validating the cluster configuration."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from zkbridge.protocol.clusters import (
     parse_clusters,
 )
 
-WHOLE = """
+FULL_CONFIG = """
 [clusters.prod]
 zookeeper = "zk1:2281,zk2:2281/app"
 title = "Production"
@@ -48,8 +48,8 @@ zookeeper = "zk9"
 """
 
 
-def test_everything_that_can_be_said() -> None:
-    prod, test = parse_clusters(tomllib.loads(WHOLE), "zooscope.toml", "/etc/zooscope")
+def test_full_configuration_is_parsed() -> None:
+    prod, test = parse_clusters(tomllib.loads(FULL_CONFIG), "zooscope.toml", "/etc/zooscope")
     assert prod == Cluster(
         "prod",
         "zk1:2281,zk2:2281/app",
@@ -82,24 +82,24 @@ EXAMPLES = [
 
 
 @pytest.mark.parametrize("example", EXAMPLES)
-def test_what_the_documents_show_is_understood(example: str) -> None:
-    """Some have only the tables that they are about."""
+def test_documentation_examples_are_valid(example: str) -> None:
+    """Some examples show only one subtable, so the connect string is added here."""
     document = tomllib.loads(example)
     for cluster in document["clusters"].values():
         cluster.setdefault("zookeeper", "zk")
     parse_clusters(document, "an example", "/")
 
 
-def wrong(text: str) -> str:
-    with pytest.raises(ConfigError) as caught:
+def get_parse_error(text: str) -> str:
+    with pytest.raises(ConfigError) as raised:
         parse_clusters(tomllib.loads(text), "z.toml", "/")
-    said = str(caught.value)
-    assert said.startswith("z.toml") and "\n" not in said
-    return said
+    message = str(raised.value)
+    assert message.startswith("z.toml") and "\n" not in message
+    return message
 
 
 @pytest.mark.parametrize(
-    ("line", "words"),
+    ("line", "expected_message"),
     [
         ("zookeper = 'a'", "[clusters.a], zookeper: unknown key. Did you mean zookeeper?"),
         ("zookeeper = 1", "[clusters.a], zookeeper: must be a string."),
@@ -142,13 +142,13 @@ def wrong(text: str) -> str:
         ("digest_file = 'a'\ndigest_env = 'B'", "[clusters.a], digest_env: cannot be combined with"),
     ],
 )
-def test_what_cannot_be_used_is_refused_by_its_name(line: str, words: str) -> None:
+def test_invalid_value_error_names_the_key(line: str, expected_message: str) -> None:
     host = "" if line.startswith("zookeeper") else "zookeeper = 'zk'\n"
-    assert words in wrong(f"[clusters.a]\n{host}{line}")
+    assert expected_message in get_parse_error(f"[clusters.a]\n{host}{line}")
 
 
 @pytest.mark.parametrize(
-    ("line", "instead"),
+    ("line", "expected_advice"),
     [
         ("digest = 's3cret'", "digest_file or digest_env"),
         ("auth = 's3cret'", "digest_file or digest_env"),
@@ -163,13 +163,13 @@ def test_what_cannot_be_used_is_refused_by_its_name(line: str, words: str) -> No
         ("[clusters.a.sasl]\nmechanism = 's3cret'", "must be one of DIGEST-MD5"),
     ],
 )
-def test_a_secret_in_the_file_is_refused_and_not_repeated(line: str, instead: str) -> None:
-    said = wrong(f"[clusters.a]\nzookeeper = 'zk'\n{line}")
-    assert instead in said and "s3cret" not in said
+def test_inline_secret_is_rejected_without_being_echoed(line: str, expected_advice: str) -> None:
+    message = get_parse_error(f"[clusters.a]\nzookeeper = 'zk'\n{line}")
+    assert expected_advice in message and "s3cret" not in message
 
 
 @pytest.mark.parametrize(
-    ("text", "words"),
+    ("text", "expected_message"),
     [
         ("", "defines no cluster"),
         ("clusters = 1", "defines no cluster"),
@@ -184,11 +184,11 @@ def test_a_secret_in_the_file_is_refused_and_not_repeated(line: str, instead: st
         ),
     ],
 )
-def test_a_file_that_describes_no_clusters_is_refused(text: str, words: str) -> None:
-    assert words in wrong(text)
+def test_file_without_valid_clusters_is_rejected(text: str, expected_message: str) -> None:
+    assert expected_message in get_parse_error(text)
 
 
-def test_variables_describe_one_cluster() -> None:
+def test_environment_variables_configure_one_cluster() -> None:
     environ = {
         "ZOOSCOPE_ZOOKEEPER": "zk:2281",
         "ZOOSCOPE_ALLOW_CHANGES": "true",
@@ -198,8 +198,8 @@ def test_variables_describe_one_cluster() -> None:
         "ZOOSCOPE_SASL_MECHANISM": "GSSAPI",
         "HOME": "/root",
     }
-    found = from_variables(environ, "zk 1:2281", "/here")
-    assert found == Cluster(
+    cluster = from_variables(environ, "zk 1:2281", "/here")
+    assert cluster == Cluster(
         "zk-1-2281",
         "zk:2281",
         "zk 1:2281",
@@ -212,12 +212,12 @@ def test_variables_describe_one_cluster() -> None:
     assert from_variables({}, "Ärger", "/").name == "rger" and from_variables({}, "名", "/").name == "cluster"
 
 
-def test_secrets_may_stand_in_variables() -> None:
+def test_secret_variables_are_stored_as_references() -> None:
     environ = {"ZOOSCOPE_DIGEST": "a:b", "ZOOSCOPE_SASL_PASSWORD": "c"}
     assert from_variables(environ, "a", "/") == Cluster("a", title="a", digest_env="ZOOSCOPE_DIGEST")
     sasl = {"ZOOSCOPE_SASL_MECHANISM": "DIGEST-MD5", "ZOOSCOPE_SASL_USER": "ann"}
-    found = from_variables(environ | sasl, "a", "/").sasl
-    assert found is not None and found.password_env == "ZOOSCOPE_SASL_PASSWORD"  # noqa: S105
+    sasl_config = from_variables(environ | sasl, "a", "/").sasl
+    assert sasl_config is not None and sasl_config.password_env == "ZOOSCOPE_SASL_PASSWORD"  # noqa: S105
     other = from_variables(environ | sasl | {"ZOOSCOPE_DIGEST_FILE": "d", "ZOOSCOPE_SASL_PASSWORD_FILE": "p"}, "a", "/")
     assert other.digest_env == "" and other.sasl is not None and other.sasl.password_env == ""
 
@@ -233,16 +233,16 @@ def test_secrets_may_stand_in_variables() -> None:
         ("ZOOSCOPE_DIGEST_ENV", "a:b"),
     ],
 )
-def test_a_variable_that_cannot_be_used_is_named(variable: str, value: str) -> None:
-    with pytest.raises(ConfigError, match=r"^ZOOSCOPE_\w+: ") as caught:
+def test_invalid_variable_error_names_the_variable_but_not_its_value(variable: str, value: str) -> None:
+    with pytest.raises(ConfigError, match=r"^ZOOSCOPE_\w+: ") as raised:
         from_variables({variable: value}, "a", "/")
-    assert variable.rpartition("_")[0] in str(caught.value) and value not in str(caught.value)
+    assert variable.rpartition("_")[0] in str(raised.value) and value not in str(raised.value)
 
 
 RULES = """
 [clusters.a]
 zookeeper = "zk"
-history_dir = "plots"
+history_dir = "history"
 election_path = "/zooscope"
 
 [clusters.a.alerts.slow]
@@ -262,31 +262,31 @@ below = 3
 url_env = "HOOK"
 
 [clusters.a.notifications]
-urls_file = "people"
+urls_file = "receivers"
 """
 
 
-def test_rules_of_alerts() -> None:
-    (found,) = parse_clusters(tomllib.loads(RULES), "z.toml", "/etc/zoo")
-    assert found.alerts == {
+def test_alert_rules_and_receivers_are_parsed() -> None:
+    (cluster,) = parse_clusters(tomllib.loads(RULES), "z.toml", "/etc/zoo")
+    assert cluster.alerts == {
         "slow": Rule("latency", "critical", 60, 0, 50, 20.5),
         "few workers": Rule("members", path="/workers", below=3),
     }
-    assert found.webhook == Webhook(url_env="HOOK") and found.history_dir == "/etc/zoo/plots"
-    assert found.notifications == Notifications("/etc/zoo/people") and found.election_path == "/zooscope"
+    assert cluster.webhook == Webhook(url_env="HOOK") and cluster.history_dir == "/etc/zoo/history"
+    assert cluster.notifications == Notifications("/etc/zoo/receivers") and cluster.election_path == "/zooscope"
     assert (
-        found.alerts["slow"].clear_threshold,
-        found.alerts["few workers"].clear_threshold,
+        cluster.alerts["slow"].clear_threshold,
+        cluster.alerts["few workers"].clear_threshold,
         Rule("lag", above=100).clear_threshold,
     ) == (20.5, 3, 80)
-    (silent,) = parse_clusters({"clusters": {"a": {"zookeeper": "zk", "alerts": {}}}}, "z.toml", "/")
-    assert silent.alerts == {}
-    (usual,) = parse_clusters({"clusters": {"a": {"zookeeper": "zk"}}}, "z.toml", "/")
-    assert usual.alerts is None and usual.webhook is None
+    (without_alerts,) = parse_clusters({"clusters": {"a": {"zookeeper": "zk", "alerts": {}}}}, "z.toml", "/")
+    assert without_alerts.alerts == {}
+    (default_cluster,) = parse_clusters({"clusters": {"a": {"zookeeper": "zk"}}}, "z.toml", "/")
+    assert default_cluster.alerts is None and default_cluster.webhook is None
 
 
 @pytest.mark.parametrize(
-    ("lines", "words"),
+    ("lines", "expected_message"),
     [
         ("", "[clusters.a.alerts.x], kind: is required and must be one of no-quorum, no-fault-tolerance,"),
         (
@@ -307,15 +307,15 @@ def test_rules_of_alerts() -> None:
         ("kind = 'members'\nbelow = 3\nclear = 2\npath = '/a'", "clear: must be at least the value of below."),
     ],
 )
-def test_a_rule_that_cannot_be_used_is_refused_by_its_name(lines: str, words: str) -> None:
-    assert words in wrong(f"[clusters.a]\nzookeeper = 'zk'\n[clusters.a.alerts.x]\n{lines}")
+def test_invalid_alert_rule_error_names_the_key(lines: str, expected_message: str) -> None:
+    assert expected_message in get_parse_error(f"[clusters.a]\nzookeeper = 'zk'\n[clusters.a.alerts.x]\n{lines}")
 
 
 BRIDGES = "bridges = {ca = 'a', certificate = 'c', key = 'k', listen = 'here:1'"
 
 
 @pytest.mark.parametrize(
-    ("lines", "words"),
+    ("lines", "expected_message"),
     [
         ("alerts = 1", "[clusters.a.alerts] must be tables"),
         ("alerts = {x = 1}", "[clusters.a.alerts.x] must be a table."),
@@ -357,21 +357,21 @@ BRIDGES = "bridges = {ca = 'a', certificate = 'c', key = 'k', listen = 'here:1'"
         ("history_retention_days = 0", "[clusters.a], history_retention_days: must be an integer from 1 to 36500."),
     ],
 )
-def test_where_alerts_go(lines: str, words: str) -> None:
-    said = wrong(f"[clusters.a]\nzookeeper = 'zk'\n{lines}")
-    assert words.replace("] ", "]: ") in said or words in said
-    assert "s3cret" not in said
+def test_invalid_receiver_or_history_setting_is_rejected(lines: str, expected_message: str) -> None:
+    message = get_parse_error(f"[clusters.a]\nzookeeper = 'zk'\n{lines}")
+    assert expected_message.replace("] ", "]: ") in message or expected_message in message
+    assert "s3cret" not in message
 
 
-def test_the_webhooks_address_may_stand_in_a_variable() -> None:
-    environ = {"ZOOSCOPE_WEBHOOK_URL": "https://h/s3cret", "ZOOSCOPE_HISTORY_DIR": "kept"}
-    found = from_variables(environ, "one", "/here")
-    assert found.webhook == Webhook(url_env="ZOOSCOPE_WEBHOOK_URL") and found.history_dir == "/here/kept"
+def test_webhook_url_variable_is_stored_as_reference() -> None:
+    environ = {"ZOOSCOPE_WEBHOOK_URL": "https://h/s3cret", "ZOOSCOPE_HISTORY_DIR": "history"}
+    cluster = from_variables(environ, "one", "/here")
+    assert cluster.webhook == Webhook(url_env="ZOOSCOPE_WEBHOOK_URL") and cluster.history_dir == "/here/history"
     assert from_variables({}, "one", "/").webhook is None
 
 
-def test_the_address_of_redis_may_have_a_password() -> None:
+def test_redis_url_variable_is_stored_as_reference() -> None:
     names = ("CA", "CERTIFICATE", "KEY", "REDIS_URL")
     environ = {f"ZOOSCOPE_BRIDGES_{name}": "redis://:s3cret@h" for name in names} | {"ZOOSCOPE_BRIDGES_LISTEN": "h:1"}
-    found = from_variables(environ, "one", "/").bridges
-    assert found is not None and (found.redis_url, found.redis_url_env) == ("", "ZOOSCOPE_BRIDGES_REDIS_URL")
+    bridges = from_variables(environ, "one", "/").bridges
+    assert bridges is not None and (bridges.redis_url, bridges.redis_url_env) == ("", "ZOOSCOPE_BRIDGES_REDIS_URL")

@@ -1,4 +1,4 @@
-"""Merge patches: whatever the values, patch and value give the new value."""
+"""Property tests for JSON merge patches."""
 
 from __future__ import annotations
 
@@ -21,35 +21,35 @@ objects = st.recursive(
 
 
 @given(objects, objects)
-def test_applying_the_difference_gives_the_new_value(old: dict[str, Any], new: dict[str, Any]) -> None:
+def test_patch_transforms_old_value_into_new_value(old: dict[str, Any], new: dict[str, Any]) -> None:
     patch = create_patch(old, new)
     assert canonical(apply_patch(old, patch)) == canonical(new)
 
 
 @given(objects, objects)
-def test_it_survives_the_wire(old: dict[str, Any], new: dict[str, Any]) -> None:
+def test_patch_survives_json_round_trip(old: dict[str, Any], new: dict[str, Any]) -> None:
     patch = msgspec.json.decode(msgspec.json.encode(create_patch(old, new)))
     assert canonical(apply_patch(msgspec.json.decode(msgspec.json.encode(old)), patch)) == canonical(new)
 
 
-def test_values_that_python_alone_holds_for_equal_differ() -> None:
+def test_patch_distinguishes_booleans_integers_and_floats() -> None:
     assert create_patch({"a": [False, 1]}, {"a": [0, 1.0]}) == {"a": [0, 1.0]}
     assert create_patch({"a": [{"b": True}]}, {"a": [{"b": 1}]}) == {"a": [{"b": 1}]}
     assert create_patch({"a": [1, "x"]}, {"a": [1, "x"]}) == {}
 
 
 @given(objects)
-def test_equal_values_have_no_difference(value: dict[str, Any]) -> None:
+def test_patch_of_equal_values_is_empty(value: dict[str, Any]) -> None:
     assert create_patch(value, msgspec.json.decode(msgspec.json.encode(value))) == {}
 
 
 @given(objects, objects)
-def test_neither_side_is_changed(old: dict[str, Any], new: dict[str, Any]) -> None:
+def test_patching_does_not_modify_its_arguments(old: dict[str, Any], new: dict[str, Any]) -> None:
     before, after = canonical(old), canonical(new)
     apply_patch(old, create_patch(old, new))
     assert (canonical(old), canonical(new)) == (before, after)
 
 
 def canonical(value: dict[str, Any]) -> bytes:
-    """Encoded with keys in order, so that 1 and True and 1.0 differ as they do on the wire."""
+    """Encode with sorted keys. Unlike ``==``, comparing the result distinguishes 1, 1.0 and True."""
     return msgspec.json.encode(value, order="deterministic")

@@ -1,4 +1,4 @@
-"""A prefix holds for a path and all below it, and no spelling of a path gets round it."""
+"""Tests that prefix matching cannot be bypassed with another spelling of a path."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ NAMES = st.text(min_size=1, max_size=6).filter(lambda name: "/" not in name) | s
 PATHS = st.lists(NAMES, max_size=4).map(lambda names: "/" + "/".join(names))
 
 
-def sound(path: str) -> bool:
+def is_valid(path: str) -> bool:
     try:
         check_path(path)
     except InvalidTopicError:
@@ -24,13 +24,13 @@ def sound(path: str) -> bool:
     return True
 
 
-@given(PATHS.filter(sound), PATHS.filter(sound))
+@given(PATHS.filter(is_valid), PATHS.filter(is_valid))
 @example("/a", "/ab")
 @example("/", "/a")
 @example("/a/b", "/a")
 def test_a_prefix_covers_whole_segments(prefix: str, path: str) -> None:
-    names, wanted = [name for name in path.split("/") if name], [name for name in prefix.split("/") if name]
-    assert prefixes.covers(prefix, path) == (names[: len(wanted)] == wanted)
+    names, prefix_names = [name for name in path.split("/") if name], [name for name in prefix.split("/") if name]
+    assert prefixes.covers(prefix, path) == (names[: len(prefix_names)] == prefix_names)
     assert prefixes.is_covered([prefix], path) == (prefixes.get_prefixes_under([path], prefix) != [])
 
 
@@ -40,6 +40,5 @@ def test_a_prefix_covers_whole_segments(prefix: str, path: str) -> None:
 @example("/a/../zookeeper")
 @example("/./zookeeper")
 @example("/zookeeper\0")
-def test_each_znode_has_one_spelling(path: str) -> None:
-    """What is not refused says the same to whoever normalises paths, so that no detour ends below a prefix."""
-    assert not sound(path) or posixpath.normpath(path) == path and "//" not in path
+def test_valid_paths_are_already_normalized(path: str) -> None:
+    assert not is_valid(path) or posixpath.normpath(path) == path and "//" not in path

@@ -30,8 +30,8 @@ async def soak(seconds: float, seed: int, rate: float, follow: bool) -> bool:
     finally:
         ensemble.stop()
     say(words(run.figures))
-    for claim in claims.made:
-        if not claim.kept:
+    for claim in claims.measurements:
+        if not claim.is_met:
             say(str(claim))
     for line in wrong[:50]:
         say(line[:1_000])

@@ -191,7 +191,7 @@ class Field:
     async def _within(self, what: str, question: object, seconds: float) -> None:
         assert callable(question)
         try:
-            claims.hold(what, await self.page.until(what, question, seconds), seconds)
+            claims.assert_within(what, await self.page.until(what, question, seconds), seconds)
         except (TimeoutError, AssertionError) as late:
             self.wrong.append(str(late))
 

@@ -170,7 +170,7 @@ class Battery:
         real, differ, took = await self.tree(HEAL - live)
         self.wrong += differ
         try:
-            claims.hold("A: the tree equals a fresh read", (live + took) * SCALE, HEAL)
+            claims.assert_within("A: the tree equals a fresh read", (live + took) * SCALE, HEAL)
         except AssertionError as late:
             self.wrong.append(str(late))
         self.figures.znodes, self.figures.healed = len(real), (live + took) * SCALE

@@ -18,7 +18,7 @@ from django.core.exceptions import ImproperlyConfigured
 from dashboard.core.connections import KeptThreads
 from dashboard.environment import configure_database
 from tests import postgres
-from tests.postgres import SCALE
+from tests.postgres import TIMEOUT_SCALE
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -84,7 +84,7 @@ def test_a_driver_that_is_missing_is_named(monkeypatch: pytest.MonkeyPatch) -> N
 
 async def test_requests_share_threads_but_no_request_waits_for_another() -> None:
     """To start a thread and to open a connection costs more than most requests."""
-    both = threading.Barrier(2, timeout=20 * SCALE)
+    both = threading.Barrier(2, timeout=20 * TIMEOUT_SCALE)
 
     async def request(scope: dict[str, Any], receive: Any, send: Any) -> None:
         await sync_to_async(scope["work"])()
@@ -103,7 +103,7 @@ async def test_no_request_waits_for_one_whose_client_has_gone() -> None:
 
     def work() -> None:
         loop.call_soon_threadsafe(busy.set)
-        over.wait(60 * SCALE)
+        over.wait(60 * TIMEOUT_SCALE)
 
     async def request(scope: dict[str, Any], receive: Any, send: Any) -> None:
         working = asyncio.create_task(sync_to_async(scope["work"])())
@@ -119,15 +119,15 @@ async def test_no_request_waits_for_one_whose_client_has_gone() -> None:
     kept = KeptThreads(request)
     await kept({"work": work, "leaves": True}, leave, None)
     try:
-        async with asyncio.timeout(10 * SCALE):
+        async with asyncio.timeout(10 * TIMEOUT_SCALE):
             await kept({"work": lambda: None, "leaves": False}, None, None)
     finally:
         over.set()
 
 
 @pytest.mark.thorough
-@pytest.mark.timeout(300 * SCALE)
-@pytest.mark.skipif(postgres.binaries() is None, reason=postgres.MISSING)
+@pytest.mark.timeout(300 * TIMEOUT_SCALE)
+@pytest.mark.skipif(postgres.find_bin_dir() is None, reason=postgres.NOT_INSTALLED_MESSAGE)
 @pytest.mark.skipif("DATABASE_URL" in os.environ, reason="these tests run on a database that was named")
 def test_a_real_postgresql(tmp_path: Path) -> None:
     """Commands, migrations, and where races and rules rest on it. `make test-postgres` runs all of tests/web."""
@@ -137,7 +137,7 @@ def test_a_real_postgresql(tmp_path: Path) -> None:
     )
     files = ("joining", "actions", "hidden", "lasting")
     chosen = (*(f"tests/web/test_{name}.py" for name in files), "-k", names)
-    with postgres.running() as database:
+    with postgres.run_postgres() as database:
         environment = os.environ | database | {"ZOOSCOPE_STATE_DIR": str(tmp_path)}
 
         # A manage.py that somebody types beside a dashboard that runs, before and after the migration.

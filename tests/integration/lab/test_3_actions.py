@@ -52,7 +52,7 @@ async def test_stopping_the_leader_is_shown_within_half_a_second(
         assert await post(operator, f"/api/nodes/{old}/stop") == (200, {"result": "ok"})
         await page.until("another leads", lambda: leader(page) not in ("", old), 5)
         took = time.monotonic() - began
-        claims.hold("Stop, until the next leads in a frame", took, 0.5)
+        claims.assert_within("Stop, until the next leads in a frame", took, 0.5)
         status, answer = await post(operator, "/api/nodes")
         assert status == 201
         await page.until("the new node", lambda: page.values["diagram"]["nodes"].get(answer["id"], {}).get("znode"))
@@ -71,7 +71,7 @@ async def test_killing_the_leader_is_shown_when_its_session_has_expired(
         await page.until("it is silent", lambda: page.values["diagram"]["nodes"][old]["state"] == "silent", 3)
         await page.until("another leads", lambda: leader(page) not in ("", old), limit + 5)
         took = time.monotonic() - began
-        claims.hold("Kill, until the next leads in a frame", took, limit)
+        claims.assert_within("Kill, until the next leads in a frame", took, limit)
         assert page.values["diagram"]["nodes"][old]["cause"] == "kill -9"
         assert (await post(operator, f"/api/nodes/{old}/kill"))[0] == 409
         assert (await post(operator, f"/api/nodes/{old}/dismiss"))[0] == 200

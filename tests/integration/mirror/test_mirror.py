@@ -256,7 +256,7 @@ async def test_a_change_is_in_the_tree_at_once(ensemble: RunningEnsemble) -> Non
                 begun = time.perf_counter()
                 await m.until("it is there", lambda data=data: (m.tree.get("/t") or Znode()).data == data)
                 took.append(time.perf_counter() - begun)
-            claims.hold("commit, until the tree has it, median", sorted(took)[len(took) // 2], 0.05)
+            claims.assert_within("commit, until the tree has it, median", sorted(took)[len(took) // 2], 0.05)
 
 
 async def test_what_may_not_be_listed_is_found_by_who_knows_its_path(ensemble: RunningEnsemble) -> None:

@@ -131,7 +131,7 @@ async def test_a_partition_from_one_server_is_left_behind_whichever_way_it_cuts(
                     made = client.create("/unseen-", sequence=True)
                     begun = time.monotonic()
                     await m.until("stale", lambda: m.mirror.facts.state == "stale")
-                    claims.hold("a partition, until STALE", time.monotonic() - begun, m.session.timeout / 1000)
+                    claims.assert_within("a partition, until STALE", time.monotonic() - begun, m.session.timeout / 1000)
                     await m.live(epoch + 1)
                     assert made in m.tree and m.mirror.facts.state == "live"
                     await m.equal(client)

@@ -26,9 +26,9 @@ class Patroni:
     def __init__(self, programs: Programs, hosts: str) -> None:
         self.programs, self._hosts = programs, hosts
         self._daemon, self._control = (program(name, "patroni python3-kazoo") for name in ("patroni", "patronictl"))
-        self._binaries = postgres.binaries()
+        self._binaries = postgres.find_bin_dir()
         if self._binaries is None:
-            pytest.fail(postgres.MISSING, pytrace=False)
+            pytest.fail(postgres.NOT_INSTALLED_MESSAGE, pytrace=False)
 
     def start(self, name: str) -> None:
         home = self.programs.home(name)
@@ -74,7 +74,7 @@ class Patroni:
 
 @pytest.fixture
 def patroni(ensemble: RunningEnsemble) -> Iterator[Patroni]:
-    with Programs(postgres.somebody()) as programs:
+    with Programs(postgres.get_server_user()) as programs:
         yield Patroni(programs, ensemble.hosts)
 
 

@@ -29,7 +29,7 @@ from zkbridge.launcher.readiness import free_ports
 
 pytestmark = pytest.mark.timeout(180 * SCALE)
 
-needs_postgres = pytest.mark.skipif(postgres.binaries() is None, reason=postgres.MISSING)
+needs_postgres = pytest.mark.skipif(postgres.find_bin_dir() is None, reason=postgres.NOT_INSTALLED_MESSAGE)
 
 
 def migrate_at_once(stack: Stack) -> None:
@@ -51,7 +51,7 @@ def test_migrations_of_sqlite_take_turns() -> None:
 
 @pytest.fixture(scope="module")
 def stack() -> Iterator[Stack]:
-    with postgres.running() as database:
+    with postgres.run_postgres() as database:
         stack = Stack("")
         stack.environment |= database
         try:
@@ -124,7 +124,7 @@ def test_commands_say_in_one_line_why_the_database_cannot_be_used(tmp_path: Path
         assert done.returncode == 1 and len(done.stderr.splitlines()) == 1, done.stderr
         return done.stderr
 
-    with postgres.running() as database:
+    with postgres.run_postgres() as database:
         for command in commands:
             words = said({**database, "ZOOSCOPE_DATABASE_PASSWORD_FILE": str(wrong)}, *command)
             assert 'password authentication failed for user "zooscope"' in words and "migrate" not in words

@@ -105,7 +105,7 @@ async def test_twenty_pages_that_stop_reading(stack: Stack, bridge: FakeBridge) 
         await reading.until("the others are closed", lambda: sockets(web) == alone + 1, 30)
         assert time.monotonic() - opened >= SECONDS
         back.socket.close()
-        claims.hold("a frame's age beside twenty pages that do not read", max(ages(reading)), 1.0)
+        claims.assert_within("a frame's age beside twenty pages that do not read", max(ages(reading)), 1.0)
         seqs = [frame["seq"] for frame in reading.of("delta") if frame["topic"] == "status"]
         assert seqs == list(range(seqs[0], seqs[0] + len(seqs)))
     for page in silent:
