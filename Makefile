@@ -85,12 +85,12 @@ test-python: .venv/.classes .venv/.chromium $(DIST)
 	@# On a busy machine, a few timing-sensitive tests miss their deadlines. Files with failures are rerun once, serially,
 	@# so that only real defects fail the build.
 	.venv/bin/python -m pytest --numprocesses $(PROCESSES) --dist loadfile --no-loadscope-reorder || \
-		{ files=$$(.venv/bin/python -m tests.failed) && .venv/bin/python -m pytest --maxfail 3 $$files; }
+		{ files=$$(.venv/bin/python -m tests.support.rerun_failures) && .venv/bin/python -m pytest --maxfail 3 $$files; }
 
 # The tests start their own PostgreSQL server.
 test-postgres: NEEDS += postgres
 test-postgres: .venv/.zooscope-test .venv/.postgres
-	.venv/bin/python -m tests.postgres tests/web
+	.venv/bin/python -m tests.support.postgres tests/web
 	.venv/bin/python -m pytest -m "" tests/integration/web/test_postgres.py
 
 # The tests start their own KDC, which needs the Debian packages krb5-kdc and krb5-admin-server.

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from hypothesis import HealthCheck, settings
 
-from tests import claims
+from tests.support import latency_targets
 from zkbridge.launcher import readiness
 
 # Deadlines would make Hypothesis tests depend on the speed of the machine.
@@ -38,7 +38,11 @@ def pytest_configure(config: pytest.Config) -> None:
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Start the slowest tests first, so that the workers finish at about the same time."""
-    items.sort(key=lambda item: next((index for index, directory in enumerate(SLOW_DIRS) if item.nodeid.startswith(directory)), len(SLOW_DIRS)))
+    items.sort(
+        key=lambda item: next(
+            (index for index, directory in enumerate(SLOW_DIRS) if item.nodeid.startswith(directory)), len(SLOW_DIRS)
+        )
+    )
 
 
 @pytest.hookimpl(optionalhook=True)
@@ -48,7 +52,9 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> Any:
 
     class SharedServerScheduling(LoadScopeScheduling):
         def _split_scope(self, test: str) -> str:
-            return next((directory for directory in SHARED_DEMO_DIRS if test.startswith(directory)), test.partition("::")[0])
+            return next(
+                (directory for directory in SHARED_DEMO_DIRS if test.startswith(directory)), test.partition("::")[0]
+            )
 
     return SharedServerScheduling(config, log)
 
@@ -103,17 +109,20 @@ def database(initial_rows: dict[str, list[Any]], django_db_blocker: Any) -> Iter
 def pytest_sessionfinish(session: pytest.Session) -> None:
     worker_output = getattr(session.config, "workeroutput", None)
     if worker_output is not None:
-        worker_output["latencies"] = [list(measurement) for measurement in claims.measurements]
+        worker_output["latencies"] = [list(measurement) for measurement in latency_targets.measurements]
 
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_testnodedown(node: Any, error: object) -> None:
     """Collect the latency measurements of a worker that has finished."""
-    claims.measurements += [claims.Measurement(*measurement) for measurement in getattr(node, "workeroutput", {}).get("latencies", [])]
+    latency_targets.measurements += [
+        latency_targets.Measurement(*measurement)
+        for measurement in getattr(node, "workeroutput", {}).get("latencies", [])
+    ]
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    if claims.measurements:
+    if latency_targets.measurements:
         terminalreporter.section("latency targets")
-        for measurement in claims.measurements:
+        for measurement in latency_targets.measurements:
             terminalreporter.line(str(measurement), yellow=not measurement.is_met)

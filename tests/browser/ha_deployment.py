@@ -14,11 +14,11 @@ from contextlib import ExitStack, contextmanager
 from itertools import cycle
 from pathlib import Path
 
-from tests import postgres
 from tests.browser.demo import Demo
 from tests.browser.nginx import HOST, Nginx
 from tests.integration.web.test_bridges import TwoBridges
 from tests.integration.web.test_sign_on import SECRET, Provider
+from tests.support import postgres
 from tests.support.ensemble import wait_for
 from tests.support.stack import MANAGE
 from zkbridge.lab import credentials

@@ -8,10 +8,10 @@ import time
 import pytest
 from playwright.sync_api import StorageState, expect
 
-from tests import claims
 from tests.browser.conftest import OpenPage
 from tests.browser.demo import Demo
 from tests.browser.page import Page
+from tests.support import latency_targets
 
 TIMEOUT = 4.0
 """Seconds of the nodes' sessions (zkbridge.lab.node)."""
@@ -47,7 +47,7 @@ def test_after_stop_the_next_leads_within_500_ms(operator: Page) -> None:
     dialog.locator(".btn-grave").click()
     operator.wait_until("another leads", lambda: operator.leader() not in ("", before))
     took = operator.wait_until("the page has measured it", lambda: operator.tab.evaluate("window.took"))
-    claims.assert_within("Stop, until the next leads on the page", took / 1000, 0.5)
+    latency_targets.assert_within("Stop, until the next leads on the page", took / 1000, 0.5)
     operator.wait_until("it is dead", lambda: before in operator.nodes_in_state("dead"))
 
 
@@ -79,7 +79,7 @@ def test_after_kill_the_next_leads_when_the_session_ends(operator: Page, demo: D
     operator.wait_until("its session lives on, and counts down", lambda: " left" in operator.nodes()[before]["label"])
     operator.wait_until("another leads", lambda: operator.leader() not in ("", before), TIMEOUT + tick + 5)
     took = operator.wait_until("the page has measured it", lambda: operator.tab.evaluate("window.took")) / 1000
-    claims.assert_within("Kill, until the next leads on the page", took, TIMEOUT + tick + 1)
+    latency_targets.assert_within("Kill, until the next leads on the page", took, TIMEOUT + tick + 1)
     operator.wait_until("it is dead", lambda: before in operator.nodes_in_state("dead"))
     told = (f"{before} was killed", operator.leader(), "leads")
     operator.wait_until("the story tells it whole", lambda: all(part in operator.headline() for part in told))

@@ -6,8 +6,8 @@ import time
 
 from playwright.sync_api import expect
 
-from tests import claims
 from tests.browser.page import Page
+from tests.support import latency_targets
 
 TIMEOUT = 6.0
 """Seconds of the session timeout of Zooscope itself."""
@@ -46,7 +46,7 @@ def test_without_a_quorum_the_page_says_so_and_recovers(operator: Page) -> None:
     operator.find("dialog[open] .btn-grave").click()
     began = time.monotonic()
     operator.wait_for_status("NO QUORUM", 30)
-    claims.assert_within("2 of 3 killed, until the page says NO QUORUM", time.monotonic() - began, TIMEOUT + 2)
+    latency_targets.assert_within("2 of 3 killed, until the page says NO QUORUM", time.monotonic() - began, TIMEOUT + 2)
     expect(operator.find(".slot-band")).to_contain_text("No quorum")
     before = set(operator.nodes())
     operator.button("Add node").click()

@@ -11,10 +11,10 @@ from typing import Any
 import pytest
 from playwright.sync_api import expect
 
-from tests import claims
 from tests.browser.demo import Demo
 from tests.browser.page import Page, Response
 from tests.browser.test_3_servers import in_role, roles
+from tests.support import latency_targets
 from tests.support.ensemble import SCALE, wait_for
 from zkbridge.launcher.process_log import Tail
 from zkbridge.model.process_log import ProcessRecord
@@ -288,7 +288,9 @@ def test_outages_longer_than_the_session(lab: Lab) -> None:
         deleted = next(one["at"] for one in changes if (one["kind"], one["path"]) == ("deleted", path))
         assert deleted - fired <= CLOCKS
         apart.append(max(abs(gone - fired), abs(deleted - fired)) / 1000)
-    claims.assert_within("Ends of sessions as shown, off the watches", statistics.median(apart), CLOCKS / SCALE / 1000)
+    latency_targets.assert_within(
+        "Ends of sessions as shown, off the watches", statistics.median(apart), CLOCKS / SCALE / 1000
+    )
     elected = lab.own_word(line[1], "elected", since)
     assert abs(lab.moment(line[1], "leads", since) - elected) <= CLOCKS
     lab.page.wait_until("the page shows who leads", lambda: lab.page.leader() == line[1])

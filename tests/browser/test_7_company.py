@@ -11,10 +11,10 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser, Locator, expect
 
-from tests import postgres
 from tests.browser.conftest import DESKTOP_VIEWPORT
 from tests.browser.ha_deployment import BRIDGE_NAMES, WEB_NAMES, HaDeployment
 from tests.browser.page import Page, znode_url
+from tests.support import postgres
 from tests.support.ensemble import SCALE
 
 pytestmark = [

@@ -14,8 +14,8 @@ import sys
 import tempfile
 from pathlib import Path
 
-from tests import claims
 from tests.soak.runner import battery, servers, words
+from tests.support import latency_targets
 
 
 async def soak(seconds: float, seed: int, rate: float, follow: bool) -> bool:
@@ -30,7 +30,7 @@ async def soak(seconds: float, seed: int, rate: float, follow: bool) -> bool:
     finally:
         ensemble.stop()
     say(words(run.figures))
-    for claim in claims.measurements:
+    for claim in latency_targets.measurements:
         if not claim.is_met:
             say(str(claim))
     for line in wrong[:50]:

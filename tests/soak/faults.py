@@ -11,9 +11,9 @@ from collections.abc import Iterator
 
 from kazoo.client import KazooClient
 
-from tests import claims
 from tests.soak.follower import Follower
 from tests.soak.processes import WatchedStack
+from tests.support import latency_targets
 from tests.support.ensemble import RunningEnsemble
 from tests.support.proxy import Proxy
 
@@ -191,7 +191,7 @@ class Field:
     async def _within(self, what: str, question: object, seconds: float) -> None:
         assert callable(question)
         try:
-            claims.assert_within(what, await self.page.until(what, question, seconds), seconds)
+            latency_targets.assert_within(what, await self.page.until(what, question, seconds), seconds)
         except (TimeoutError, AssertionError) as late:
             self.wrong.append(str(late))
 

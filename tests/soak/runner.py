@@ -10,7 +10,6 @@ from pathlib import Path
 
 import msgspec
 
-from tests import claims
 from tests.soak import checks, history, record, transactions, truth, walk
 from tests.soak.bridge import Dump
 from tests.soak.checks import Weight
@@ -19,6 +18,7 @@ from tests.soak.follower import Follower
 from tests.soak.logbook import Logbook
 from tests.soak.processes import WatchedStack, Writers, since, znodes
 from tests.soak.writers import DIRECTORIES, WRITERS
+from tests.support import latency_targets
 from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
 from tests.support.mirroring import fresh
 from tests.support.proxy import Proxy, proxied
@@ -170,7 +170,7 @@ class Battery:
         real, differ, took = await self.tree(HEAL - live)
         self.wrong += differ
         try:
-            claims.assert_within("A: the tree equals a fresh read", (live + took) * SCALE, HEAL)
+            latency_targets.assert_within("A: the tree equals a fresh read", (live + took) * SCALE, HEAL)
         except AssertionError as late:
             self.wrong.append(str(late))
         self.figures.znodes, self.figures.healed = len(real), (live + took) * SCALE

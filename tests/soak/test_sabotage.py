@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 from kazoo.client import KazooClient
 
-from tests import claims
 from tests.soak.runner import KEEPING, Battery, battery
+from tests.support import latency_targets
 from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
 
 pytestmark = [pytest.mark.thorough, pytest.mark.ensemble, pytest.mark.timeout(240 * SCALE)]
@@ -23,7 +23,7 @@ async def test_one_event_in_a_thousand_lost_makes_the_battery_fail(
 ) -> None:
     """Without the self-check, the battery names what was lost. With it, the tree is corrected, and the errors are
     counted."""
-    monkeypatch.setattr(claims, "measurements", [])  # the test itself makes the bridge late
+    monkeypatch.setattr(latency_targets, "measurements", [])  # the test itself makes the bridge late
     with RunningEnsemble(tmp_path / "ensemble", 1, **KEEPING) as ensemble:
         options = ("--drop", str(DROP), "--no-self-check")
         async with battery(ensemble, tmp_path, 1, rate=500, size=0, options=options) as run:

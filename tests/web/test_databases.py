@@ -17,8 +17,8 @@ from django.core.exceptions import ImproperlyConfigured
 
 from dashboard.core.connections import KeptThreads
 from dashboard.environment import configure_database
-from tests import postgres
-from tests.postgres import TIMEOUT_SCALE
+from tests.support import postgres
+from tests.support.postgres import TIMEOUT_SCALE
 
 ROOT = Path(__file__).resolve().parents[2]
 

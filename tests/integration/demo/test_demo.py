@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from tests import claims
 from tests.integration.conftest import Factory
+from tests.support import latency_targets
 from tests.support.commands import Command
 from tests.support.ensemble import SCALE, wait_for
 from zkbridge.launcher.run_dir import start_of
@@ -41,7 +41,7 @@ def test_a_demo_shows_each_step_and_survives_the_loss_of_bridge_web_and_relay(ru
     began = time.monotonic()
     demo = run("demo", "--nodes", "3", "--preview-bytes", "2048")
     demo.wait_until_ready()
-    claims.assert_within("`make demo`, until its address is said", time.monotonic() - began, 20)
+    latency_targets.assert_within("`make demo`, until its address is said", time.monotonic() - began, 20)
     steps = ("  servers ", "  quorum ", "  nodes ", "  bridge ", "  web ")
     assert all(step in demo.said for step in steps), demo.said
     assert "/login/link/" in demo.link("Operator") and "/invite/" in demo.link("Viewers")

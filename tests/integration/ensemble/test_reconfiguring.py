@@ -20,8 +20,8 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 from kazoo.security import make_acl, make_digest_acl
 
-from tests import claims
 from tests.integration.conftest import Factory
+from tests.support import latency_targets
 from tests.support.ensemble import SCALE, RunningEnsemble, connected, wait_for
 from tests.support.mirroring import Mirroring, clock, mirroring
 from zkbridge.ensemble.reconfig import MAX_SEND_DELAY_MS, ReconfigCommands
@@ -232,7 +232,7 @@ async def change(bridge: Bridge, ids: str, words: str, **wanted: Any) -> None:
     assert done.message == words and [spec.id for spec in done.members] == list(ids)
     assert int(done.version, 16) > int(version, 16)
     await bridge.ready(*ids)
-    claims.assert_within("A reconfiguration, until its members are probed", time.monotonic() - began, 2.0)
+    latency_targets.assert_within("A reconfiguration, until its members are probed", time.monotonic() - began, 2.0)
 
 
 @pytest.mark.thorough
@@ -273,7 +273,7 @@ async def test_the_leader_is_removed_and_the_answer_found(bridge: Bridge, three:
     assert old not in {spec.id for spec in done.members}
     rest = sorted({"1", "2", "3"} - {old})
     await bridge.ready(*rest)
-    claims.assert_within("The leader's removal, until its heirs are probed", time.monotonic() - began, 10.0)
+    latency_targets.assert_within("The leader's removal, until its heirs are probed", time.monotonic() - began, 10.0)
     assert bridge.room.leader in rest and three.processes[old].poll() is None, "its process goes on"
     # As one that is no member it follows, and drops its clients first, of which the bridge may be one.
     await asyncio.to_thread(wait_for, "it follows", lambda: three.mode(old) == "follower")

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from kazoo.client import KazooClient
 
-from tests import claims
+from tests.support import latency_targets
 from tests.support.commands import Command
 from tests.support.ensemble import SCALE
 from tests.support.person import Person
@@ -52,7 +52,7 @@ async def test_stopping_the_leader_is_shown_within_half_a_second(
         assert await post(operator, f"/api/nodes/{old}/stop") == (200, {"result": "ok"})
         await page.until("another leads", lambda: leader(page) not in ("", old), 5)
         took = time.monotonic() - began
-        claims.assert_within("Stop, until the next leads in a frame", took, 0.5)
+        latency_targets.assert_within("Stop, until the next leads in a frame", took, 0.5)
         status, answer = await post(operator, "/api/nodes")
         assert status == 201
         await page.until("the new node", lambda: page.values["diagram"]["nodes"].get(answer["id"], {}).get("znode"))
@@ -71,7 +71,7 @@ async def test_killing_the_leader_is_shown_when_its_session_has_expired(
         await page.until("it is silent", lambda: page.values["diagram"]["nodes"][old]["state"] == "silent", 3)
         await page.until("another leads", lambda: leader(page) not in ("", old), limit + 5)
         took = time.monotonic() - began
-        claims.assert_within("Kill, until the next leads in a frame", took, limit)
+        latency_targets.assert_within("Kill, until the next leads in a frame", took, limit)
         assert page.values["diagram"]["nodes"][old]["cause"] == "kill -9"
         assert (await post(operator, f"/api/nodes/{old}/kill"))[0] == 409
         assert (await post(operator, f"/api/nodes/{old}/dismiss"))[0] == 200

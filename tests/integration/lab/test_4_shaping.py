@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from tests import claims
+from tests.support import latency_targets
 from tests.support.commands import Command
 from tests.support.ensemble import SCALE, connected
 from tests.support.person import Person
@@ -51,7 +51,7 @@ async def test_a_server_is_added_told_of_and_removed(demo: Command, operator: Pe
         began = time.monotonic()
         assert members(demo) == {"1", "2", "3", "4"}
         await page.until("it is a member", lambda: shown(page).get("4", {}).get("role") == "following", 5)
-        claims.assert_within("A server that joined, until the page has it", time.monotonic() - began, 2.0)
+        latency_targets.assert_within("A server that joined, until the page has it", time.monotonic() - began, 2.0)
         assert page.values["ensemble"]["quorum"]["message"] == "needs 3 of 4, can lose 1"
         assert shown(page)["4"]["pid"] == demo.running()["server-4"] and "wipe" in shown(page)["4"]["actions"]
         lab = description.read(demo.path)
@@ -62,7 +62,7 @@ async def test_a_server_is_added_told_of_and_removed(demo: Command, operator: Pe
         assert status == 200, answer
         began = time.monotonic()
         await page.until("it is no member", lambda: "4" not in shown(page), 5)
-        claims.assert_within("A server that left, until the page has it", time.monotonic() - began, 2.0)
+        latency_targets.assert_within("A server that left, until the page has it", time.monotonic() - began, 2.0)
         assert members(demo) == {"1", "2", "3"} and "server-4" not in demo.running() and not folder.exists()
         assert page.values["ensemble"].get("processes", {}) == {}
 

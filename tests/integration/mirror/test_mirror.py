@@ -12,7 +12,7 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
-from tests import claims
+from tests.support import latency_targets
 from tests.support.ensemble import BOB, LOCKED, RunningEnsemble
 from tests.support.mirroring import mirroring
 from zkbridge.model.hidden import PathFilter
@@ -256,7 +256,7 @@ async def test_a_change_is_in_the_tree_at_once(ensemble: RunningEnsemble) -> Non
                 begun = time.perf_counter()
                 await m.until("it is there", lambda data=data: (m.tree.get("/t") or Znode()).data == data)
                 took.append(time.perf_counter() - begun)
-            claims.assert_within("commit, until the tree has it, median", sorted(took)[len(took) // 2], 0.05)
+            latency_targets.assert_within("commit, until the tree has it, median", sorted(took)[len(took) // 2], 0.05)
 
 
 async def test_what_may_not_be_listed_is_found_by_who_knows_its_path(ensemble: RunningEnsemble) -> None:

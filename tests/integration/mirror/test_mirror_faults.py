@@ -12,8 +12,8 @@ import pytest
 from kazoo.client import KazooClient
 from kazoo.exceptions import ConnectionLoss
 
-from tests import claims
 from tests.integration.conftest import Factory
+from tests.support import latency_targets
 from tests.support.ensemble import RunningEnsemble, wait_for
 from tests.support.mirroring import Mirroring, clock, mirroring
 from tests.support.proxy import proxied
@@ -40,7 +40,7 @@ async def test_a_stopped_server_is_noticed_within_the_session_timeout(make_ensem
             await m.until("stale", lambda: m.mirror.facts.state == "stale")
             noticed = time.monotonic() - begun
             await m.until("live elsewhere", lambda: m.mirror.facts.state == "live")
-            claims.assert_within("SIGSTOP of the server, until STALE", noticed, m.session.timeout / 1000)
+            latency_targets.assert_within("SIGSTOP of the server, until STALE", noticed, m.session.timeout / 1000)
             assert server_of(m, ensemble) != on
         finally:
             load.cancel()
@@ -172,7 +172,9 @@ async def test_members_come_and_go_by_reconfiguration(make_ensemble: Factory, mo
             await asyncio.to_thread(reconfigure, ensemble, other, joining, leaving, left)
             begun = time.monotonic()
             await m.until("the members are known", lambda left=left: {x.id for x in m.mirror.members} == left)
-            claims.assert_within("a reconfiguration, until its members are known", time.monotonic() - begun, 2.0)
+            latency_targets.assert_within(
+                "a reconfiguration, until its members are known", time.monotonic() - begun, 2.0
+            )
         await m.until("live", lambda: m.mirror.facts.state == "live")
         with ensemble.client() as client:
             client.create("/after")

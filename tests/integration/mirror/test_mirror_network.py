@@ -12,8 +12,8 @@ from itertools import pairwise
 import pytest
 from kazoo.client import KazooClient
 
-from tests import claims
 from tests.integration.conftest import Factory
+from tests.support import latency_targets
 from tests.support.ensemble import SCALE, RunningEnsemble
 from tests.support.mirroring import Mirroring, mirroring
 from tests.support.proxy import Proxy, proxied
@@ -131,7 +131,9 @@ async def test_a_partition_from_one_server_is_left_behind_whichever_way_it_cuts(
                     made = client.create("/unseen-", sequence=True)
                     begun = time.monotonic()
                     await m.until("stale", lambda: m.mirror.facts.state == "stale")
-                    claims.assert_within("a partition, until STALE", time.monotonic() - begun, m.session.timeout / 1000)
+                    latency_targets.assert_within(
+                        "a partition, until STALE", time.monotonic() - begun, m.session.timeout / 1000
+                    )
                     await m.live(epoch + 1)
                     assert made in m.tree and m.mirror.facts.state == "live"
                     await m.equal(client)

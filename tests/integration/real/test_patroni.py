@@ -10,9 +10,9 @@ from collections.abc import Iterator
 import pytest
 import yaml
 
-from tests import postgres
 from tests.integration.real.comparing import Told, agree, says, tells
 from tests.integration.real.programs import Programs, program
+from tests.support import postgres
 from tests.support.ensemble import RunningEnsemble
 from tests.support.stack import Page, Stack
 from zkbridge.launcher.readiness import free_ports

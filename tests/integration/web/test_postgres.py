@@ -21,7 +21,7 @@ import psycopg
 import pytest
 
 from dashboard.core.connections import POOL
-from tests import postgres
+from tests.support import postgres
 from tests.support.ensemble import SCALE, wait_for
 from tests.support.person import Person
 from tests.support.stack import MANAGE, Page, Stack

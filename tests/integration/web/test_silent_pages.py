@@ -15,9 +15,9 @@ import pytest
 import pytest_asyncio
 
 from dashboard.live.open_page import MAX_UNACKED_BYTES
-from tests import claims
 from tests.benchmarks.crowd import Page as Plain
 from tests.live.support import FakeBridge, until
+from tests.support import latency_targets
 from tests.support.ensemble import SCALE
 from tests.support.patience import SECONDS
 from tests.support.stack import Page, Stack
@@ -105,7 +105,7 @@ async def test_twenty_pages_that_stop_reading(stack: Stack, bridge: FakeBridge) 
         await reading.until("the others are closed", lambda: sockets(web) == alone + 1, 30)
         assert time.monotonic() - opened >= SECONDS
         back.socket.close()
-        claims.assert_within("a frame's age beside twenty pages that do not read", max(ages(reading)), 1.0)
+        latency_targets.assert_within("a frame's age beside twenty pages that do not read", max(ages(reading)), 1.0)
         seqs = [frame["seq"] for frame in reading.of("delta") if frame["topic"] == "status"]
         assert seqs == list(range(seqs[0], seqs[0] + len(seqs)))
     for page in silent:

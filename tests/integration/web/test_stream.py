@@ -15,7 +15,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests import claims
+from tests.support import latency_targets
 from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
 from tests.support.stack import ROOT, Page, Stack
 
@@ -75,8 +75,8 @@ async def test_the_time_from_commit_to_page(stack: Stack, ensemble: RunningEnsem
                 took.append(max(0.0, at - committed) * 1000)
                 await asyncio.sleep(0.06)
         took.sort()
-        claims.assert_within("commit to frame, median", statistics.median(took) / 1000, 0.01)
-        claims.assert_within("commit to frame, 98 of 100", took[int(len(took) * 0.98)] / 1000, 0.05)
+        latency_targets.assert_within("commit to frame, median", statistics.median(took) / 1000, 0.01)
+        latency_targets.assert_within("commit to frame, 98 of 100", took[int(len(took) * 0.98)] / 1000, 0.05)
 
 
 async def test_a_killed_bridge_is_told_and_snapshots_come_again(stack: Stack, ensemble: RunningEnsemble) -> None:
@@ -102,7 +102,7 @@ async def test_a_stopped_bridge_is_silent_within_five_seconds(stack: Stack) -> N
         stack.process("bridge").send_signal(signal.SIGSTOP)
         began = time.monotonic()
         await page.until("told", lambda: page.bridge() == "unresponsive", 5)
-        claims.assert_within("SIGSTOP of the bridge, until pages are told", time.monotonic() - began, 5.0)
+        latency_targets.assert_within("SIGSTOP of the bridge, until pages are told", time.monotonic() - began, 5.0)
         stack.process("bridge").send_signal(signal.SIGCONT)
         await page.until("up again", lambda: page.bridge() == "up", 5)
 
@@ -146,7 +146,7 @@ def test_sigterm_ends_a_bridge_within_a_second_and_its_session_with_it(stack: St
         began = time.monotonic()
         bridge.send_signal(number)
         assert bridge.wait(10) == 0
-        claims.assert_within("SIGTERM or SIGINT, until the bridge has ended", time.monotonic() - began, 1.5)
+        latency_targets.assert_within("SIGTERM or SIGINT, until the bridge has ended", time.monotonic() - began, 1.5)
         assert not (stack.folder / "bridge.sock").exists()
         before = stack.log("bridge").count("live on")
         bridge = stack.launch_bridge()

@@ -1,4 +1,4 @@
-"""A temporary PostgreSQL server. ``python -m tests.postgres tests/web`` runs the given tests against it.
+"""A temporary PostgreSQL server. ``python -m tests.support.postgres tests/web`` runs the given tests against it.
 
 It listens on a Unix socket in a temporary directory.
 """
@@ -78,7 +78,12 @@ def run_postgres() -> Iterator[dict[str, str]]:
             "full_page_writes=off",
             "synchronous_commit=off",
         )
-        command = [str(bin_dir / "postgres"), "-D", str(data), *(part for setting in settings for part in ("-c", setting))]
+        command = [
+            str(bin_dir / "postgres"),
+            "-D",
+            str(data),
+            *(part for setting in settings for part in ("-c", setting)),
+        ]
         with (directory / "log").open("wb") as log:
             server = subprocess.Popen(
                 command,
