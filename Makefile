@@ -79,13 +79,13 @@ test-all: NEEDS += curl javac jq nginx postgres redis
 test-all: .venv/.curl .venv/.javac .venv/.jq .venv/.nginx .venv/.postgres .venv/.redis test
 
 test-frontend: $(NODE)
-	cd static && nice npm test
+	@cd static && nice npm test --silent -- --silent=passed-only
 
+# The captured logs of failed tests go to the report instead of the terminal. Only .ci/run sets RERUN_FAILURES.
 test-python: .venv/.classes .venv/.chromium $(DIST)
-	@# On a busy machine, a few timing-sensitive tests miss their deadlines. Files with failures are rerun once, serially,
-	@# so that only real defects fail the build.
-	.venv/bin/python -m pytest --numprocesses $(PROCESSES) --dist loadfile --no-loadscope-reorder || \
-		{ files=$$(.venv/bin/python -m tests.support.rerun_failures) && .venv/bin/python -m pytest --maxfail 3 $$files; }
+	@.venv/bin/python -m pytest --numprocesses $(PROCESSES) --dist loadfile --no-loadscope-reorder \
+		--tb=short --show-capture=no --junitxml=build/test-report.xml \
+		$(if $(RERUN_FAILURES),|| .venv/bin/python -m tests.support.rerun_failures)
 
 # The tests start their own PostgreSQL server.
 test-postgres: NEEDS += postgres

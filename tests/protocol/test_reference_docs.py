@@ -59,7 +59,9 @@ def test_reference_lists_enum_values_defaults_and_required_fields(name: str) -> 
         for value in field_schema.get("enum", []):
             assert f"`{value}`" in row.group() or value == "", f"{name}.{field} may be {value!r}"
         if "default" in field_schema and field_schema["default"] not in ([], {}):
-            assert f"`{msgspec.json.encode(field_schema['default']).decode()}`" in row.group(), f"default of {name}.{field}"
+            assert f"`{msgspec.json.encode(field_schema['default']).decode()}`" in row.group(), (
+                f"default of {name}.{field}"
+            )
         assert ("| always |" in row.group()) == (field in DEFINITIONS[name].get("required", [])), f"{name}.{field}"
 
 

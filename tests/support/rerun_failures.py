@@ -1,15 +1,32 @@
-"""Prints the files in which a test failed, so that they run again. Whole files: tests of the page need earlier ones."""
+"""Rerun the tests that failed in the last pytest run, and report those that pass now as flaky.
+
+Only CI uses this, because timing-sensitive tests can miss their deadlines on a shared machine.
+"""
 
 from __future__ import annotations
 
 import json
+import subprocess
 import sys
 from pathlib import Path
 
-FAILED = Path(".pytest_cache/v/cache/lastfailed")
+LAST_FAILED_FILE = Path(".pytest_cache/v/cache/lastfailed")
+
+
+def main() -> int:
+    last_failed = json.loads(LAST_FAILED_FILE.read_text()) if LAST_FAILED_FILE.exists() else {}
+    test_ids = sorted(test_id for test_id in last_failed if Path(test_id.partition("::")[0]).exists())
+    if not test_ids:
+        sys.exit("pytest failed without a failing test, so there is nothing to rerun.")
+
+    # Whole files are rerun, because the tests of a file can share servers.
+    files = sorted({test_id.partition("::")[0] for test_id in test_ids})
+    exit_code = subprocess.call([sys.executable, "-m", "pytest", "--maxfail=3", "--tb=short", *files])
+    if exit_code == 0:
+        for test_id in test_ids:
+            print(f"FLAKY {test_id}")
+    return exit_code
+
 
 if __name__ == "__main__":
-    tests = json.loads(FAILED.read_text()) if FAILED.exists() else {}
-    files = {file for test in tests if Path(file := test.partition("::")[0]).exists()}
-    print(*sorted(files))
-    sys.exit(0 if files else "The tests ended, but none of them failed.")
+    sys.exit(main())
