@@ -65,8 +65,8 @@ from zkbridge.runtime.server import StreamServer
 from zkbridge.runtime.subscriptions import Values
 from zkbridge.tracing import feed
 from zkbridge.znodes.acl_recheck import AclRecheck
-from zkbridge.znodes.search import Look, Searches
-from zkbridge.znodes.znode_topic import Previews, Redacted
+from zkbridge.znodes.search import SearchStep, SearchTopics
+from zkbridge.znodes.znode_topic import PreviewLoader, RedactionMarker
 from zkbridge.zookeeper.auth import Identity
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.discovery import Discovery, LeaderCheck
@@ -133,7 +133,7 @@ def clock() -> Ms:
     return time.time() * 1000
 
 
-async def search(sought: asyncio.Event, next_look: Callable[[], Look | None], wake: Callable[[], None]) -> None:
+async def search(sought: asyncio.Event, next_look: Callable[[], SearchStep | None], wake: Callable[[], None]) -> None:
     """Run the searches step by step whenever ``sought`` is set, and call ``wake`` when there are results. Each step
     runs in a thread, because a single znode can take long. The tree is used only between the steps."""
     while True:
@@ -142,8 +142,8 @@ async def search(sought: asyncio.Event, next_look: Callable[[], Look | None], wa
         shown = 0.0
         while (look := next_look()) is not None:
             await asyncio.to_thread(look.run, time.thread_time)
-            look.end()
-            await asyncio.sleep(look.took / 2)  # for all else that is to be done
+            look.finish()
+            await asyncio.sleep(look.duration_seconds / 2)  # for all else that is to be done
             if time.monotonic() - shown > SHOWN:
                 shown = time.monotonic()
                 wake()
@@ -244,9 +244,9 @@ class Bridge:
             has_hidden_paths=bool(hidden.hidden),
         )
         # What a page is shown passes through all of these, from the cluster state to the stream.
-        source = Redacted(self._cluster_state, hidden) if hidden.redacted else self._cluster_state
-        self._previews = Previews(source, lambda path: self._want(path, self._previews.arrived))
-        self._searches = Searches(self._previews, self._tree, preview, self._sought.set)
+        source = RedactionMarker(self._cluster_state, hidden) if hidden.redacted else self._cluster_state
+        self._previews = PreviewLoader(source, lambda path: self._want(path, self._previews.store))
+        self._searches = SearchTopics(self._previews, self._tree, preview, self._sought.set)
         self._looked_at = asyncio.Event()
         self._access_check = AclRecheck(self._searches, self._shown, self._looked_at.set)
         election = (
@@ -397,7 +397,7 @@ class Bridge:
                 self._metrics_reader.run(self._on_details),
                 self._following(),
                 self._ticking(),
-                search(self._sought, self._searches.next, self._found),
+                search(self._sought, self._searches.next_step, self._found),
                 self._checking(),
                 self._leader_check.run(),
                 self._discovery.run(self._on_discovery) if self._lab is None else self._asking_for_watches(),
@@ -503,7 +503,7 @@ class Bridge:
                 async with asyncio.timeout(LOOKED):  # before Python 3.12 wait_for can swallow a cancellation
                     await self._looked_at.wait()
             self._looked_at.clear()
-            due, found = self._access_check.due_paths(clock()), self._searches.unread
+            due, found = self._access_check.due_paths(clock()), self._searches.unverified
             if due or found:
                 read = False
                 with contextlib.suppress(TimeoutError):  # a tree that is read anew may take long
@@ -511,7 +511,7 @@ class Bridge:
                         read = await self._mirror.check(due | {path for path in found if path in self._tree})
                 self._access_check.finish_check(due, succeeded=read)
                 if read:
-                    self._searches.read(found)
+                    self._searches.mark_verified(found)
                 self._server.wake()
 
     async def _asking_for_watches(self) -> None:
@@ -782,7 +782,7 @@ class Bridge:
         if topic.name in ("children", "znode"):
             return [topic.parameters["path"]]
         if topic.name == "search":
-            return [path for path in self._searches.shown(topic) if path in self._tree]
+            return [path for path in self._searches.displayed_paths(topic) if path in self._tree]
         if topic.name == "tracing":
             return self._cluster_state.traced_parents
         return self._cluster_state.used if topic.name in NAMING else ()

@@ -18,7 +18,7 @@ from zkbridge.ensemble import status_topic
 from zkbridge.ensemble.rolling_restart import RestartPlan
 from zkbridge.ensemble.servers_topic import ServerDetails
 from zkbridge.ensemble.state import EnsembleState
-from zkbridge.ensemble.status_topic import Meter, Rates
+from zkbridge.ensemble.status_topic import ChangeRates, OverheadMeter
 from zkbridge.events.correlator import EventCorrelator
 from zkbridge.events.log import EventLog
 from zkbridge.events.names import ClientNames
@@ -63,7 +63,7 @@ from zkbridge.protocol.scenarios import Scenarios
 from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.invalidation import Stamps
-from zkbridge.sessions.registry import OWN, SessionRegistry, SessionTopics
+from zkbridge.sessions.registry import OWN_SESSION_NAME, SessionRegistry, SessionTopics
 from zkbridge.tracing.topic import LensView
 from zkbridge.znodes import changes_topic as changes_view
 from zkbridge.znodes import znode_topic as znode
@@ -94,11 +94,11 @@ class ClusterState:
         self._tree, self._log, self._cluster, self._lab = tree, log, cluster, lab
         self._chroot = chroot
         self._facts = SessionStatus("connecting", now)
-        self._rates, self._meter = Rates(), Meter()
+        self._rates, self._meter = ChangeRates(), OverheadMeter()
         self._stamps = Stamps()
         # Hidden and redacted znodes are filtered before they get here, which leaves the ACLs.
         self._visibility = Visibility(NO_FILTER, tree)
-        self._authors = changes_view.Authors()
+        self._authors = changes_view.ChangeAuthors()
 
         def owned(session: Hex) -> Collection[Path]:
             return tree.owners.get(parse_hex(session), ())
@@ -127,8 +127,8 @@ class ClusterState:
             rules,
             self._count_members,
             self._finder.all,
-            self._ensemble_state.paces.untold,
-            self._ensemble_state.passing,
+            self._ensemble_state.latencies.without_totals,
+            self._ensemble_state.provisional_ids,
             self.restart_plan.restarting,
         )
         self.marks = Marks(self._chronicle, self.alert_monitor.alerts)
@@ -200,9 +200,9 @@ class ClusterState:
         self.marks.retain(is_visible, is_allowed)
         self.alert_monitor.alerts.retain(is_allowed, now)
         self._lens.on_protected(protected_until)
-        self._children.forget_deleted()
-        self._children.forget()
-        self.session_topics.changed()
+        self._children.clear_deleted()
+        self._children.clear_cache()
+        self.session_topics.on_change()
         self._stamps.touch_all_paths()
         self._stamps.touch("status", "changes", "groups", "diagram", "summary", "timeline", "tracing", "alerts")
         self._settle(now)
@@ -223,9 +223,9 @@ class ClusterState:
         if first:
             self._opening.live_since = now
         vouched = facts.state in ("live", "catching-up")
-        if self._ensemble_state.vouched != vouched:
-            self._ensemble_state.vouched = vouched
-            self._roles(self._ensemble_state.age(now), now)
+        if self._ensemble_state.has_writable_session != vouched:
+            self._ensemble_state.has_writable_session = vouched
+            self._roles(self._ensemble_state.update_roles(now), now)
             self._stamps.touch("ensemble", "servers")
         if facts.uses_transaction_stream != before.uses_transaction_stream:
             self._stamps.touch_all_paths()  # the kinds of all znodes are known now
@@ -236,12 +236,12 @@ class ClusterState:
 
     def on_probes(self, probes: tuple[Probe, ...], now: Ms) -> None:
         """The answers of all servers in one round."""
-        differ = self._ensemble_state.take(probes, now)
-        if self._ensemble_state.answered:
+        differ = self._ensemble_state.add_probes(probes, now)
+        if self._ensemble_state.has_responded:
             self._answered(now)
-        if self._ensemble_state.shift is not None:
+        if self._ensemble_state.membership_change is not None:
             at = max((probe.at for probe in probes), default=now)
-            self._chronicle.on_reconfiguration(self._ensemble_state.shift, at)
+            self._chronicle.on_reconfiguration(self._ensemble_state.membership_change, at)
         self._roles(differ, now)
         self._server_details.on_round(now)
         leader_sessions = (group.leader_session for group in self._chronicle.groups.values() if group.leader_session)
@@ -262,7 +262,7 @@ class ClusterState:
     @property
     def doubted(self) -> list[Member]:
         """Servers that follow a leader which does not answer."""
-        return self._ensemble_state.doubted()
+        return self._ensemble_state.followers_of_unresponsive_leader()
 
     @property
     def used(self) -> Collection[Path]:
@@ -292,23 +292,23 @@ class ClusterState:
 
     def on_pulse(self, agrees: bool, now: Ms) -> None:
         """Whether a test has just shown that the servers can agree on something."""
-        self._ensemble_state.tried(agrees)
-        self._roles(self._ensemble_state.age(now), now)
+        self._ensemble_state.record_commit_test(agrees)
+        self._roles(self._ensemble_state.update_roles(now), now)
         self._stamps.touch("ensemble", "servers", "status")
         self._settle(now)
 
     def on_details(self, details: ServerMetricsReport, now: Ms) -> None:
         """What one server reports besides ``srvr``."""
-        self._server_details.take(details)
+        self._server_details.add_details(details)
         self.session_topics.churn.add_counters(details)
-        self._ensemble_state.take_leader_report(details)
+        self._ensemble_state.add_leader_report(details)
         self._stamps.touch("servers", "ensemble")
 
     def on_foreign_addresses(self, addresses: Sequence[tuple[str, int]]) -> None:
         """Record which addresses of the connect string lead to other installations."""
         foreign = [format_address(*address) for address in addresses]
-        if foreign != self._ensemble_state.foreign:
-            self._ensemble_state.foreign = foreign
+        if foreign != self._ensemble_state.foreign_addresses:
+            self._ensemble_state.foreign_addresses = foreign
             self._stamps.touch("ensemble", "servers", "status")
 
     def on_watches(self, lists: ListedWatches) -> None:
@@ -323,7 +323,7 @@ class ClusterState:
 
     def on_transactions(self, heard: Sequence[Transaction | TransactionGap], chroot: Path, now: Ms) -> None:
         """The leader told these. Their paths have the ``chroot``."""
-        self._authors.take(heard, chroot)
+        self._authors.add_transactions(heard, chroot)
         self._chronicle.losses.add_transactions(heard)
         self.session_topics.churn.add_transactions(heard, now)
         self._stamps.touch("changes")
@@ -350,13 +350,13 @@ class ClusterState:
 
     def on_costs(self, costs: MirrorOverhead, now: Ms) -> None:
         """What the mirror has asked of the ensemble so far."""
-        if self._meter.take(costs, now):
+        if self._meter.update(costs, now):
             self._stamps.touch("status")
 
     def on_record(self, record: ProcessRecord, now: Ms) -> None:
         """A record of the lab, in the order of the file. Older records only set the initial state."""
         self._chronicle.on_record(record)
-        self.session_topics.changed()
+        self.session_topics.on_change()
         if self._faults.apply_record(record):
             self._stamps.touch("lab", "ensemble")
         node = record.to if record.kind in ("fault", "healed") and is_node(record.to) else record.who
@@ -409,9 +409,9 @@ class ClusterState:
 
     def tick(self, now: Ms) -> None:
         """Time passes. Call this a few times a second."""
-        for parent in self._children.fade(now):
+        for parent in self._children.expire_deleted(now):
             self._stamps.touch_path(parent)
-        if roles := self._ensemble_state.age(now):
+        if roles := self._ensemble_state.update_roles(now):
             self._roles(roles, now)
             self._stamps.touch("ensemble", "servers", "status")
         self._regroup(now)
@@ -429,7 +429,7 @@ class ClusterState:
         if second != self._second:
             self._second = second
             self._watch(now)
-            if self._rates.last(now) or self._facts.znodes_read:
+            if self._rates.recent_counts(now) or self._facts.znodes_read:
                 self._stamps.touch("status")
         self._settle(now)
         self._story.refresh(now)
@@ -508,12 +508,12 @@ class ClusterState:
         `zkbridge.protocol.topics.BadTopic` if the parameters are wrong."""
         name = topic.name
         if name == "status":
-            quorum = self._ensemble_state.quorum() if self._ensemble_state.known else None
+            quorum = self._ensemble_state.quorum() if self._ensemble_state.has_probes else None
             lab, znodes = self._lab is not None, len(self._tree)
-            value = status_topic.value(
+            value = status_topic.build_status(
                 self._facts,
                 quorum,
-                self._ensemble_state.quorum_lost,
+                self._ensemble_state.quorum_lost_at,
                 self._cluster,
                 lab,
                 znodes,
@@ -521,7 +521,7 @@ class ClusterState:
                 self._meter.value,
                 now,
             )
-            problem = status_topic.add_foreign_addresses(value.problem, self._ensemble_state.foreign)
+            problem = status_topic.add_foreign_addresses(value.problem, self._ensemble_state.foreign_addresses)
             return msgspec.structs.replace(value, chroot=self._chroot, problem=problem or self._unrecorded)
         plain: dict[str, Callable[[], Message]] = {
             "ensemble": lambda: self._ensemble_state.value(
@@ -544,11 +544,13 @@ class ClusterState:
             "session": lambda: self.session_topics.value(topic),
             "scenario": lambda: self._scenarios,
             "tracing": self._lens.value,
-            "changes": lambda: changes_view.value(topic, self._log, self._tree, self._authors, self._called),
+            "changes": lambda: changes_view.build_changes(topic, self._log, self._tree, self._authors, self._called),
         }
         if name in plain:
             return plain[name]()
-        return znode.value(topic.parameters["path"], data, self._tree, self._finder, self._chronicle.name_of_session)
+        return znode.build_znode(
+            topic.parameters["path"], data, self._tree, self._finder, self._chronicle.name_of_session
+        )
 
     def stamp(self, topic: Topic) -> int:
         """Rises when the value of the topic may have changed."""
@@ -568,7 +570,9 @@ class ClusterState:
 
     def _called(self, session: int) -> str:
         """'' where nothing names it."""
-        return OWN if session and session == self._facts.session else self._chronicle.name_of_session(session)
+        return (
+            OWN_SESSION_NAME if session and session == self._facts.session else self._chronicle.name_of_session(session)
+        )
 
     def _regroup(self, now: Ms) -> None:
         """Tell of groups that are to be read again though no znode changed."""
@@ -596,13 +600,13 @@ class ClusterState:
 
     def _watch(self, now: Ms) -> None:
         """A second is over: measure, and look whether anything is wrong."""
-        ensemble = self._ensemble_state.value(now) if self._ensemble_state.known else None
-        lost = self._ensemble_state.quorum_lost is not None
+        ensemble = self._ensemble_state.value(now) if self._ensemble_state.has_probes else None
+        lost = self._ensemble_state.quorum_lost_at is not None
         servers = ensemble.servers.values() if ensemble is not None else ()
         churn = self.session_topics.churn
         # The "sessions" topic picks up the new value with the next round of probes.
         churn.update([server.id for server in servers if server.role not in ("down", "looking")], now)
-        rate = self._rates.count(now)
+        rate = self._rates.last_second(now)
         self._stamps.touch(*self.alert_monitor.second(self._facts, ensemble, lost, rate, churn.value, now))
 
     def _tell_tasks(self) -> None:
@@ -612,27 +616,27 @@ class ClusterState:
             self._stamps.touch("timeline")
 
     def _touch(self, change: Change) -> None:
-        self.session_topics.changed(change.owner)
+        self.session_topics.on_change(change.owner)
         self._stamps.touch_path(change.path, 2 if change.kind in ("created", "deleted") else 1)
-        self._children.changed(change)
+        self._children.on_change(change)
 
     def _reread(self, now: Ms, *, first: bool = False) -> None:
         """The whole tree was read anew, and what came and went meanwhile was not seen."""
-        self._children.forget()
+        self._children.clear_cache()
         self._delayed = []
         self._chronicle.on_tree_changes((), self._stages.rescan(now), now, is_initial=first)
-        self.session_topics.changed()
+        self.session_topics.on_change()
         self._workload.rescan()
         self._stamps.touch_all_paths()
         self._stamps.touch("groups", "diagram", "changes")
 
     def _answered(self, at: Ms) -> None:
         """A server answered as ZooKeeper: the ensemble's lane begins."""
-        self._ensemble_state.answered = True
+        self._ensemble_state.has_responded = True
         self._chronicle.on_server_response(at)
 
     def _roles(self, differ: list[tuple[str, Role, Role]], now: Ms) -> None:
-        if not differ or not self._ensemble_state.answered:
+        if not differ or not self._ensemble_state.has_responded:
             return
         self._chronicle.on_role_changes(differ, self._ensemble_state.probes, self._ensemble_state.epoch(), now)
         self._stamps.touch("timeline")
@@ -641,7 +645,7 @@ class ClusterState:
         """Take in how the ensemble stands. What is new is told when somebody reads the story, or at the next `tick`."""
         ensemble_state = self._ensemble_state
         quorum, leader, epoch = ensemble_state.quorum(), ensemble_state.leader, ensemble_state.epoch()
-        self._chronicle.on_quorum(quorum, leader, epoch, ensemble_state.quorum_lost, now)
+        self._chronicle.on_quorum(quorum, leader, epoch, ensemble_state.quorum_lost_at, now)
         self._opening.znode_count = len(self._tree)
         if self._chronicle.log.unsummarized:
             self._stamps.touch("summary")

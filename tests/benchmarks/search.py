@@ -31,7 +31,7 @@ from zkbridge.protocol.search import Search
 from zkbridge.protocol.topics import Topic, parse_topic
 from zkbridge.runtime.server import StreamServer
 from zkbridge.runtime.subscriptions import Values
-from zkbridge.znodes.search import Look, Searches
+from zkbridge.znodes.search import SearchStep, SearchTopics
 
 SECONDS = 6.0
 
@@ -110,23 +110,23 @@ def paths(tree: Tree) -> Iterator[str]:
 
 def alone(tree: Tree, where: str, how: str, q: str) -> tuple[float, float, float, Search]:
     """Seconds to the first hit, to the end, and of the longest slice, with the rests between slices."""
-    searches = Searches(Ticking(), tree, 1_024, lambda: None)
+    searches = SearchTopics(Ticking(), tree, 1_024, lambda: None)
     topic = parse_topic(f"search?in={where}&mode={how}&limit=1000&q={quote(q, safe='')}")
     began = last = time.perf_counter()
     first, longest = 0.0, 0.0
     value = searches.value(topic, 0)
     assert isinstance(value, Search)
-    while look := searches.next():
+    while look := searches.next_step():
         last = time.perf_counter()
         look.run(time.thread_time)
-        look.end()
-        searches.read(searches.unread)
+        look.finish()
+        searches.mark_verified(searches.unverified)
         longest = max(longest, time.perf_counter() - last)
         value = searches.value(topic, 0)
         assert isinstance(value, Search)
         if value.hits and not first:
             first = time.perf_counter() - began
-        time.sleep(look.took / 2)
+        time.sleep(look.duration_seconds / 2)
     return first, time.perf_counter() - began, longest, value
 
 
@@ -163,7 +163,7 @@ async def read(path: str, searching: bool) -> None:
 async def meanwhile(tree: Tree, searching: bool) -> tuple[float, float, float, float]:
     """Frames, p50 and p99 of their age, and searches that ended, while changes go through the stream."""
     ticking, sought = Ticking(), asyncio.Event()
-    searches = Searches(ticking, tree, 1_024, sought.set)
+    searches = SearchTopics(ticking, tree, 1_024, sought.set)
     with tempfile.TemporaryDirectory(prefix="zs") as folder:
 
         async def answer(call: Call) -> Result:
@@ -180,10 +180,10 @@ async def meanwhile(tree: Tree, searching: bool) -> tuple[float, float, float, f
         )
         await server.open()
 
-        def next_look() -> Look | None:
-            if searches.unread:
-                searches.read(searches.unread)
-            return searches.next()
+        def next_look() -> SearchStep | None:
+            if searches.unverified:
+                searches.mark_verified(searches.unverified)
+            return searches.next_step()
 
         async def change() -> None:
             due = time.monotonic()

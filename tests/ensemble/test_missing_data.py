@@ -9,7 +9,7 @@ from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.model.observations import Member, Probe
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.alert_rules import Rule
-from zkbridge.znodes.stat_descriptions import OVERFLOWED, explain
+from zkbridge.znodes.stat_descriptions import OVERFLOWED, describe_stat
 
 
 @pytest.mark.parametrize("path", ["/app", "/app/workers"])
@@ -40,7 +40,7 @@ def test_session_on_an_unreachable_server_is_not_reported_as_disconnected() -> N
     ],
 )
 def test_placeholder_stat_fields_are_not_interpreted(path: str, znode: Znode) -> None:
-    text = str(explain(path, znode, "", "unknown"))
+    text = str(describe_stat(path, znode, "", "unknown"))
     assert "1970" not in text
     assert "days after" not in text
     assert OVERFLOWED not in text

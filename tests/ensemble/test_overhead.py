@@ -2,30 +2,30 @@
 
 from __future__ import annotations
 
-from zkbridge.ensemble.status_topic import Meter
+from zkbridge.ensemble.status_topic import OverheadMeter
 from zkbridge.model.observations import MirrorOverhead
 from zkbridge.protocol.status import Overhead
 
 
 def test_rates_are_of_the_last_second_that_is_over() -> None:
-    meter = Meter()
-    assert not meter.take(MirrorOverhead(1, 10, 1_000, 64), 5_000.0)
-    assert not meter.take(MirrorOverhead(1, 12, 1_500, 64), 5_400.0)
+    meter = OverheadMeter()
+    assert not meter.update(MirrorOverhead(1, 10, 1_000, 64), 5_000.0)
+    assert not meter.update(MirrorOverhead(1, 12, 1_500, 64), 5_400.0)
     assert meter.value is None
-    assert meter.take(MirrorOverhead(1, 14, 5_000, 128, 1, 5_900.0), 6_000.0)
+    assert meter.update(MirrorOverhead(1, 14, 5_000, 128, 1, 5_900.0), 6_000.0)
     assert meter.value == Overhead(1, 4.0, 4_000, 128, 1, 5_900.0)
 
 
 def test_a_clock_that_was_set_back_starts_anew() -> None:
-    meter = Meter()
-    meter.take(MirrorOverhead(1, 10), 5_000.0)
-    assert not meter.take(MirrorOverhead(1, 20), 1_000.0)
-    assert meter.take(MirrorOverhead(1, 25), 2_000.0)
+    meter = OverheadMeter()
+    meter.update(MirrorOverhead(1, 10), 5_000.0)
+    assert not meter.update(MirrorOverhead(1, 20), 1_000.0)
+    assert meter.update(MirrorOverhead(1, 25), 2_000.0)
     assert meter.value == Overhead(1, 5.0)
 
 
 def test_what_is_the_same_is_not_told_again() -> None:
-    meter = Meter()
+    meter = OverheadMeter()
     for second in range(3):
-        told = meter.take(MirrorOverhead(1, 2 * second, 100 * second, 5), 1_000.0 * second)
+        told = meter.update(MirrorOverhead(1, 2 * second, 100 * second, 5), 1_000.0 * second)
     assert not told

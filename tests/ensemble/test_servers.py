@@ -113,22 +113,22 @@ def grouped(at: float, **modes: str) -> tuple[Probe, ...]:
 
 def test_a_quorum_of_groups_is_lost_by_its_own_rule() -> None:
     ensemble_state = EnsembleState(0)
-    ensemble_state.take(grouped(0.0, s2="leader"), 0.0)
+    ensemble_state.add_probes(grouped(0.0, s2="leader"), 0.0)
     assert (ensemble_state.quorum().unit, ensemble_state.quorum().message) == (
         "groups",
         "needs 2 of 3 groups, can lose 1 server",
     )
-    ensemble_state.take(grouped(1.0, s2="leader", s1=""), 1.0)
+    ensemble_state.add_probes(grouped(1.0, s2="leader", s1=""), 1.0)
     assert (
         ensemble_state.quorum().has_quorum and ensemble_state.quorum().message == "needs 2 of 3 groups, can lose none"
     )
     assert [s.id for s in ensemble_state.value(1.0).servers.values() if s.decisive] == ["2", "3", "4", "5"]
     # Three of five are up, a majority of servers, and no quorum.
-    ensemble_state.take(grouped(2.0, s2="looking", s3="looking", s4="looking", s1="", s5=""), 2.0)
+    ensemble_state.add_probes(grouped(2.0, s2="looking", s3="looking", s4="looking", s1="", s5=""), 2.0)
     found = ensemble_state.quorum()
     assert (found.has_quorum, found.size, found.required, found.up) == (False, 3, 2, 1)
     assert found.message == "needs 2 of 3 groups, has 1"
-    assert ensemble_state.quorum_lost == 2.0
+    assert ensemble_state.quorum_lost_at == 2.0
 
 
 def test_the_status_says_no_quorum_by_the_groups() -> None:
@@ -144,9 +144,9 @@ def test_the_status_says_no_quorum_by_the_groups() -> None:
 def test_a_server_that_does_not_allow_srvr_is_unknown_and_takes_no_quorum_away() -> None:
     ensemble_state = EnsembleState(0)
     mute = Probe(Member("3", "h", 1), 0.0, "mute", "it does not allow srvr: add srvr to its 4lw.commands.whitelist")
-    ensemble_state.take(
+    ensemble_state.add_probes(
         (Probe(Member("1", "h", 1), 0.0, "leader", zxid=5 << 32), Probe(Member("2", "h", 1), 0.0, ""), mute), 0.0
     )
     assert ensemble_state.role("3") == "unknown"
     assert "srvr" in ensemble_state.value(0.0).servers["3"].reason
-    assert ensemble_state.quorum_lost is None
+    assert ensemble_state.quorum_lost_at is None

@@ -47,7 +47,7 @@ def test_a_majority_of_voters_decides_and_observers_do_not(voters: int, up: int,
     )
     probes += [probe(f"o{i}", "observer", voter=False) for i in range(observers)]
     ensemble_state = EnsembleState(1000)
-    ensemble_state.take(tuple(probes), 0.0)
+    ensemble_state.add_probes(tuple(probes), 0.0)
     found = ensemble_state.quorum()
     assert (found.size, found.required, found.up) == (voters, voters // 2 + 1, up)
     assert found.has_quorum == (up > 0 and led and up * 2 > voters)
@@ -88,8 +88,8 @@ def test_enough_servers_without_a_leader_hold_nothing() -> None:
 
 def test_a_voter_that_follows_proves_a_leader() -> None:
     ensemble_state = EnsembleState(0)
-    ensemble_state.take((probe("1", "follower"),), 0.0)
-    assert ensemble_state.quorum_lost is None
+    ensemble_state.add_probes((probe("1", "follower"),), 0.0)
+    assert ensemble_state.quorum_lost_at is None
     assert ensemble_state.leader == ""
     assert (ensemble_state.quorum().has_quorum, ensemble_state.quorum().fault_tolerance) == (True, 0)
     assert ensemble_state.quorum().message == "follows a leader that Zooscope does not know"
@@ -97,13 +97,13 @@ def test_a_voter_that_follows_proves_a_leader() -> None:
 
 def test_followers_of_a_listed_server_that_does_not_answer_have_a_leader_too() -> None:
     ensemble_state = EnsembleState(0)
-    ensemble_state.take((probe("1", "looking"), probe("2", "looking"), probe("3", "looking")), 0.0)
-    ensemble_state.take((probe("1", "follower"), probe("2", ""), probe("3", "follower")), 0.0)
+    ensemble_state.add_probes((probe("1", "looking"), probe("2", "looking"), probe("3", "looking")), 0.0)
+    ensemble_state.add_probes((probe("1", "follower"), probe("2", ""), probe("3", "follower")), 0.0)
     assert (ensemble_state.quorum().has_quorum, ensemble_state.quorum().message) == (
         True,
         "needs 2 of 3, can lose none",
     )
-    ensemble_state.take((probe("1", "looking"), probe("2", ""), probe("3", "looking")), 0.0)
+    ensemble_state.add_probes((probe("1", "looking"), probe("2", ""), probe("3", "looking")), 0.0)
     assert (ensemble_state.quorum().has_quorum, ensemble_state.quorum().message) == (
         False,
         "needs 2 of 3, but has no leader",
@@ -113,32 +113,38 @@ def test_followers_of_a_listed_server_that_does_not_answer_have_a_leader_too() -
 def test_an_epoch_that_is_over_is_not_led_again_while_its_successor_is_not_heard() -> None:
     """A leader that was frozen wakes and says that it leads, in the very round in which the new one is late."""
     ensemble_state = EnsembleState(1000)
-    ensemble_state.take((probe("1", "", at=0), probe("2", "leader", 6 << 32), probe("3", "follower", 6 << 32)), 0.0)
+    ensemble_state.add_probes(
+        (probe("1", "", at=0), probe("2", "leader", 6 << 32), probe("3", "follower", 6 << 32)), 0.0
+    )
     assert ensemble_state.leader == "2" and ensemble_state.epoch() == 6
     old = (probe("1", "leader", 5 << 32, at=1_000), probe("2", "", at=1_000), probe("3", "follower", 6 << 32, at=1_000))
-    ensemble_state.take(old, 1_000.0)
+    ensemble_state.add_probes(old, 1_000.0)
     assert (
         ensemble_state.leader == ""
         and ensemble_state.role("1") == "looking"
         and ensemble_state.epoch() is None
         and ensemble_state.quorum().has_quorum
     )
-    ensemble_state.take((probe("1", "looking", at=2_000), *(probe(i, "", at=2_000) for i in "23")), 2_000.0)
+    ensemble_state.add_probes((probe("1", "looking", at=2_000), *(probe(i, "", at=2_000) for i in "23")), 2_000.0)
     assert ensemble_state.leader == ""
 
 
 def test_an_ensemble_that_was_restored_is_led_with_an_earlier_epoch_after_a_while() -> None:
     ensemble_state = EnsembleState(1000)
-    ensemble_state.take((probe("1", "leader", 6 << 32), probe("2", "follower", 6 << 32)), 0.0)
+    ensemble_state.add_probes((probe("1", "leader", 6 << 32), probe("2", "follower", 6 << 32)), 0.0)
     for at in range(1_000, 12_000, 1_000):
-        ensemble_state.take((probe("1", "leader", 2 << 32, at=at), probe("2", "follower", 2 << 32, at=at)), float(at))
+        ensemble_state.add_probes(
+            (probe("1", "leader", 2 << 32, at=at), probe("2", "follower", 2 << 32, at=at)), float(at)
+        )
         assert ensemble_state.leader == ("1" if at >= 10_000 else "") and ensemble_state.quorum().has_quorum
     assert ensemble_state.epoch() == 2
 
 
 def test_of_two_that_claim_to_lead_the_higher_epoch_wins() -> None:
     ensemble_state = EnsembleState(0)
-    ensemble_state.take((probe("1", "leader", 4 << 32), probe("2", "leader", 5 << 32), probe("3", "follower")), 0.0)
+    ensemble_state.add_probes(
+        (probe("1", "leader", 4 << 32), probe("2", "leader", 5 << 32), probe("3", "follower")), 0.0
+    )
     value = ensemble_state.value(0.0)
     assert (value.leader, value.epoch) == ("2", 5)
     assert [server.role for server in value.servers.values()] == ["looking", "leading", "following"]
@@ -146,7 +152,7 @@ def test_of_two_that_claim_to_lead_the_higher_epoch_wins() -> None:
 
 def test_lag_is_counted_within_one_epoch_only() -> None:
     ensemble_state = EnsembleState(0)
-    ensemble_state.take(
+    ensemble_state.add_probes(
         (probe("1", "leader", (5 << 32) + 9), probe("2", "follower", (5 << 32) + 7), probe("3", "follower", 4 << 32)),
         0.0,
     )
@@ -157,11 +163,11 @@ def after_an_election(*shown: int, leads: int = 6 << 32) -> list[int | None]:
     """How far servers are behind server 1, that leads now; ``shown``: the zxids of the others."""
     ensemble_state = EnsembleState(0)
     last = (5 << 32) + 9
-    ensemble_state.take(
+    ensemble_state.add_probes(
         (probe("1", "follower", last), probe("2", "follower", last - 1), probe("3", "leader", last)), 0.0
     )
     others = (probe(str(ident), "follower", zxid) for ident, zxid in enumerate(shown, 2))
-    ensemble_state.take((probe("1", "leader", leads), *others), 1_000.0)
+    ensemble_state.add_probes((probe("1", "leader", leads), *others), 1_000.0)
     return [server.behind for server in ensemble_state.value(1_000.0).servers.values()][1:]
 
 
@@ -173,7 +179,7 @@ def test_after_an_election_who_has_the_last_zxid_of_before_is_in_step() -> None:
     assert after_an_election(last + 1) == [None], "nobody else showed that one: it is not known to be the last"
     assert after_an_election(last + 1, last + 1) == [0, 0]
     ensemble_state = EnsembleState(0)
-    ensemble_state.take(
+    ensemble_state.add_probes(
         (probe("1", "leader", 1 << 32), probe("2", "follower", 0), probe("3", "observer", 0, voter=False)), 0.0
     )
     assert [server.behind for server in ensemble_state.value(0.0).servers.values()] == [None, 0, 0], "a fresh ensemble"
@@ -218,8 +224,8 @@ def test_a_labs_server_says_what_became_of_its_process() -> None:
 
 def test_a_server_that_left_the_configuration_is_gone() -> None:
     ensemble_state = EnsembleState(0)
-    ensemble_state.take((probe("1", "leader"), probe("2", "follower")), 0.0)
-    ensemble_state.take((probe("1", "leader"),), 1.0)
+    ensemble_state.add_probes((probe("1", "leader"), probe("2", "follower")), 0.0)
+    ensemble_state.add_probes((probe("1", "leader"),), 1.0)
     assert list(ensemble_state.value(1.0).servers) == ["1"]
 
 

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from zkbridge.ensemble.servers_topic import MOST, LeaderHistory
+from zkbridge.ensemble.servers_topic import MAX_LEADER_TERMS, LeaderHistory
 from zkbridge.model.observations import Member, MetricSummary, Probe, ServerMetricsReport
 from zkbridge.protocol.ensemble import LeaderTerm
 
@@ -25,12 +25,12 @@ class Watch:
     def leads(self, ident: str, epoch: int, why: str = "", ended: float | None = None, after: float = 1_000) -> Watch:
         self.now += after
         before = answer(self.reigns.leader, self.now, mode="follower") if self.reigns.leader else None
-        self.reigns.take(answer(ident, self.now, epoch), before, self.now, why, ended)
+        self.reigns.add_round(answer(ident, self.now, epoch), before, self.now, why, ended)
         return self
 
     def nobody(self, why: str = "", ended: float | None = None, after: float = 1_000) -> Watch:
         self.now += after
-        self.reigns.take(None, answer(self.reigns.leader, self.now, mode=""), self.now, why, ended)
+        self.reigns.add_round(None, answer(self.reigns.leader, self.now, mode=""), self.now, why, ended)
         return self
 
     @property
@@ -66,8 +66,8 @@ def test_the_same_server_elected_anew() -> None:
 
 def test_a_server_that_gets_its_number_leads_on() -> None:
     watch = Watch()
-    watch.reigns.take(Probe(Member("h:2182", "h", 2182), 2_000.0, "leader", zxid=5 << 32), None, 2_000.0)
-    watch.reigns.take(Probe(Member("2", "h", 2182), 3_000.0, "leader", zxid=5 << 32), None, 3_000.0)
+    watch.reigns.add_round(Probe(Member("h:2182", "h", 2182), 2_000.0, "leader", zxid=5 << 32), None, 2_000.0)
+    watch.reigns.add_round(Probe(Member("2", "h", 2182), 3_000.0, "leader", zxid=5 << 32), None, 3_000.0)
     (reign,) = watch.all
     assert (reign.leader, reign.until, reign.since) == ("2", None, 2_000)
 
@@ -100,9 +100,9 @@ def details(
 
 def test_a_leader_tells_since_when_it_leads_and_how_long_it_took() -> None:
     watch = Watch().leads("2", 5)
-    watch.reigns.measure(details("3", watch.now, None, MetricSummary(2, 700.0), MetricSummary(1, 500.0)))
+    watch.reigns.add_details(details("3", watch.now, None, MetricSummary(2, 700.0), MetricSummary(1, 500.0)))
     watch.nobody("its process was killed", ended=2_100.0).leads("3", 6)
-    watch.reigns.measure(details("3", watch.now + 200, 3_450.0, MetricSummary(3, 960.0), MetricSummary(2, 1_100.0)))
+    watch.reigns.add_details(details("3", watch.now + 200, 3_450.0, MetricSummary(3, 960.0), MetricSummary(2, 1_100.0)))
     new = watch.all[1]
     assert (new.exact, new.since, new.election, new.outage) == (True, 3_450, 260, 600)
     assert (new.gap_low, new.gap_high) == (1_350, 1_350)
@@ -123,15 +123,15 @@ def test_one_vote_is_told_from_those_before_it(
 ) -> None:
     watch = Watch().leads("2", 5)
     if before is not None:
-        watch.reigns.measure(details("3", watch.now, None, before))
+        watch.reigns.add_details(details("3", watch.now, None, before))
     watch.leads("3", 6)
-    watch.reigns.measure(details("3", watch.now, None, after))
+    watch.reigns.add_details(details("3", watch.now, None, after))
     assert watch.all[1].election == election
 
 
 def test_what_cannot_be_is_not_believed() -> None:
     watch = Watch().leads("2", 5).nobody().leads("3", 6)
-    watch.reigns.measure(details("3", watch.now, watch.now - 60_000, MetricSummary(1, 1.0)))
+    watch.reigns.add_details(details("3", watch.now, watch.now - 60_000, MetricSummary(1, 1.0)))
     assert not watch.all[1].exact and watch.all[1].since == watch.now
 
 
@@ -149,7 +149,7 @@ def test_whatever_happens_bounds_are_bounds_and_the_past_is_bounded(history: lis
             leader = ident
             watch.leads(ident, epoch, after=after)
     reigns = watch.all
-    assert len(reigns) <= MOST
+    assert len(reigns) <= MAX_LEADER_TERMS
     assert [r.epoch for r in reigns] == sorted({r.epoch for r in reigns}), "one reign an epoch"
     for one, following in zip(reigns, reigns[1:], strict=False):
         assert one.until is not None and one.since <= one.until <= following.since

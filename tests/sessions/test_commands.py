@@ -21,7 +21,7 @@ from zkbridge.protocol.base import CommandError, Problem
 from zkbridge.protocol.sessions import ExpiryPreview, GroupImpact, Session, SessionCoverage
 from zkbridge.sessions import commands as ensemble_state
 from zkbridge.sessions.commands import SessionExpiryCommands, parse_session_id
-from zkbridge.sessions.registry import WatchCounts, mark
+from zkbridge.sessions.registry import WatchCounts, preview_fingerprint
 from zkbridge.sessions.watches_query import MAX_ENTRIES, MAX_ITEMS_PER_ENTRY, WatchCommands
 from zkbridge.zookeeper.close_session import Closed, Gone, NotEnded, Unsure
 from zkbridge.zookeeper.session import ZooKeeperError
@@ -62,10 +62,10 @@ class ClusterState:
     def __init__(self) -> None:
         self.there = {A, B, OWN}
         self.on = ""
-        self.mark = mark([5], [])
-        self.tells: SessionCoverage = "all"
+        self.mark = preview_fingerprint([5], [])
+        self.coverage: SessionCoverage = "all"
 
-    def parting(self, ident: str) -> ExpiryPreview:
+    def expiry_preview(self, ident: str) -> ExpiryPreview:
         session = parse_session_id(ident)
         if session not in self.there:
             return ExpiryPreview(ident, False)
@@ -168,13 +168,13 @@ async def test_what_was_agreed_to_is_what_is_done(monkeypatch: pytest.MonkeyPatc
     """As many znodes as before may be others, or mean more."""
     bench = Bench(monkeypatch)
     seen = bench.cluster_state.mark
-    newer, leads = mark([4, 6], []), mark([5], [LEADS])
+    newer, leads = preview_fingerprint([4, 6], []), preview_fingerprint([5], [LEADS])
     for now, words in ((newer, "created ephemeral znodes since the preview"), (leads, "leader roles have changed")):
         bench.cluster_state.mark = now
         problem = await bench.refused(A, owned=2, mark=seen)
         assert problem.code == "wrong-version" and words in problem.message and "was not expired" in problem.message
     assert bench.tried == [] and bench.notes == []
-    bench.cluster_state.mark = mark([4], [])  # the newest has gone since: less goes than was agreed to
+    bench.cluster_state.mark = preview_fingerprint([4], [])  # the newest has gone since: less goes than was agreed to
     assert (await bench.expire(A, owned=2, mark=seen)).owned == 2
     assert (await bench.refused(B, mark="nonsense")).code == "wrong-version"
 
@@ -273,7 +273,7 @@ async def test_what_became_of_one_whose_end_was_lost(monkeypatch: pytest.MonkeyP
 
 
 @pytest.mark.parametrize(
-    ("tells", "owned", "at_once", "in_the_end"),
+    ("coverage", "owned", "at_once", "in_the_end"),
     [
         ("all", 0, "applied", "applied"),
         ("connected", 0, "", "applied"),
@@ -282,10 +282,10 @@ async def test_what_became_of_one_whose_end_was_lost(monkeypatch: pytest.MonkeyP
     ],
 )
 async def test_a_session_that_nobody_tells_of_is_not_said_to_be_gone(
-    monkeypatch: pytest.MonkeyPatch, tells: SessionCoverage, owned: int, at_once: str, in_the_end: str
+    monkeypatch: pytest.MonkeyPatch, coverage: SessionCoverage, owned: int, at_once: str, in_the_end: str
 ) -> None:
     bench = Bench(monkeypatch)
-    bench.cluster_state.tells = tells
+    bench.cluster_state.coverage = coverage
     bench.cluster_state.there.discard(A)
     del bench.tree.owners[A]
     lost = {"id": format_hex(A), "at": bench.asker.now, "owned": owned}

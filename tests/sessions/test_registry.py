@@ -19,7 +19,15 @@ from zkbridge.model.observations import ClientConnection, Member, Probe, Session
 from zkbridge.protocol.sessions import ExpiryPreview, Sessions
 from zkbridge.protocol.topics import InvalidTopicError, parse_topic
 from zkbridge.sessions.expiry_impact import roles_by_session
-from zkbridge.sessions.registry import FRESH, SHOWN, Known, Rate, SessionRegistry, WatchCounts, since
+from zkbridge.sessions.registry import (
+    ENDED_RETENTION_MS,
+    MAX_REPORT_AGE_MS,
+    RequestRate,
+    SessionRegistry,
+    TrackedSession,
+    WatchCounts,
+    describe_fingerprint_change,
+)
 
 A, B, C = 0x100000000000001, 0x200000000000002, 0x300000000000003
 
@@ -65,8 +73,8 @@ class Round:
             probe("1", *first, told=told, now=self.now),
             probe("2", *(second or []), mode="leader", expiries=expiries, now=self.now),
         )
-        self.ensemble.quorum_lost = None if held else self.now
-        self.session_registry.take(probes, owners, self.now)
+        self.ensemble.quorum_lost_at = None if held else self.now
+        self.session_registry.add_probes(probes, owners, self.now)
         return self.session_registry
 
     def wait(self, ms: float) -> Round:
@@ -77,10 +85,17 @@ class Round:
 def test_a_countdown_is_the_leaders_own_or_estimated() -> None:
     ensemble_state = Round()
     known = ensemble_state.take([(A, START_MS - 500)], expiries={A: START_MS + 3_700}).sessions[A]
-    assert (known.expires, known.sure, known.connected, known.server) == (START_MS + 3_700, True, True, "1")
+    assert (known.expires_at, known.is_expiry_exact, known.connected, known.server) == (
+        START_MS + 3_700,
+        True,
+        True,
+        "1",
+    )
     known = Round().take([(A, START_MS - 500)]).sessions[A]
-    assert (known.expires, known.sure) == (START_MS + 4_000, False), "heard + timeout, up to the next tick"
-    assert Round().take([(A, START_MS)], expiries={A: START_MS + 1}, held=False).sessions[A].expires is None
+    assert (known.expires_at, known.is_expiry_exact) == (START_MS + 4_000, False), (
+        "heard + timeout, up to the next tick"
+    )
+    assert Round().take([(A, START_MS)], expiries={A: START_MS + 1}, held=False).sessions[A].expires_at is None
 
 
 def test_one_without_a_connection_is_known_by_the_leader_or_its_ephemerals() -> None:
@@ -92,7 +107,7 @@ def test_one_without_a_connection_is_known_by_the_leader_or_its_ephemerals() -> 
         [], owners=(B,), expiries={A: START_MS + 4_000, B: START_MS + 4_000}
     )
     assert session_registry.sessions[A].connected is False and session_registry.sessions[B].connected is False
-    assert session_registry.sessions[A].heard == START_MS, "when it was heard last stays known"
+    assert session_registry.sessions[A].last_heard_at == START_MS, "when it was heard last stays known"
 
 
 @pytest.mark.parametrize(
@@ -109,7 +124,7 @@ def test_why_one_went(heard: float, expiries: bool, owners: tuple[int, ...], cau
     ensemble_state = Round()
     ensemble_state.take([(A, START_MS + heard)], owners=owners, expiries={A: START_MS + 4_000} if expiries else None)
     session_registry = ensemble_state.wait(1_000).take([], expiries={} if expiries else None)
-    assert A not in session_registry.sessions and session_registry.gone[A].cause == cause
+    assert A not in session_registry.sessions and session_registry.ended[A].cause == cause
 
 
 def test_one_that_ran_out_has_expired() -> None:
@@ -117,11 +132,11 @@ def test_one_that_ran_out_has_expired() -> None:
     ensemble_state.take([(A, START_MS)], expiries={A: START_MS + 4_000})
     ensemble_state.wait(1_000).take([], expiries={A: START_MS + 4_000})
     session_registry = ensemble_state.wait(3_000).take([], expiries={})
-    assert session_registry.gone[A].cause == "expired"
+    assert session_registry.ended[A].cause == "expired"
     assert (
-        not session_registry.fade(ensemble_state.now + SHOWN - 1)
-        and session_registry.fade(ensemble_state.now + SHOWN + 1)
-        and not session_registry.gone
+        not session_registry.prune(ensemble_state.now + ENDED_RETENTION_MS - 1)
+        and session_registry.prune(ensemble_state.now + ENDED_RETENTION_MS + 1)
+        and not session_registry.ended
     )
 
 
@@ -129,7 +144,7 @@ def test_one_that_was_ended_here() -> None:
     ensemble_state = Round()
     ensemble_state.take([(A, START_MS)], expiries={A: START_MS + 4_000})
     ensemble_state.log.add(ev.ExpiryRequested(ensemble_state.now, user="ann"), key=("expiry_requested", format_hex(A)))
-    gone = ensemble_state.wait(1_000).take([], expiries={}).gone[A]
+    gone = ensemble_state.wait(1_000).take([], expiries={}).ended[A]
     assert (gone.cause, gone.by) == ("ended", "ann")
 
 
@@ -138,7 +153,7 @@ def test_one_that_outlived_the_attempt_is_not_said_to_be_ended_by_anybody() -> N
     ensemble_state.take([(A, START_MS)], expiries={A: START_MS + 4_000})
     ensemble_state.log.add(ev.ExpiryRequested(ensemble_state.now, user="ann"), key=("expiry_requested", format_hex(A)))
     ensemble_state.wait(60_000).take([(A, ensemble_state.now)], expiries={A: ensemble_state.now + 4_000})
-    gone = ensemble_state.wait(1_000).take([], expiries={}).gone[A]
+    gone = ensemble_state.wait(1_000).take([], expiries={}).ended[A]
     assert (gone.cause, gone.by) == ("closed", "")
 
 
@@ -147,19 +162,21 @@ def test_silence_of_a_server_is_no_end_of_its_sessions() -> None:
     ensemble_state.take([(A, START_MS)])
     session_registry = ensemble_state.wait(1_000).take([], told=False)
     assert session_registry.sessions[A].connected is True, "its word is taken for some seconds"
-    session_registry = ensemble_state.wait(FRESH + 1).take([], told=False)
+    session_registry = ensemble_state.wait(MAX_REPORT_AGE_MS + 1).take([], told=False)
     assert (
-        session_registry.sessions[A].connected is None and not session_registry.connections and session_registry.missing
+        session_registry.sessions[A].connected is None
+        and not session_registry.lists_connections
+        and session_registry.missing
     )
-    session_registry = ensemble_state.wait(SESSION_TIMEOUT_MS + 2 * FRESH).take([], told=False)
-    assert A not in session_registry.sessions and A not in session_registry.gone, "nobody knows whether it ended"
+    session_registry = ensemble_state.wait(SESSION_TIMEOUT_MS + 2 * MAX_REPORT_AGE_MS).take([], told=False)
+    assert A not in session_registry.sessions and A not in session_registry.ended, "nobody knows whether it ended"
 
 
 def test_nothing_counts_down_that_may_be_heard_by_a_server_that_does_not_tell() -> None:
     ensemble_state = Round()
     ensemble_state.take([(A, START_MS)], owners=(A,))
-    known = ensemble_state.wait(FRESH + 1).take([], owners=(A,), told=False).sessions[A]
-    assert (known.connected, known.heard, known.expires) == (None, None, None)
+    known = ensemble_state.wait(MAX_REPORT_AGE_MS + 1).take([], owners=(A,), told=False).sessions[A]
+    assert (known.connected, known.last_heard_at, known.expires_at) == (None, None, None)
 
 
 def test_without_a_leader_nothing_is_lost() -> None:
@@ -167,14 +184,14 @@ def test_without_a_leader_nothing_is_lost() -> None:
     ensemble_state.take([(A, START_MS)], expiries={A: START_MS + 4_000, B: START_MS + 4_000})
     for _ in range(60):
         session_registry = ensemble_state.wait(1_000).take([], told=False, held=False)
-    assert set(session_registry.sessions) == {A, B} and not session_registry.gone
+    assert set(session_registry.sessions) == {A, B} and not session_registry.ended
 
 
 def test_two_readings_of_one_moment_are_one() -> None:
     ensemble_state = Round()
     ensemble_state.take([(A, START_MS - 500.0)], expiries={A: START_MS + 4_000})
     known = ensemble_state.wait(1_000).take([(A, START_MS - 497.3)], expiries={A: START_MS + 4_002.4}).sessions[A]
-    assert (known.heard, known.expires) == (START_MS - 500, START_MS + 4_000)
+    assert (known.last_heard_at, known.expires_at) == (START_MS - 500, START_MS + 4_000)
 
 
 happenings = st.lists(
@@ -206,9 +223,9 @@ def test_what_a_source_tells_is_there_and_nobody_is_both_there_and_gone(rounds: 
         )
         there = owning | (connected if told else set()) | (set(expiries) if expiries else set())
         assert there <= session_registry.sessions.keys()
-        assert not session_registry.sessions.keys() & session_registry.gone.keys()
+        assert not session_registry.sessions.keys() & session_registry.ended.keys()
         for known in session_registry.sessions.values():
-            assert not known.sure or known.expires is not None
+            assert not known.is_expiry_exact or known.expires_at is not None
 
 
 # ---- the topics ----
@@ -318,21 +335,25 @@ def test_what_was_seen_of_one_is_known_again() -> None:
     seen = parting(world, B).mark
     world.put("/elsewhere", owner=A)
     world.advance(500)
-    assert since(seen, parting(world, B).mark) == ""
+    assert describe_fingerprint_change(seen, parting(world, B).mark) == ""
     world.delete("/election/c_0000000000")
     world.advance(500)
-    assert "leader roles have changed" in since(seen, parting(world, B).mark), "with the same znodes"
+    assert "leader roles have changed" in describe_fingerprint_change(seen, parting(world, B).mark), (
+        "with the same znodes"
+    )
     seen = parting(world, B).mark
     world.put("/mine", owner=B)
     world.advance(500)
     newer = parting(world, B).mark
-    assert "created ephemeral znodes" in since(seen, newer)
+    assert "created ephemeral znodes" in describe_fingerprint_change(seen, newer)
     world.delete("/mine")
     world.advance(500)
-    assert since(newer, parting(world, B).mark) == "", "less goes than was seen"
+    assert describe_fingerprint_change(newer, parting(world, B).mark) == "", "less goes than was seen"
     world.put("/other", owner=B)
     world.advance(500)
-    assert "created ephemeral znodes" in since(newer, parting(world, B).mark), "as many as before, but another"
+    assert "created ephemeral znodes" in describe_fingerprint_change(newer, parting(world, B).mark), (
+        "as many as before, but another"
+    )
 
 
 def test_nobody_follows_the_last_and_nobody_guesses_where_a_znode_says_who_leads() -> None:
@@ -438,20 +459,25 @@ def test_the_timeline_tells_why_a_session_ended_as_soon_as_the_servers_do() -> N
 
 def test_requests_are_counted_over_some_seconds() -> None:
     """`cons` is asked every 2.5 s, so some answers come again."""
-    rate = Rate("1", START_MS, 1_000, 1_000)
+    rate = RequestRate("1", START_MS, 1_000, 1_000)
     for second, count in ((1, 1_000), (2, 1_250), (5, 1_250)):
-        rate.take(count, START_MS + second * 1_000)
-        assert rate.second is None
-    rate.take(1_600, START_MS + 6_000)
-    assert rate.second == 100
-    rate.take(1_600, START_MS + 12_000)
-    assert rate.second == 100, "it may be the same answer"
-    rate.take(1_600, START_MS + 16_000)
-    assert rate.second == 0
+        rate.update(count, START_MS + second * 1_000)
+        assert rate.per_second is None
+    rate.update(1_600, START_MS + 6_000)
+    assert rate.per_second == 100
+    rate.update(1_600, START_MS + 12_000)
+    assert rate.per_second == 100, "it may be the same answer"
+    rate.update(1_600, START_MS + 16_000)
+    assert rate.per_second == 0
 
 
 def test_watches_are_known_of_sessions_that_were_there_when_their_server_answered() -> None:
     counts = WatchCounts(START_MS, frozenset("1"), {A: 3})
-    known = [Known(A, server="1"), Known(B, server="1"), Known(A, server="2"), Known(A, START_MS + 1, server="1")]
-    assert [counts.of(one) for one in known] == [3, 0, None, None]
-    assert WatchCounts().of(known[0]) is None
+    known = [
+        TrackedSession(A, server="1"),
+        TrackedSession(B, server="1"),
+        TrackedSession(A, server="2"),
+        TrackedSession(A, START_MS + 1, server="1"),
+    ]
+    assert [counts.count_for(one) for one in known] == [3, 0, None, None]
+    assert WatchCounts().count_for(known[0]) is None

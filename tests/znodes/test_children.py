@@ -16,7 +16,7 @@ from zkbridge.mirror.tree import Tree
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.topics import InvalidTopicError, format_topic, parse_topic
 from zkbridge.protocol.znodes import Children, get_sequence_number
-from zkbridge.znodes.children_topic import ORDERS, SortedList, SortedLists
+from zkbridge.znodes.children_topic import ORDERS, SortedChildren, SortedChildrenCache
 
 
 def window(world: SimulatedCluster, **parameters: str | int) -> Children:
@@ -116,18 +116,18 @@ def test_bad_parameters_are_refused_with_a_reason(query: str) -> None:
 def test_a_followed_listing_equals_one_made_anew(order: str, wanted: str, steps: list[tuple[str, int]]) -> None:
     tree = Tree()
     tree.apply({"/": Znode()})
-    lists = SortedLists(tree)
+    lists = SortedChildrenCache(tree)
     for zxid, (step, number) in enumerate(steps):
         name = f"a{number:010d}" if number % 2 else f"b{number}"
         if step == "put":
             tree.apply({f"/{name}": Znode(czxid=zxid, data_length=zxid * 7 % 5)})
         elif step == "delete":
             tree.apply({f"/{name}": None})
-        lists.touch("/", name)
+        lists.invalidate("/", name)
         followed = lists.get("/", order, wanted)
         if step == "look":
-            assert followed.window(0, 100) == SortedList(tree, "/", order, wanted).window(0, 100)
-    anew = SortedList(tree, "/", order, wanted)
+            assert followed.window(0, 100) == SortedChildren(tree, "/", order, wanted).window(0, 100)
+    anew = SortedChildren(tree, "/", order, wanted)
     assert lists.get("/", order, wanted).window(0, 100) == anew.window(0, 100)
     if order == "number":
         numbers = [get_sequence_number(name) for name in anew.window(0, 100)]
@@ -139,12 +139,12 @@ def test_a_hundred_thousand_children_are_sorted_once() -> None:
     tree = Tree()
     tree.apply({"/": Znode(), "/p": Znode()})
     tree.apply({f"/p/t-{number:06d}": Znode() for number in range(100_000)})
-    lists = SortedLists(tree)
+    lists = SortedChildrenCache(tree)
     assert lists.get("/p", "name", "").total == 100_000
     began = time.perf_counter()
     for number in range(200):
         tree.apply({f"/p/t-{number:06d}x": Znode()})
-        lists.touch("/p", f"t-{number:06d}x")
+        lists.invalidate("/p", f"t-{number:06d}x")
         assert lists.get("/p", "name", "").window(2 * number, 2)[1].endswith("x")
     spent = time.perf_counter() - began
     # Sorting anew takes about 100 ms each time.

@@ -7,7 +7,7 @@ from base64 import b64encode
 from zkbridge.protocol.base import Message, Ms
 from zkbridge.protocol.topics import Topic, parse_topic
 from zkbridge.protocol.znodes import Stat, Znode
-from zkbridge.znodes.znode_topic import KEPT, LARGEST, Previews
+from zkbridge.znodes.znode_topic import MAX_CACHED_PREVIEWS, MAX_PREVIEW_BYTES, PreviewLoader
 
 TOPIC = parse_topic("znode?path=%2Fa")
 
@@ -27,12 +27,12 @@ class ClusterState:
         return 5
 
 
-def bench() -> tuple[ClusterState, Previews, list[str]]:
+def bench() -> tuple[ClusterState, PreviewLoader, list[str]]:
     cluster_state, wanted = ClusterState(), list[str]()
-    return cluster_state, Previews(cluster_state, wanted.append), wanted
+    return cluster_state, PreviewLoader(cluster_state, wanted.append), wanted
 
 
-def shown(previews: Previews) -> tuple[str, int]:
+def shown(previews: PreviewLoader) -> tuple[str, int]:
     value = previews.value(TOPIC, 0)
     assert isinstance(value, Znode)
     return value.data, value.preview
@@ -42,7 +42,7 @@ def test_what_is_missing_is_asked_for_and_shown_once_it_is_there() -> None:
     _, previews, wanted = bench()
     assert shown(previews) == (b64encode(b"0123").decode(), 4) and wanted == ["/a"]
     before = previews.stamp(TOPIC)
-    previews.arrived("/a", 1, b"0123456789")
+    previews.store("/a", 1, b"0123456789")
     assert previews.stamp(TOPIC) > before and previews.stamp(parse_topic("status")) == 5
     assert shown(previews) == (b64encode(b"0123456789").decode(), 10) and wanted == ["/a"]
 
@@ -55,14 +55,14 @@ def test_a_short_znode_needs_nothing() -> None:
 
 def test_data_of_another_transaction_is_not_shown() -> None:
     cluster_state, previews, wanted = bench()
-    previews.arrived("/a", 1, b"0123456789")
+    previews.store("/a", 1, b"0123456789")
     cluster_state.show(2, b"abcdefghij")
     assert shown(previews) == (b64encode(b"abcd").decode(), 4) and wanted == ["/a"]
 
 
 def test_a_read_that_is_ahead_of_the_tree_waits_for_it() -> None:
     cluster_state, previews, wanted = bench()
-    previews.arrived("/a", 2, b"abcdefghij")
+    previews.store("/a", 2, b"abcdefghij")
     assert shown(previews)[1] == 4 and wanted == []
     cluster_state.show(2, b"abcdefghij")
     assert shown(previews)[1] == 10
@@ -71,10 +71,10 @@ def test_a_read_that_is_ahead_of_the_tree_waits_for_it() -> None:
 def test_both_the_data_and_the_number_of_znodes_are_bounded() -> None:
     cluster_state, previews, wanted = bench()
     cluster_state.show(1, b"x" * 100_000)
-    previews.arrived("/a", 1, b"x" * 100_000)
-    assert shown(previews)[1] == LARGEST
-    for n in range(KEPT):
-        previews.arrived(f"/{n}", 1, b"")
+    previews.store("/a", 1, b"x" * 100_000)
+    assert shown(previews)[1] == MAX_PREVIEW_BYTES
+    for n in range(MAX_CACHED_PREVIEWS):
+        previews.store(f"/{n}", 1, b"")
     assert shown(previews)[1] == 4 and wanted == ["/a"]
 
 

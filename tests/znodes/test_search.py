@@ -16,7 +16,15 @@ from zkbridge.protocol.base import Message, Ms
 from zkbridge.protocol.search import Search
 from zkbridge.protocol.topics import InvalidTopicError, Topic, format_topic, parse_topic
 from zkbridge.protocol.znodes import Change
-from zkbridge.znodes.search import BEHIND, LONGEST, How, Query, Scan, Searches, Where
+from zkbridge.znodes.search import (
+    MAX_LAG_CHANGES,
+    MAX_QUERY_CHARACTERS,
+    Query,
+    Scan,
+    SearchMode,
+    SearchTarget,
+    SearchTopics,
+)
 
 NAMES = st.text("ab.-é\u20ac<0", min_size=1, max_size=4).filter(lambda name: name not in (".", ".."))
 DATA = st.binary(max_size=4) | st.text("ab\nc\u20ac", max_size=6).map(str.encode)
@@ -52,7 +60,7 @@ def found(tree: Tree, query: Query, steps: int) -> set[str]:
     return set(paths)
 
 
-def naive(tree: Tree, where: Where, test: Callable[[str], object]) -> set[str]:
+def naive(tree: Tree, where: SearchTarget, test: Callable[[str], object]) -> set[str]:
     if where == "path":
         return {path for path, _ in tree.walk() if test(path)}
     return {path for path, znode in tree.walk() if any(test(line) for line in lines(znode.data))}
@@ -68,7 +76,7 @@ STEPS = st.integers(1, 7)
 
 
 @given(TREES, WHERE, st.text("ab./\u20ac<0", min_size=1, max_size=4), STEPS)
-def test_substrings(tree: Tree, where: Where, text: str, steps: int) -> None:
+def test_substrings(tree: Tree, where: SearchTarget, text: str, steps: int) -> None:
     assert found(tree, Query(text, where), steps) == naive(tree, where, lambda line: text in line)
 
 
@@ -100,7 +108,7 @@ PARTS = st.sampled_from(
 @given(TREES, WHERE, st.lists(PARTS, min_size=1, max_size=4).map("".join), STEPS)
 @example(build({"/a/b": b"x\na"}), "data", "^a$", 1)
 @example(build({"/a/b": b"", "/a": b"\n"}), "data", "^$", 2)
-def test_regular_expressions(tree: Tree, where: Where, text: str, steps: int) -> None:
+def test_regular_expressions(tree: Tree, where: SearchTarget, text: str, steps: int) -> None:
     try:
         query = Query(text, where, "regex")
     except InvalidTopicError:
@@ -174,10 +182,12 @@ def test_two_stars_before_a_slash_stand_for_any_number_of_segments() -> None:
         ("[b-a]", "path", "glob", "The glob is not valid: invalid character class range"),
         ("a\\", "path", "glob", "'\\'"),
         ("a\nb", "data", "substring", "line break"),
-        ("a" * (LONGEST + 1), "path", "substring", "1001 characters"),
+        ("a" * (MAX_QUERY_CHARACTERS + 1), "path", "substring", "1001 characters"),
     ],
 )
-def test_what_cannot_be_searched_for_is_said_in_words(text: str, where: Where, how: How, words: str) -> None:
+def test_what_cannot_be_searched_for_is_said_in_words(
+    text: str, where: SearchTarget, how: SearchMode, words: str
+) -> None:
     with pytest.raises(InvalidTopicError) as refused:
         Query(text, where, how)
     assert refused.value.problem.code == "bad-query" and words in refused.value.problem.message
@@ -212,7 +222,7 @@ class Bench:
     def __init__(self, tree: Tree) -> None:
         self.tree, self.begun = tree, 0
         tree.kinds = 1 << 62
-        self.searches = Searches(Rest(), tree, 1_024, self.begin)
+        self.searches = SearchTopics(Rest(), tree, 1_024, self.begin)
 
     def begin(self) -> None:
         self.begun += 1
@@ -224,18 +234,18 @@ class Bench:
 
     def step(self, took: float = 0.0001) -> bool:
         """Look at some znodes, which takes so many seconds; False where there is nothing to do."""
-        look = self.searches.next()
+        look = self.searches.next_step()
         if look is not None:
             look.run(iter((0.0, took)).__next__)
-            look.end()
+            look.finish()
         return look is not None
 
     def finish(self, took: float = 0.0001) -> None:
         for _ in range(10_000):
             if not self.step(took):
-                if not self.searches.unread:
+                if not self.searches.unverified:
                     return
-                self.searches.read(self.searches.unread)
+                self.searches.mark_verified(self.searches.unverified)
         raise AssertionError("the searches never end")
 
     def change(self, path: str, data: bytes | None) -> None:
@@ -257,7 +267,7 @@ def test_what_was_locked_meanwhile_is_not_found() -> None:
     bench.finish()
     value = bench.value("value", in_="data")
     assert shown(value) == ["/a/n0000", "/a/n0002"] and value.done
-    assert bench.searches.shown(topic("value", in_="data")) == shown(value), "these are read again and again"
+    assert bench.searches.displayed_paths(topic("value", in_="data")) == shown(value), "these are read again and again"
     bench.tree.apply({"/a/n0002": Znode(czxid=1, is_unreadable=True)})
     bench.searches.on_changes([Change(9, 0, "acl", "/a/n0002")])
     bench.finish()
@@ -446,7 +456,7 @@ def test_with_too_many_changes_a_search_begins_anew() -> None:
     bench.value("n")
     bench.finish()
     for _ in range(3):
-        bench.searches.on_changes([Change(n, 0, "created", f"/gone/{n}") for n in range(BEHIND)])
+        bench.searches.on_changes([Change(n, 0, "created", f"/gone/{n}") for n in range(MAX_LAG_CHANGES)])
     bench.step()
     assert bench.value("n").searched < 50
     bench.finish()

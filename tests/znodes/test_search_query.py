@@ -72,8 +72,8 @@ async def test_all_data_are_searched_when_asked() -> None:
 
 
 async def test_what_takes_too_long_is_said_to_be_searched_partly(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(module, "ENOUGH", -1.0)
-    monkeypatch.setattr(module, "BATCH", 1)
+    monkeypatch.setattr(module, "READ_DEADLINE_SECONDS", -1.0)
+    monkeypatch.setattr(module, "READ_BATCH_BYTES", 1)
     found = await search(Ensemble(), q="orders", full_data=True)
     assert told(found) == [("name", "/orders"), ("data", "/limits")] and found.partial_count == 1
 

@@ -12,8 +12,8 @@ from zkbridge.model.znode import CONTAINER_OWNER, displayed_kind
 from zkbridge.model.znode import Znode as Kept
 from zkbridge.protocol.topics import format_topic, parse_topic
 from zkbridge.protocol.znodes import Children, Znode
-from zkbridge.znodes.stat_descriptions import explain
-from zkbridge.znodes.znode_topic import Redacted
+from zkbridge.znodes.stat_descriptions import describe_stat
+from zkbridge.znodes.znode_topic import RedactionMarker
 
 
 def look(world: SimulatedCluster, path: str) -> Znode:
@@ -23,7 +23,7 @@ def look(world: SimulatedCluster, path: str) -> Znode:
 
 
 def words(znode: Kept, holder: str = "") -> dict[str, str]:
-    return {one.field: one.description for one in explain("/x", znode, holder, displayed_kind(znode, 0))}
+    return {one.field: one.description for one in describe_stat("/x", znode, holder, displayed_kind(znode, 0))}
 
 
 def test_a_candidate_says_whose_it_is_and_where_it_stands() -> None:
@@ -122,14 +122,14 @@ def test_data_that_was_read_on_demand_is_shown() -> None:
 
 
 def test_hostile_times_do_not_break_it() -> None:
-    assert explain("/x", Kept(ctime=1 << 62, mtime=-(1 << 62), version=-5, cversion=-1), "", "unknown")
+    assert describe_stat("/x", Kept(ctime=1 << 62, mtime=-(1 << 62), version=-5, cversion=-1), "", "unknown")
 
 
 def test_znodes_and_rows_say_where_data_are_kept_back() -> None:
     world = SimulatedCluster(lab=False)
     world.put("/app/keys/one", b"")
     world.put("/app/open", b"x")
-    source = Redacted(world.cluster_state, PathFilter([], ["/app/keys"]))
+    source = RedactionMarker(world.cluster_state, PathFilter([], ["/app/keys"]))
     for path, redacted in (("/app", False), ("/app/keys", True), ("/app/keys/one", True)):
         znode = source.value(parse_topic(format_topic("znode", path=path)), world.now)
         assert isinstance(znode, Znode) and znode.redacted is redacted

@@ -27,7 +27,7 @@ def made() -> dict[str, Any]:
     tree.kinds = 1 << 33 | 3
     tree.apply({"/": Znode(), "/app": Znode(num_children=len(NAMES)), **znodes})
     topic = ChildrenTopic(tree, ChangeLog(), Finder(tree), lambda session: "")
-    whole = msgspec.to_builtins(topic.shown(Window("/app", 0, 0, "name", ""), NAMES, len(NAMES)))
+    whole = msgspec.to_builtins(topic.build_value(Window("/app", 0, 0, "name", ""), NAMES, len(NAMES)))
     del whole["order"]
     asked: list[dict[str, str | int]] = [{"order": order} for order in ORDERS]
     asked += [{"order": "newest", "offset": 2, "limit": 3}, {"filter": "n", "limit": 2}, {"filter": "no such"}]

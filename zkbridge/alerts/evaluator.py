@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Container, Iterable, Mapping
 
 from zkbridge.alerts.rules import Figures
 from zkbridge.alerts.topic import Alerts
-from zkbridge.ensemble.time_series import SPANS, Plots, measured
+from zkbridge.ensemble.time_series import SPANS, TimeSeries, server_samples
 from zkbridge.model.observations import SessionStatus
 from zkbridge.protocol import topics
 from zkbridge.protocol.alert_rules import Rule
@@ -35,7 +35,7 @@ class AlertMonitor:
         passing: Container[str] = (),
         restarting: Collection[str] = (),
     ) -> None:
-        self.plots, self.alerts = Plots(), Alerts(rules)
+        self.plots, self.alerts = TimeSeries(), Alerts(rules)
         self._list_groups = list_groups
         self._members = members
         self._untold = untold
@@ -47,7 +47,9 @@ class AlertMonitor:
 
     def probed(self, ensemble: Ensemble, now: Ms) -> list[str]:
         """What a round of probes has shown."""
-        return self._stamped(self.plots.add(measured(ensemble.servers.values(), self._untold, self._passing), now))
+        return self._stamped(
+            self.plots.add(server_samples(ensemble.servers.values(), self._untold, self._passing), now)
+        )
 
     def second(
         self,
@@ -60,7 +62,7 @@ class AlertMonitor:
     ) -> list[str]:
         """A second is over, in which there were ``rate`` changes."""
         servers = ensemble.servers.values() if ensemble is not None else ()
-        samples = measured(servers, self._untold, self._passing)
+        samples = server_samples(servers, self._untold, self._passing)
         if facts.state in CURRENT_STATES:
             samples[WHOLE] = float(rate)
         if churn is not None and churn.complete:

@@ -83,7 +83,9 @@ class MonitoringService:
         if monitoring.history:
             plots = cluster_state.alert_monitor.plots
             place = folder_of(monitoring.history, monitoring.cluster, hidden=bool(hidden.hidden))
-            self._keeper = PlotKeeper(place, plots.take, cluster_state.kept, lambda rows: plots.load(rows, clock()))
+            self._keeper = PlotKeeper(
+                place, plots.take_pending_rows, cluster_state.kept, lambda rows: plots.load(rows, clock())
+            )
             self._file = AlertFile(folder_of(monitoring.history, monitoring.cluster))
         elif monitoring.book:
             self._file = AlertFile(Path(monitoring.book))
@@ -98,7 +100,7 @@ class MonitoringService:
     def open(self) -> None:
         """Read what an earlier run has kept."""
         if self._keeper is not None:
-            self._cluster_state.alert_monitor.plots.kept = True
+            self._cluster_state.alert_monitor.plots.is_persisted = True
             self._keeper.read()
         if self._file is not None:
             self._go_on(self._file.open())

@@ -424,7 +424,7 @@ class ReconfigCommands:
         return parse_config(unpack(reply.value).data.decode(errors="replace"))
 
     async def preview(self, request: Reconfigure) -> Preview:
-        """Preview a change, or describe the current state if the request is empty. Raise `CommandError` if it is invalid."""
+        """Preview a change, or describe the current state if the request is empty."""
         change, preview = await self._plan_and_preview(request)
         is_disabled = await self._is_disabled(change.before)
         refusal = _disabled_error("Nothing can be changed.") if is_disabled else await self._check_acl()
@@ -513,8 +513,7 @@ class ReconfigCommands:
         """Return whether reconfigEnabled is false.
 
         If it is true, the first leader assigns a version to the configuration. Without a version, send a request that
-        always fails
-        and inspect the error, once per session.
+        always fails and inspect the error, once per session.
         """
         session = self._client.session.id
         if config.version or session in self._disabled_by_session:

@@ -1,4 +1,4 @@
-"""Topic ``servers``: what servers report besides ``srvr``, the quorum in words, and who has led. Pure."""
+"""The ``servers`` topic: server metrics beyond ``srvr``, an explanation of the quorum, and the leader history."""
 
 from __future__ import annotations
 
@@ -12,217 +12,239 @@ from zkbridge.model.quorum import summarize_quorum
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import SERVING_ROLES, LeaderTerm, MissingMetrics, ServerDetail, Servers
 
-MOST = 50
+MAX_LEADER_TERMS = 50
 
-_CLOSE = 2_000.0
-"""ms by which what a leader says of its beginning may differ from what was seen, before it is not believed."""
+# A reported time is ignored if it lies further than this outside the bounds that polling established.
+CLOCK_TOLERANCE_MS = 2_000.0
+
+MAX_DETAILS_AGE_MS = 20_000
+
+# A server's start time is derived from its uptime, so it varies between replies.
+START_TIME_JITTER_MS = 1_500
+
+_ROLES_WITH_DETAILS = frozenset({*SERVING_ROLES, "read-only", "unknown"})
 
 
-class _Leadership(msgspec.Struct):
+class _TermRecord(msgspec.Struct):
     number: int
     epoch: int
     leader: str
-    place: tuple[str, int]
-    """Its host and port: before the configuration is known it has no other name."""
-    begun: tuple[Ms, Ms]
-    """Bounds of its beginning."""
-    seen: Ms
-    """When it was last seen to lead."""
-    lost: tuple[Ms, Ms] | None = None
-    """Bounds of the loss before it; None where nothing was seen before it."""
-    exact: bool = False
+    address: tuple[str, int]  # Identifies the leader until the configuration has been read.
+    start_bounds: tuple[Ms, Ms]  # The earliest and latest time at which the term can have started.
+    last_seen_at: Ms
+    loss_bounds: tuple[Ms, Ms] | None = None  # The same for the end of the previous term, if one was observed.
+    is_start_exact: bool = False
     until: Ms | None = None
-    ended: Ms | None = None
-    """The end of its process, where that ended it and a record tells."""
-    why: str = ""
-    election: float | None = None
-    outage: float | None = None
-    measured: bool = False
+    process_ended_at: Ms | None = None  # Set if the lab recorded that the leader's process ended the term.
+    end_reason: str = ""
+    election_ms: float | None = None
+    outage_ms: float | None = None
+    is_measured: bool = False
 
 
 class LeaderHistory:
-    """Measures when servers led the ensemble, and how long elections took.
+    """Record leader terms and the duration of the elections between them.
 
-    `EnsembleState` decides who leads, and why another server no longer does. The log of events has one moment for each
-    change, and that is too little here: servers are asked in rounds, so a leader was lost between the last round in
-    which it led and the next one. This class keeps both bounds. They become exact if the lab's records have the end of
-    the process, or if the new leader says since when it leads. Servers measure themselves how long an election took.
+    `EnsembleState` determines the leader. Servers are polled, so a leader was lost at some time between the last round
+    in which it led and the next one, and this class keeps both bounds. They become exact if the lab recorded the end of
+    the process, or if the new leader reports its uptime. Election durations come from the servers' own metrics.
     """
 
     def __init__(self, now: Ms) -> None:
-        self.began = now
-        self._reigns: deque[_Leadership] = deque(maxlen=MOST)
-        self._count = 0
-        self._round = now
+        self.observed_since = now
+        self._terms: deque[_TermRecord] = deque(maxlen=MAX_LEADER_TERMS)
+        self._term_count = 0
+        self._last_round_at = now
         self._tallies: dict[str, tuple[MetricSummary | None, MetricSummary | None]] = {}
 
     @property
     def leader(self) -> str:
-        """The server that leads, or led last."""
-        return self._reigns[-1].leader if self._reigns else ""
+        """The ID of the current or most recent leader."""
+        return self._terms[-1].leader if self._terms else ""
 
-    def take(
+    def add_round(
         self,
         leader: Probe | None,
-        before: Probe | None,
+        previous_leader: Probe | None,
         now: Ms,
-        why: str = "",
-        ended: Ms | None = None,
+        end_reason: str = "",
+        process_ended_at: Ms | None = None,
         inferred_epoch: int | None = None,
     ) -> None:
-        """The answers of one round. ``leader``: the answer of the server that leads. ``before``: the current answer of
-        the server that led last, with ``why`` it no longer leads and when its process ``ended``, if that is known.
-        ``inferred_epoch`` applies if the leader reports no zxid."""
-        last = self._reigns[-1] if self._reigns else None
+        """Apply one polling round.
+
+        Args:
+            leader: The probe of the current leader, if there is one.
+            previous_leader: The current probe of the most recent leader.
+            now: The time of the round.
+            end_reason: Why the most recent leader no longer leads.
+            process_ended_at: When its process ended, if that is known.
+            inferred_epoch: The epoch to use if the leader reports no zxid.
+        """
+        last = self._terms[-1] if self._terms else None
         epoch = last.epoch if last is not None else 0
         if leader is not None and leader.zxid is not None and leader.mode != "looking":
             epoch = leader.zxid >> 32
         elif leader is not None and inferred_epoch is not None:
             epoch = inferred_epoch
-            if last is not None and last.until is None and _same(last, leader):
+            if last is not None and last.until is None and _is_same_leader(last, leader):
                 # Followers reveal the epoch only after its first transaction.
                 last.epoch = epoch
         if leader is None:
             if last is not None and last.until is None:
-                last.until = before.at if before is not None else now
+                last.until = previous_leader.at if previous_leader is not None else now
             if last is not None:
-                self._explain(last, why, ended)
-        elif last is not None and last.epoch == epoch and _same(last, leader):
-            # One that was not heard for a while leads still: its epoch is the same.
+                self._record_end(last, end_reason, process_ended_at)
+        elif last is not None and last.epoch == epoch and _is_same_leader(last, leader):
+            # The epoch is unchanged, so the term continues even if the leader was unreachable for a while.
             last.leader = leader.member.id
-            last.seen, last.until, last.why, last.ended = leader.at, None, "", None
+            last.last_seen_at = leader.at
+            last.until = None
+            last.end_reason = ""
+            last.process_ended_at = None
         else:
-            self._begin(leader, epoch, last, why, ended)
-        self._round = leader.at if leader is not None else now
+            self._start_term(leader, epoch, last, end_reason, process_ended_at)
+        self._last_round_at = leader.at if leader is not None else now
 
-    def _begin(self, leader: Probe, epoch: int, last: _Leadership | None, why: str, ended: Ms | None) -> None:
-        lost = None
+    def _start_term(
+        self, leader: Probe, epoch: int, last: _TermRecord | None, end_reason: str, process_ended_at: Ms | None
+    ) -> None:
+        loss_bounds = None
         if last is not None:
             if last.until is None:
                 last.until = leader.at
-            self._explain(last, why or ("it was reelected" if last.leader == leader.member.id else ""), ended)
-            lost = (last.ended, last.ended) if last.ended is not None else (last.seen, last.until)
-        self._count += 1
-        begun = (min(self._round, leader.at), leader.at) if last is not None else (0.0, leader.at)
-        place = (leader.member.host, leader.member.port)
-        self._reigns.append(_Leadership(self._count, epoch, leader.member.id, place, begun, leader.at, lost))
+            self._record_end(
+                last, end_reason or ("it was reelected" if last.leader == leader.member.id else ""), process_ended_at
+            )
+            loss_bounds = (
+                (last.process_ended_at, last.process_ended_at)
+                if last.process_ended_at is not None
+                else (last.last_seen_at, last.until)
+            )
+        self._term_count += 1
+        start_bounds = (min(self._last_round_at, leader.at), leader.at) if last is not None else (0.0, leader.at)
+        address = (leader.member.host, leader.member.port)
+        self._terms.append(
+            _TermRecord(self._term_count, epoch, leader.member.id, address, start_bounds, leader.at, loss_bounds)
+        )
 
-    def _explain(self, reign: _Leadership, why: str, ended: Ms | None) -> None:
-        reign.why = why or reign.why
-        if ended is not None and reign.until is not None and reign.seen - _CLOSE <= ended <= reign.until:
-            reign.ended = ended
+    def _record_end(self, term: _TermRecord, end_reason: str, process_ended_at: Ms | None) -> None:
+        term.end_reason = end_reason or term.end_reason
+        if (
+            process_ended_at is not None
+            and term.until is not None
+            and term.last_seen_at - CLOCK_TOLERANCE_MS <= process_ended_at <= term.until
+        ):
+            term.process_ended_at = process_ended_at
 
-    def measure(self, details: ServerMetricsReport) -> None:
-        """What a server has measured itself."""
-        reign = self._reigns[-1] if self._reigns else None
+    def add_details(self, details: ServerMetricsReport) -> None:
+        """Refine the current term with the uptime and election metrics that its leader reports."""
+        term = self._terms[-1] if self._terms else None
         before = self._tallies.get(details.server)
-        leads = reign is not None and reign.leader == details.server and reign.until is None
-        if reign is not None and leads and details.at >= reign.begun[1]:
-            self._date(reign, details.leading_since)
-            if not reign.measured and details.elections is not None:
-                reign.measured = True
-                if reign.lost is not None:
-                    reign.election = _latest(before[0] if before else None, details.elections)
-                    reign.outage = _latest(before[1] if before else None, details.outages)
+        is_leader = term is not None and term.leader == details.server and term.until is None
+        if term is not None and is_leader and details.at >= term.start_bounds[1]:
+            self._refine_start(term, details.leading_since)
+            if not term.is_measured and details.elections is not None:
+                term.is_measured = True
+                if term.loss_bounds is not None:
+                    term.election_ms = _last_duration_ms(before[0] if before else None, details.elections)
+                    term.outage_ms = _last_duration_ms(before[1] if before else None, details.outages)
         self._tallies[details.server] = (details.elections, details.outages)
 
-    def _date(self, reign: _Leadership, leading: Ms | None) -> None:
-        if leading is None or reign.exact:
+    def _refine_start(self, term: _TermRecord, leading_since: Ms | None) -> None:
+        if leading_since is None or term.is_start_exact:
             return
-        low, high = reign.begun
-        if low - _CLOSE <= leading <= high + _CLOSE:
-            reign.begun, reign.exact = (leading, leading), True
+        low, high = term.start_bounds
+        if low - CLOCK_TOLERANCE_MS <= leading_since <= high + CLOCK_TOLERANCE_MS:
+            term.start_bounds = (leading_since, leading_since)
+            term.is_start_exact = True
 
     def value(self) -> dict[str, LeaderTerm]:
-        return {str(reign.number): _told(reign) for reign in self._reigns}
+        return {str(term.number): _to_leader_term(term) for term in self._terms}
 
 
-def _same(reign: _Leadership, leader: Probe) -> bool:
-    """Of one epoch. Until the configuration was read servers have other names, and maybe other addresses."""
-    same = reign.leader == leader.member.id or reign.place == (leader.member.host, leader.member.port)
-    return same or (leader.member.has_final_id and not reign.leader.isdigit())
+def _is_same_leader(term: _TermRecord, leader: Probe) -> bool:
+    """Compare leaders within one epoch. IDs and addresses may change when the configuration is first read."""
+    is_same = term.leader == leader.member.id or term.address == (leader.member.host, leader.member.port)
+    return is_same or (leader.member.has_final_id and not term.leader.isdigit())
 
 
-def _latest(before: MetricSummary | None, after: MetricSummary | None) -> float | None:
-    """The last of the things that were measured, where it can be told from those before it."""
+def _last_duration_ms(before: MetricSummary | None, after: MetricSummary | None) -> float | None:
+    """Return the duration that was added between two cumulative tallies, or None unless exactly one was added."""
     if after is None:
         return None
     if before is None or after.count < before.count:
-        # The process is new.
+        # The server has restarted.
         before = MetricSummary(0, 0.0)
     return max(0.0, after.total_ms - before.total_ms) if after.count == before.count + 1 else None
 
 
-def _told(reign: _Leadership) -> LeaderTerm:
+def _to_leader_term(term: _TermRecord) -> LeaderTerm:
     low = high = None
-    if reign.lost is not None:
-        low = max(0.0, reign.begun[0] - reign.lost[1])
-        high = max(low, reign.begun[1] - reign.lost[0])
+    if term.loss_bounds is not None:
+        low = max(0.0, term.start_bounds[0] - term.loss_bounds[1])
+        high = max(low, term.start_bounds[1] - term.loss_bounds[0])
     return LeaderTerm(
-        reign.epoch,
-        reign.leader,
-        reign.begun[1],
-        reign.exact,
-        reign.lost is None,
-        reign.until,
-        reign.why,
+        term.epoch,
+        term.leader,
+        term.start_bounds[1],
+        term.is_start_exact,
+        term.loss_bounds is None,
+        term.until,
+        term.end_reason,
         low,
         high,
-        reign.election,
-        reign.outage,
+        term.election_ms,
+        term.outage_ms,
     )
 
 
-STALE = 20_000
-"""ms after which a server's report no longer counts."""
-
-_JITTER = 1_500
-"""ms by which two answers may differ on when it began to serve, and mean the same."""
-
-_TOLD = frozenset({*SERVING_ROLES, "read-only", "unknown"})
-
-
 class ServerDetails:
-    """The last report of each server, and the history of leaders."""
+    """The latest metrics of each server, and the leader history."""
 
     def __init__(self, ensemble_state: EnsembleState, now: Ms) -> None:
         self._ensemble_state = ensemble_state
         self._details: dict[str, ServerMetricsReport] = {}
-        self.reigns = LeaderHistory(now)
+        self.leader_history = LeaderHistory(now)
 
-    def take(self, details: ServerMetricsReport) -> None:
-        known = self._details.get(details.server)
-        before, now = known.serving_since if known is not None else None, details.serving_since
-        if before is not None and now is not None and abs(before - now) < _JITTER:
-            details = msgspec.structs.replace(details, serving_since=before)
+    def add_details(self, details: ServerMetricsReport) -> None:
+        previous = self._details.get(details.server)
+        if (
+            previous is not None
+            and previous.serving_since is not None
+            and details.serving_since is not None
+            and abs(previous.serving_since - details.serving_since) < START_TIME_JITTER_MS
+        ):
+            details = msgspec.structs.replace(details, serving_since=previous.serving_since)
         self._details[details.server] = details
-        self._ensemble_state.paces.take(details)
-        self.reigns.measure(details)
+        self._ensemble_state.latencies.add_details(details)
+        self.leader_history.add_details(details)
 
     def on_round(self, now: Ms) -> None:
-        """The ensemble's state took in a round of probes."""
+        """Update the leader history after `EnsembleState` has processed a polling round."""
         probes = {probe.member.id: probe for probe in self._ensemble_state.probes}
-        self._details = {ident: told for ident, told in self._details.items() if ident in probes}
-        last = self.reigns.leader
-        before = probes.get(last)
-        ended = self._ensemble_state.ended(last)
-        self.reigns.take(
+        self._details = {server_id: details for server_id, details in self._details.items() if server_id in probes}
+        last_leader = self.leader_history.leader
+        last_leader_probe = probes.get(last_leader)
+        process_ended_at = self._ensemble_state.process_ended_at(last_leader)
+        self.leader_history.add_round(
             probes.get(self._ensemble_state.leader),
-            before,
+            last_leader_probe,
             now,
-            self._ensemble_state.why_not(last, now),
-            ended,
+            self._ensemble_state.leader_loss_reason(last_leader, now),
+            process_ended_at,
             self._ensemble_state.epoch(),
         )
 
     def value(self, now: Ms) -> Servers:
-        ensemble_state, quorum = self._ensemble_state, self._ensemble_state.quorum()
+        ensemble_state = self._ensemble_state
+        quorum = ensemble_state.quorum()
         observers = [probe.member.id for probe in ensemble_state.probes if not probe.member.voter]
         return Servers(
             {
                 probe.member.id: self._detail(probe.member.id, probe.latency_min, probe.latency_max, now)
                 for probe in ensemble_state.probes
-                if ensemble_state.role(probe.member.id) in _TOLD
+                if ensemble_state.role(probe.member.id) in _ROLES_WITH_DETAILS
             },
             summarize_quorum(
                 ensemble_state.rule,
@@ -230,30 +252,30 @@ class ServerDetails:
                 ensemble_state.up(),
                 ensemble_state.serving(),
                 observers,
-                bool(ensemble_state.foreign),
+                bool(ensemble_state.foreign_addresses),
             ),
-            self.reigns.value(),
-            self.reigns.began,
-            ensemble_state.quorum_lost,
+            self.leader_history.value(),
+            self.leader_history.observed_since,
+            ensemble_state.quorum_lost_at,
         )
 
-    def _detail(self, ident: str, least: float | None, most: float | None, now: Ms) -> ServerDetail:
-        told = self._details.get(ident)
-        if told is None or now - told.at > STALE:
-            return ServerDetail(least, most)
+    def _detail(self, server_id: str, latency_min: float | None, latency_max: float | None, now: Ms) -> ServerDetail:
+        details = self._details.get(server_id)
+        if details is None or now - details.at > MAX_DETAILS_AGE_MS:
+            return ServerDetail(latency_min, latency_max)
         return ServerDetail(
-            least,
-            most,
-            told.source,
-            told.watches,
-            told.ephemerals,
-            told.data_size,
-            told.serving_since,
-            told.open_files,
-            told.max_files,
-            told.followers,
-            told.observers,
-            format_hex(told.snapshot_zxid) if told.snapshot_zxid is not None else "",
-            told.snapshot_at,
-            [MissingMetrics(lack.source, lack.reason, lack.setting) for lack in told.missing_metrics],
+            latency_min,
+            latency_max,
+            details.source,
+            details.watches,
+            details.ephemerals,
+            details.data_size,
+            details.serving_since,
+            details.open_files,
+            details.max_files,
+            details.followers,
+            details.observers,
+            format_hex(details.snapshot_zxid) if details.snapshot_zxid is not None else "",
+            details.snapshot_at,
+            [MissingMetrics(lack.source, lack.reason, lack.setting) for lack in details.missing_metrics],
         )

@@ -1,4 +1,4 @@
-"""Topic ``ensemble``: servers and quorum, from rounds of probes and the lab's records. Pure."""
+"""The ``ensemble`` topic: server roles and the quorum, derived from polling and from the lab's process records."""
 
 from __future__ import annotations
 
@@ -16,82 +16,80 @@ from zkbridge.model.text import format_duration
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import NOT_SERVING_ROLES, VOTING_ROLES, Ensemble, ProcessState, Quorum, Role, Server
 
-HOLD = 12_000.0
-"""ms for which an average is of late: two rounds of questions, and their deadline."""
-
-UNTOLD = 20_000.0
-"""ms after which a server counts as one that reports no sums."""
+MAX_LATENCY_AGE_MS = 12_000.0  # Two polling intervals plus the timeout.
+MAX_TALLY_GAP_MS = 20_000.0  # After this time, a server is assumed not to report latency totals.
 
 
-class Pace(msgspec.Struct, frozen=True):
-    """Of the ``requests`` that a server answered between two looks; ``mean`` in ms, None where there were none."""
+class RecentLatency(msgspec.Struct, frozen=True):
+    """The requests that a server handled between two polls. ``mean`` is in ms, or None if there were no requests."""
 
     at: Ms
     requests: int
     mean: float | None
 
 
-class Paces:
-    """How long recent requests took on each server, from the sums and counts that it tells now and then.
+class LatencyTracker:
+    """Derive the recent request latency of each server from its cumulative totals.
 
-    ``srvr`` has only the average since the server started. On a server that has run for long, no spike shows in it, and
-    no shorter average can be computed from it: it is rounded, and has no count.
+    ``srvr`` reports only the average since startup. That hides spikes on a long-running server, and it cannot be
+    differentiated because it is rounded and has no count.
     """
 
     def __init__(self) -> None:
         self._tallies: dict[str, tuple[Ms, MetricSummary]] = {}
-        self._paces: dict[str, Pace] = {}
-        self.untold: set[str] = set()
-        """Servers that were asked and tell no sums: nothing but their averages since they began is known."""
+        self._latencies: dict[str, RecentLatency] = {}
+        self.without_totals: set[str] = set()  # Servers that report only the average since startup.
 
-    def take(self, details: ServerMetricsReport) -> None:
-        server, now, told = details.server, details.at, details.requests
+    def add_details(self, details: ServerMetricsReport) -> None:
+        server = details.server
+        now = details.at
+        tally = details.requests
         before = self._tallies.get(server)
-        if told is None:
-            if before is None or now - before[0] > UNTOLD:
-                self.untold.add(server)
+        if tally is None:
+            if before is None or now - before[0] > MAX_TALLY_GAP_MS:
+                self.without_totals.add(server)
             return
-        self.untold.discard(server)
-        self._tallies[server] = (now, told)
-        if before is None or not 0 < now - before[0] <= UNTOLD:
-            self._paces.pop(server, None)
+        self.without_totals.discard(server)
+        self._tallies[server] = (now, tally)
+        if before is None or not 0 < now - before[0] <= MAX_TALLY_GAP_MS:
+            self._latencies.pop(server, None)
             return
-        count, total = told.count - before[1].count, told.total_ms - before[1].total_ms
+        count = tally.count - before[1].count
+        total = tally.total_ms - before[1].total_ms
         if count < 0 or total < 0:
-            # The process is another, or somebody reset its figures: all that it counts was since.
-            count, total = told.count, told.total_ms
-        self._paces[server] = Pace(now, count, total / count if count else None)
+            # The server restarted or its statistics were reset, so everything it has counted is recent.
+            count = tally.count
+            total = tally.total_ms
+        self._latencies[server] = RecentLatency(now, count, total / count if count else None)
 
-    def keep(self, servers: Iterable[str]) -> None:
-        """Forget all others."""
-        kept = set(servers)
-        self._tallies = {server: one for server, one in self._tallies.items() if server in kept}
-        self._paces = {server: one for server, one in self._paces.items() if server in kept}
-        self.untold.intersection_update(kept)
+    def retain(self, servers: Iterable[str]) -> None:
+        """Discard the data of all servers except ``servers``."""
+        retained = set(servers)
+        self._tallies = {server: tally for server, tally in self._tallies.items() if server in retained}
+        self._latencies = {server: latency for server, latency in self._latencies.items() if server in retained}
+        self.without_totals.intersection_update(retained)
 
-    def of(self, server: str, now: Ms) -> Pace | None:
-        """None where it is not known."""
-        found = self._paces.get(server)
-        return found if found is not None and 0 <= now - found.at <= HOLD else None
+    def recent(self, server: str, now: Ms) -> RecentLatency | None:
+        """Return the recent latency of a server, or None if it is unknown or outdated."""
+        latency = self._latencies.get(server)
+        return latency if latency is not None and 0 <= now - latency.at <= MAX_LATENCY_AGE_MS else None
 
 
-OVER = 10_000
-"""ms for which a leader of an earlier epoch is not believed after one of a later epoch led."""
+# For this long after a leader was seen, claims to lead an earlier epoch are ignored.
+STALE_LEADER_WINDOW_MS = 10_000
 
-EPOCHS = 16
-"""Of so many epochs the highest zxid is remembered."""
+MAX_TRACKED_EPOCHS = 16
 
-STALE = 5_000
-"""ms after which a server's last answer says nothing any more, and after which a server that answers none counts as
-lost if others miss it too."""
+# Older probes are ignored. This is also how long a role must last before it counts as more than a delay.
+MAX_PROBE_AGE_MS = 5_000
 
-_ENDED = {
+_PROCESS_END_REASONS = {
     "killed": "its process was killed",
     "stopped": "its process was stopped",
     "exited": "its process exited",
 }
 
-_WHY_NOT: dict[Role, str] = {
+_LEADER_LOSS_REASONS: dict[Role, str] = {
     "looking": "it lost its quorum",
     "following": "it became a follower",
     "observing": "it became an observer",
@@ -99,77 +97,88 @@ _WHY_NOT: dict[Role, str] = {
     "unknown": "it was not polled",
 }
 
-_SILENT = frozenset({"down", "unknown"})
+_UNRESPONSIVE_ROLES = frozenset({"down", "unknown"})
 
 
 class EnsembleState:
-    """Keeps the last answer of each server, and since when it has its role. ``processes``: what is known of those of a
-    lab, by names such as 'server-1'."""
+    """Track the latest probe and the role of each server, and derive the leader and the quorum.
+
+    Args:
+        tick: The servers' tickTime in ms, or 0 if it is unknown.
+        processes: The lab's processes, by names such as 'server-1'.
+
+    Attributes:
+        quorum_lost_at: When the current quorum loss began, or None if there is none.
+        quorum_regained_at: When the most recent quorum loss ended.
+        has_writable_session: Whether the bridge has a read-write session, which proves that there is a quorum.
+        is_leaderless: Whether enough servers are up, but they follow a leader that has failed.
+        has_responded: Whether any server has ever responded to a probe or to the bridge's session.
+        membership_change: The membership change detected by the latest polling round.
+        provisional_ids: Servers that have a temporary ID because the configuration has not been read yet.
+        foreign_addresses: Addresses in the connect string that belong to other installations.
+    """
 
     def __init__(self, tick: int, processes: Mapping[str, Process] = {}) -> None:
-        self.tick, self._processes = tick, processes
-        self.quorum_lost: Ms | None = None
-        self.regained: Ms | None = None
-        """When somebody was seen leading again, after nobody had."""
+        self.tick = tick
         self.leader = ""
-        self.vouched = False
-        """Whether the ensemble serves Zooscope's own session, changes included."""
-        self._led = ""
-        """Who led last."""
-        self._agrees: bool | None = None
-        """Whether a test showed that the servers can still agree on something. None if no test was needed."""
-        self.unled = False
-        """Whether enough servers are up, but follow a leader that no longer leads."""
-        self._silent: list[str] = []
-        """Voters that may serve clients, though they do not answer Zooscope."""
-        self._reign, self._reigned = 0, 0.0
-        """The latest epoch that was seen to be led, and when it last was."""
-        self.answered = False
-        """Whether any server ever answered as ZooKeeper, be it to the bridge's session."""
-        self.shift: MembershipChange | None = None
-        """What the latest round of probes found different about the members."""
-        self.passing: set[str] = set()
-        """Servers that have only a temporary name, because the configuration is not read yet."""
-        self.paces = Paces()
-        self._highest: dict[int, tuple[int, set[str]]] = {}
-        """The highest zxid that any server showed, of each of the last epochs, and who showed it."""
+        self.quorum_lost_at: Ms | None = None
+        self.quorum_regained_at: Ms | None = None
+        self.has_writable_session = False
+        self.is_leaderless = False
+        self.has_responded = False
+        self.membership_change: MembershipChange | None = None
+        self.provisional_ids: set[str] = set()
+        self.foreign_addresses: list[str] = []
+        self.latencies = LatencyTracker()
+        self._processes = processes
         self._probes: dict[str, Probe] = {}
         self._roles: dict[str, tuple[Role, Ms]] = {}
-        self.foreign: list[str] = []
-        """Addresses of the connect string that lead to other installations."""
         self._evidence = ServerEvidence()
-        self._unwitnessed: set[str] = set()
-        """Servers whose change to the current role was not seen."""
-        self._possible_leaders: list[str] = []
-        """Voters of which one leads with ``leaderServes=no`` or out of reach."""
+        self._last_leader = ""
+        # The latest epoch in which a leader was seen, and when.
+        self._last_epoch = 0
+        self._last_epoch_seen_at = 0.0
+        # The latest epoch that is known to be over.
         self._ended_epoch = -1
-        """The latest epoch that is known to be over."""
-        self._loss_started: Ms | None = None
-        """Like `quorum_lost`, but kept while it is unknown whether the loss continues."""
+        # The result of testing whether the followers of an unresponsive leader can commit. None if no test was needed.
+        self._commit_test_passed: bool | None = None
+        # Voters that do not respond to Zooscope but may be serving clients.
+        self._possibly_serving: list[str] = []
+        # Voters of which one is the leader, but is unreachable or has leaderServes=no.
+        self._possible_leaders: list[str] = []
+        # The highest zxid of each recent epoch, and the servers that reported it.
+        self._highest_zxid_by_epoch: dict[int, tuple[int, set[str]]] = {}
+        # Servers that already had their current role when it was first observed.
+        self._unobserved_role_changes: set[str] = set()
+        # Like quorum_lost_at, but retained while it is unknown whether the loss continues.
+        self._loss_started_at: Ms | None = None
 
     @property
-    def known(self) -> bool:
+    def has_probes(self) -> bool:
         return bool(self._probes)
 
     @property
     def probes(self) -> tuple[Probe, ...]:
         return tuple(self._probes.values())
 
-    def take(self, probes: tuple[Probe, ...], now: Ms) -> list[tuple[str, Role, Role]]:
-        """Take the answers of one round. A server that is not among them is no longer a member. Returns (id, before,
-        after)."""
+    def add_probes(self, probes: tuple[Probe, ...], now: Ms) -> list[tuple[str, Role, Role]]:
+        """Apply one polling round. Servers without a probe are no longer members.
+
+        Returns:
+            A ``(server ID, old role, new role)`` tuple for each role change.
+        """
         before = voter_flags(probe.member for probe in self.probes)
         self._probes = {probe.member.id: probe for probe in probes}
         self._evidence.add_round(self._probes, now)
-        self.paces.keep(self._probes)
-        self.passing.clear()
-        self.passing.update(probe.member.id for probe in probes if not probe.member.has_final_id)
-        self._see(probes)
-        self.shift = diff_membership(before, voter_flags(probe.member for probe in probes))
-        self.answered = self.answered or any(probe.mode for probe in probes)
-        return self.age(now)
+        self.latencies.retain(self._probes)
+        self.provisional_ids.clear()
+        self.provisional_ids.update(probe.member.id for probe in probes if not probe.member.has_final_id)
+        self._track_highest_zxids(probes)
+        self.membership_change = diff_membership(before, voter_flags(probe.member for probe in probes))
+        self.has_responded = self.has_responded or any(probe.mode for probe in probes)
+        return self.update_roles(now)
 
-    def take_leader_report(self, details: ServerMetricsReport) -> None:
+    def add_leader_report(self, details: ServerMetricsReport) -> None:
         """Use the leader's count of its followers as evidence about voters that do not answer."""
         if details.server == self.leader and details.followers is not None:
             roles = {server: self.role(server) for server in self.voters()}
@@ -177,143 +186,166 @@ class EnsembleState:
 
     def resume_loss(self, since: Ms) -> None:
         """Keep the start of a loss of quorum from before a restart, unless a quorum is seen first."""
-        self._loss_started = since
+        self._loss_started_at = since
 
-    def _see(self, probes: tuple[Probe, ...]) -> None:
+    def _track_highest_zxids(self, probes: tuple[Probe, ...]) -> None:
         for probe in probes:
             if probe.zxid is None:
                 continue
-            highest, showed = self._highest.get(probe.zxid >> 32, (-1, set[str]()))
+            highest, reporters = self._highest_zxid_by_epoch.get(probe.zxid >> 32, (-1, set[str]()))
             if probe.zxid > highest:
-                self._highest[probe.zxid >> 32] = (probe.zxid, {probe.member.id})
+                self._highest_zxid_by_epoch[probe.zxid >> 32] = (probe.zxid, {probe.member.id})
             elif probe.zxid == highest:
-                showed.add(probe.member.id)
-        self._highest = dict(sorted(self._highest.items())[-EPOCHS:])
+                reporters.add(probe.member.id)
+        self._highest_zxid_by_epoch = dict(sorted(self._highest_zxid_by_epoch.items())[-MAX_TRACKED_EPOCHS:])
 
-    def age(self, now: Ms) -> list[tuple[str, Role, Role]]:
-        """Update the roles for ``now``, because old answers no longer count. Returns the roles that have changed."""
-        roles = {ident: self._role(probe, now) for ident, probe in self._probes.items()}
+    def update_roles(self, now: Ms) -> list[tuple[str, Role, Role]]:
+        """Recompute the roles at ``now``, ignoring outdated probes. Return the role changes, like `add_probes`."""
+        roles = {server_id: self._current_role(probe, now) for server_id, probe in self._probes.items()}
         self._infer_leader(roles, now)
-        self.leader = self._leading(roles, now)
-        differ: list[tuple[str, Role, Role]] = []
-        for ident, role in roles.items():
-            before = self._roles.get(ident)
+        self.leader = self._resolve_leader(roles, now)
+        transitions: list[tuple[str, Role, Role]] = []
+        for server_id, role in roles.items():
+            before = self._roles.get(server_id)
             if before is None or before[0] != role:
-                differ.append((ident, before[0] if before else "unknown", role))
-                self._roles[ident] = (role, self._probes[ident].at if role != "unknown" else now)
-                is_witnessed = before is not None and before[0] != "unknown"
-                self._unwitnessed = self._unwitnessed - {ident} if is_witnessed else self._unwitnessed | {ident}
-        self._roles = {ident: known for ident, known in self._roles.items() if ident in roles}
-        self._unwitnessed &= roles.keys()
-        self._led = self.leader or self._led
-        if not self.doubted():
-            self._agrees = None
-        self.unled = self._agrees is False and (not self._late(self._led) or self._lasts(self._led, now))
-        self._silent = self._may_serve(now)
+                transitions.append((server_id, before[0] if before else "unknown", role))
+                self._roles[server_id] = (role, self._probes[server_id].at if role != "unknown" else now)
+                is_observed = before is not None and before[0] != "unknown"
+                self._unobserved_role_changes = (
+                    self._unobserved_role_changes - {server_id}
+                    if is_observed
+                    else self._unobserved_role_changes | {server_id}
+                )
+        self._roles = {server_id: entry for server_id, entry in self._roles.items() if server_id in roles}
+        self._unobserved_role_changes &= roles.keys()
+        self._last_leader = self.leader or self._last_leader
+        if not self.followers_of_unresponsive_leader():
+            self._commit_test_passed = None
+        self.is_leaderless = self._commit_test_passed is False and (
+            not self._only_timed_out(self._last_leader) or self._is_role_stable(self._last_leader, now)
+        )
+        self._possibly_serving = self._find_possibly_serving(now)
         self._track_loss(self.quorum(), now)
-        return differ
+        return transitions
 
     def _infer_leader(self, roles: dict[str, Role], now: Ms) -> None:
         """Correct ``roles`` where the followers show that there is a leader, but no server says that it leads."""
         voters = {server: roles[server] for server in self.voters()}
         if "looking" in voters.values() and not VOTING_ROLES.intersection(voters.values()):
-            self._ended_epoch = self._reign
-        superseded = [self._led] if self._is_superseded() else []
+            self._ended_epoch = self._last_epoch
+        superseded = [self._last_leader] if self._is_superseded() else []
         candidates = self._evidence.leader_candidates(voters, superseded, now)
-        if self._led in candidates and not superseded and self._ended_epoch != self._reign:
-            candidates = [self._led] if roles[self._led] == "looking" else []
+        if self._last_leader in candidates and not superseded and self._ended_epoch != self._last_epoch:
+            candidates = [self._last_leader] if roles[self._last_leader] == "looking" else []
         self._possible_leaders = candidates
         if len(candidates) == 1:
             roles[candidates[0]] = "leading"
-            if candidates[0] != self._led:
-                self._ended_epoch = self._reign
+            if candidates[0] != self._last_leader:
+                self._ended_epoch = self._last_epoch
         elif candidates:
             roles.update({server: "unknown" for server in candidates if roles[server] == "looking"})
-        elif self._agrees and not superseded and roles.get(self._led) in _SILENT and "following" in roles.values():
-            roles[self._led] = "leading"
+        elif (
+            self._commit_test_passed
+            and not superseded
+            and roles.get(self._last_leader) in _UNRESPONSIVE_ROLES
+            and "following" in roles.values()
+        ):
+            roles[self._last_leader] = "leading"
 
     def _follower_epoch(self) -> int:
         return max(((probe.zxid or 0) >> 32 for probe in self.probes if probe.mode == "follower"), default=0)
 
     def _is_superseded(self) -> bool:
         """Return whether followers are in a later epoch than the last known leader."""
-        return self._follower_epoch() > self._reign
+        return self._follower_epoch() > self._last_epoch
 
     def _track_loss(self, quorum: Quorum, now: Ms) -> None:
-        if self.unled or not (quorum.has_quorum or quorum.uncertain):
-            if self._loss_started is None:
-                self._loss_started = self._roles[self._led][1] if self.unled else now
-            self.quorum_lost = self._loss_started
+        if self.is_leaderless or not (quorum.has_quorum or quorum.uncertain):
+            if self._loss_started_at is None:
+                self._loss_started_at = self._roles[self._last_leader][1] if self.is_leaderless else now
+            self.quorum_lost_at = self._loss_started_at
             return
         if quorum.has_quorum:
-            if self.quorum_lost is not None:
-                self.regained = now
-            self._loss_started = None
-        self.quorum_lost = None
+            if self.quorum_lost_at is not None:
+                self.quorum_regained_at = now
+            self._loss_started_at = None
+        self.quorum_lost_at = None
 
-    def doubted(self) -> list[Member]:
-        """Voters that follow a leader which does not answer. It may still lead them, or may have stopped."""
-        led = self._probes.get(self._led)
-        if led is None or self.leader not in ("", self._led) or (led.mode and self.role(self._led) not in _SILENT):
+    def followers_of_unresponsive_leader(self) -> list[Member]:
+        """Return the voters whose leader does not respond. That leader may have failed or may only be unreachable."""
+        leader_probe = self._probes.get(self._last_leader)
+        if (
+            leader_probe is None
+            or self.leader not in ("", self._last_leader)
+            or (leader_probe.mode and self.role(self._last_leader) not in _UNRESPONSIVE_ROLES)
+        ):
             return []
         if self._is_superseded():
             return []
         return [probe.member for probe in self.probes if probe.member.voter and probe.mode == "follower"]
 
-    def tried(self, agrees: bool) -> None:
-        """Whether the `doubted` servers can agree on something."""
-        self._agrees = agrees
+    def record_commit_test(self, passed: bool) -> None:
+        """Record whether the `followers_of_unresponsive_leader` were able to commit a transaction."""
+        self._commit_test_passed = passed
 
-    def _late(self, ident: str) -> bool:
-        """Whether a server did not answer in time, and nothing else shows that it does not run."""
-        process = self._processes.get(f"server-{ident}")
-        stands = process is not None and (process.exited_at is not None or process.state == "paused")
-        return self.role(ident) == "down" and self._probes[ident].timed_out and not stands
+    def _only_timed_out(self, server_id: str) -> bool:
+        """Return whether a server's probe timed out, with no other evidence that it has stopped."""
+        process = self._processes.get(f"server-{server_id}")
+        is_stopped = process is not None and (process.exited_at is not None or process.state == "paused")
+        return self.role(server_id) == "down" and self._probes[server_id].timed_out and not is_stopped
 
-    def _lasts(self, ident: str, now: Ms) -> bool:
-        """Whether a server has had its role for so long that it is no mere delay."""
-        return now - self._roles[ident][1] > STALE
+    def _is_role_stable(self, server_id: str, now: Ms) -> bool:
+        """Return whether a server has had its role for too long to be explained by a delay."""
+        return now - self._roles[server_id][1] > MAX_PROBE_AGE_MS
 
-    def _may_serve(self, now: Ms) -> list[str]:
-        """Voters that may serve clients, though they do not answer Zooscope. One that only is late is among them, until
-        another server has looked for a leader in vain for as long. After a loss, it has to answer first."""
+    def _find_possibly_serving(self, now: Ms) -> list[str]:
+        """Return the voters that do not respond to Zooscope but may be serving clients.
+
+        A server that only timed out is included until it and a voter that is not serving have both stayed that way for
+        `MAX_PROBE_AGE_MS`. During a quorum loss, it is excluded until it responds.
+        """
         voters = self.voters()
-        sought = any(
-            self.role(ident) in NOT_SERVING_ROLES and (ident in self.passing or self._lasts(ident, now))
-            for ident in voters
+        has_stuck_voter = any(
+            self.role(server_id) in NOT_SERVING_ROLES
+            and (server_id in self.provisional_ids or self._is_role_stable(server_id, now))
+            for server_id in voters
         )
 
         def may_serve(server: str) -> bool:
             probe = self._probes[server]
             if self.role(server) == "unknown":
                 # An address that the user supplied refuses connections, and a voter confirms that it finds no quorum.
-                refuses = probe.member.address_certainty == "known" and not (
+                refuses_connections = probe.member.address_certainty == "known" and not (
                     probe.mode or probe.timed_out or probe.at_connection_limit
                 )
-                return not (refuses and sought and not self.serving())
-            return self._late(server) and self.quorum_lost is None and not (sought and self._lasts(server, now))
+                return not (refuses_connections and has_stuck_voter and not self.serving())
+            return (
+                self._only_timed_out(server)
+                and self.quorum_lost_at is None
+                and not (has_stuck_voter and self._is_role_stable(server, now))
+            )
 
         return [server for server in voters if may_serve(server)]
 
-    def role(self, ident: str) -> Role:
-        return self._roles[ident][0] if ident in self._roles else "unknown"
+    def role(self, server_id: str) -> Role:
+        return self._roles[server_id][0] if server_id in self._roles else "unknown"
 
-    def ended(self, ident: str) -> Ms | None:
-        """When the process of a server ended, if that is known and it was not started again."""
-        process = self._processes.get(f"server-{ident}")
+    def process_ended_at(self, server_id: str) -> Ms | None:
+        """Return when a server's process ended, or None if it is running or unknown."""
+        process = self._processes.get(f"server-{server_id}")
         return process.exited_at if process is not None else None
 
-    def why_not(self, ident: str, now: Ms) -> str:
-        """Why a server that led no longer leads; '' while it does."""
-        probe, role = self._probes.get(ident), self.role(ident)
-        if ident == self.leader:
+    def leader_loss_reason(self, server_id: str, now: Ms) -> str:
+        """Return why a former leader no longer leads, or '' if it still does."""
+        probe, role = self._probes.get(server_id), self.role(server_id)
+        if server_id == self.leader:
             return ""
         if probe is None:
-            return "it was removed from the ensemble" if self.known else ""
-        return self._reason(ident, probe, now) or _WHY_NOT.get(role, "")
+            return "it was removed from the ensemble" if self.has_probes else ""
+        return self._describe_status(server_id, probe, now) or _LEADER_LOSS_REASONS.get(role, "")
 
     def epoch(self) -> int | None:
-        """Epoch of the server that leads."""
+        """Return the epoch of the current leader, if it is known."""
         if not self.leader:
             return None
         epoch = self._epoch_of(self.leader)
@@ -323,55 +355,71 @@ class EnsembleState:
 
     @property
     def rule(self) -> QuorumRule:
-        """The rule for a quorum, from the known members."""
+        """The quorum rule for the known members."""
         return QuorumRule.from_members(probe.member for probe in self._probes.values())
 
     def voters(self) -> list[str]:
-        return [ident for ident, probe in self._probes.items() if probe.member.voter]
+        return [server_id for server_id, probe in self._probes.items() if probe.member.voter]
 
     def serving(self) -> list[str]:
-        """Voters that serve."""
-        return [ident for ident in self.voters() if self.role(ident) in VOTING_ROLES]
+        """Return the voters that are serving."""
+        return [server_id for server_id in self.voters() if self.role(server_id) in VOTING_ROLES]
 
     def up(self) -> list[str]:
-        """Voters that answer, even if they do not serve."""
-        return [ident for ident in self.voters() if self.role(ident) not in _SILENT]
+        """Return the voters that respond, even if they are not serving."""
+        return [server_id for server_id in self.voters() if self.role(server_id) not in _UNRESPONSIVE_ROLES]
 
     def quorum(self) -> Quorum:
-        voters, up, rule = self.voters(), self.up(), self.rule
-        # A server that follows or observes has a leader, even if that one does not answer or is not in the list. Until
-        # the configuration is read, observers are among these "voters".
-        follows = any(self.role(ident) in ("following", "observing") for ident in voters)
-        named = any(probe.member.has_final_id for probe in self._probes.values())
-        roles = [self.role(ident) for ident in voters]
+        voters = self.voters()
+        up = self.up()
+        rule = self.rule
+        # A follower or observer implies a leader, even one that is unreachable or not in the connect string. Until the
+        # configuration has been read, observers are counted as voters.
+        has_follower = any(self.role(server_id) in ("following", "observing") for server_id in voters)
+        is_config_known = any(probe.member.has_final_id for probe in self._probes.values())
+        roles = [self.role(server_id) for server_id in voters]
         unknown = roles.count("unknown")
-        reason = "" if self.answered else "no server has responded yet"
-        if not named and (("standalone" in roles and len(roles) > 1) or roles == ["looking"]):
+        reason = "" if self.has_responded else "no server has responded yet"
+        if not is_config_known and (("standalone" in roles and len(roles) > 1) or roles == ["looking"]):
             # The addresses may be aliases, separate installations, or the only way into a larger ensemble.
             reason = "the configuration has not been read yet"
         if voters and reason:
-            text = f"is not known, because {reason}"
+            message = f"is not known, because {reason}"
             return Quorum(
                 rule.size,
                 rule.required,
                 0,
                 0,
                 False,
-                text,
+                message,
                 rule.unit,
                 True,
                 unknown,
                 lower_bound=True,
                 membership_known=False,
             )
-        led, doubted = self.leader in voters or follows, bool(self.doubted()) and not self._agrees
-        evidence = QuorumEvidence(up, self.serving(), self._silent, led, self.vouched, doubted, self.unled, unknown)
+        has_leader = self.leader in voters or has_follower
+        is_leader_in_doubt = bool(self.followers_of_unresponsive_leader()) and not self._commit_test_passed
+        evidence = QuorumEvidence(
+            up,
+            self.serving(),
+            self._possibly_serving,
+            has_leader,
+            self.has_writable_session,
+            is_leader_in_doubt,
+            self.is_leaderless,
+            unknown,
+        )
         quorum = evaluate_quorum(rule, evidence)
-        # Below, the connect string names only a part of the ensemble, so a majority of this list says nothing.
-        if follows and not self.leader and (len(up) == len(voters) or not (named or self.doubted())):
-            text = "follows a leader that Zooscope does not know"
-        elif not named and roles == ["leading"]:
-            text = "has a leader, but the configuration has not been read"
+        # In these two cases the connect string lists only part of the ensemble, so a majority of it means nothing.
+        if (
+            has_follower
+            and not self.leader
+            and (len(up) == len(voters) or not (is_config_known or self.followers_of_unresponsive_leader()))
+        ):
+            message = "follows a leader that Zooscope does not know"
+        elif not is_config_known and roles == ["leading"]:
+            message = "has a leader, but the configuration has not been read"
         else:
             return quorum
         return msgspec.structs.replace(
@@ -379,7 +427,7 @@ class EnsembleState:
             has_quorum=True,
             uncertain=False,
             fault_tolerance=0,
-            message=text,
+            message=message,
             lower_bound=True,
             membership_known=False,
         )
@@ -388,30 +436,40 @@ class EnsembleState:
         self,
         now: Ms,
         link_of: Callable[[str], str] = lambda name: "",
-        since: Callable[[str], Ms | None] = lambda name: None,
+        link_since_of: Callable[[str], Ms | None] = lambda name: None,
     ) -> Ensemble:
-        """``link_of`` gives the state of a process' links to other servers, and ``since`` gives its beginning."""
-        lead, found = self._probes.get(self.leader), self.quorum()
+        """Compute the topic's value.
+
+        For a process name, ``link_of`` returns the state of its links to other servers, and ``link_since_of`` when that
+        state began.
+        """
+        leader_probe = self._probes.get(self.leader)
+        quorum = self.quorum()
         decisive = frozenset(
-            self.rule.critical_servers(self.serving()) if found.has_quorum and not found.lower_bound else ()
+            self.rule.critical_servers(self.serving()) if quorum.has_quorum and not quorum.lower_bound else ()
         )
         return Ensemble(
             {
-                ident: self._server(
-                    ident, probe, lead, ident in decisive, (link_of(f"server-{ident}"), since(f"server-{ident}")), now
+                server_id: self._build_server(
+                    server_id,
+                    probe,
+                    leader_probe,
+                    server_id in decisive,
+                    (link_of(f"server-{server_id}"), link_since_of(f"server-{server_id}")),
+                    now,
                 )
-                for ident, probe in self._probes.items()
+                for server_id, probe in self._probes.items()
             },
-            found,
+            quorum,
             self.leader,
             self.epoch(),
             self.tick,
             next((probe.missing_hint for probe in self._probes.values() if probe.missing_hint), ""),
-            self._beside(),
-            self.answered,
-            self.quorum_lost,
+            self._non_member_processes(),
+            self.has_responded,
+            self.quorum_lost_at,
             self._count_unidentified_outside(now),
-            self.foreign,
+            self.foreign_addresses,
         )
 
     def _count_unidentified_outside(self, now: Ms) -> int:
@@ -420,18 +478,21 @@ class EnsembleState:
         # Only one of the servers that do not serve can be the leader.
         return max(0, sum(self._probes[server].mode == "looking" for server in self._possible_leaders) - 1)
 
-    def _beside(self) -> dict[str, ProcessState]:
-        """Processes of servers that are no members."""
+    def _non_member_processes(self) -> dict[str, ProcessState]:
+        """Return the states of the lab's server processes that are not members of the ensemble."""
         return {
-            ident: process.state
-            for who, process in self._processes.items()
-            if (ident := server_id_of(who)) not in ("", *self._probes) and process.state and not process.is_dismissed
+            server_id: process.state
+            for name, process in self._processes.items()
+            if (server_id := server_id_of(name)) not in ("", *self._probes)
+            and process.state
+            and not process.is_dismissed
         }
 
-    def _reason(self, ident: str, probe: Probe, now: Ms) -> str:
-        """Why it is down or unknown, or cannot be asked, in words."""
-        role, process = self.role(ident), self._processes.get(f"server-{ident}")
-        if probe.mode == "looking" and ident in self._possible_leaders:
+    def _describe_status(self, server_id: str, probe: Probe, now: Ms) -> str:
+        """Explain why a server is down, unreachable or in an unknown state."""
+        role = self.role(server_id)
+        process = self._processes.get(f"server-{server_id}")
+        if probe.mode == "looking" and server_id in self._possible_leaders:
             if role == "leading":
                 return "it is the leader but serves no clients (leaderServes=no)"
             return "it serves no clients: it is either outside the quorum, or the leader with leaderServes=no"
@@ -439,80 +500,102 @@ class EnsembleState:
             return f"the leader reports it in sync, but Zooscope cannot reach it: {probe.reason}"
         if role == "leading" and not probe.mode:
             return f"the other servers follow it, but it does not respond to Zooscope: {probe.reason}"
-        if process is not None and process.state == "paused" and role in _SILENT:
+        if process is not None and process.state == "paused" and role in _UNRESPONSIVE_ROLES:
             return "its process is paused"
-        if process is not None and process.exited_at is not None and role in _SILENT:
-            stranger = f"; {probe.reason}" if "not ZooKeeper" in probe.reason else ""
-            return _ENDED[process.state] + stranger
+        if process is not None and process.exited_at is not None and role in _UNRESPONSIVE_ROLES:
+            other_service_note = f"; {probe.reason}" if "not ZooKeeper" in probe.reason else ""
+            return _PROCESS_END_REASONS[process.state] + other_service_note
         if role == "down" and probe.mode:
             return "it responds but is not serving yet"
-        if role == "unknown" and now - probe.at > STALE:
+        if role == "unknown" and now - probe.at > MAX_PROBE_AGE_MS:
             return f"not polled for {format_duration(now // 1000 * 1000 - probe.at)}"
         if (
             role == "down"
-            and self._evidence.contact(ident) == "never"
-            and self._evidence.leader_counts(ident, now) is False
+            and self._evidence.contact(server_id) == "never"
+            and self._evidence.leader_counts(server_id, now) is False
         ):
             return f"the leader reports it outside the quorum, and Zooscope cannot reach it: {probe.reason}"
         if (
             role == "unknown"
-            and self._evidence.contact(ident) == "never"
+            and self._evidence.contact(server_id) == "never"
             and probe.member.address_certainty != "nowhere"
         ):
             return f"Zooscope has never reached it at this address: {probe.reason}"
         return probe.reason
 
-    def _role(self, probe: Probe, now: Ms) -> Role:
-        if now - probe.at > STALE:
+    def _current_role(self, probe: Probe, now: Ms) -> Role:
+        if now - probe.at > MAX_PROBE_AGE_MS:
             return "unknown"
         role = self._evidence.role(probe.member.id, now)
         process = self._processes.get(f"server-{probe.member.id}")
         if probe.mode or process is None or not process.state:
             return role
-        # A lab knows its processes and their addresses, so silence there is never a problem of reachability.
+        # The lab knows the addresses of its processes, so a missing response is never a reachability problem.
         return role if role == "following" and process.state == "running" else "down"
 
-    def _leading(self, roles: dict[str, Role], now: Ms) -> str:
-        """The one that leads. Where two say so, an old leader has not noticed yet: the higher epoch wins,
-        and the other is 'looking' until it says otherwise. So is one of an epoch that was over lately, also while
-        its successor does not answer; whoever goes on leading with it is of an ensemble that was restored."""
-        claims = [ident for ident, role in roles.items() if role in ("leading", "standalone")]
-        best = max(claims, key=self._epoch_of, default="")
-        if best and roles[best] == "leading" and self._epoch_of(best) < self._reign and now - self._reigned < OVER:
-            best = ""
-        elif best:
-            self._reign, self._reigned = self._epoch_of(best), now
-        for ident in claims:
-            if ident != best and roles[ident] == "leading":
-                roles[ident] = "looking"
-        return best
+    def _resolve_leader(self, roles: dict[str, Role], now: Ms) -> str:
+        """Return the leader, and change stale claimants in ``roles`` to 'looking'.
 
-    def _behind(self, probe: Probe, lead: Probe | None) -> int | None:
-        """Difference of the counters in the zxids. After an election a follower shows a zxid of before until something
-        is changed: it has all of that, where it has the highest that others showed too, and lacks what came since."""
-        if lead is None or lead.zxid is None or probe.zxid is None:
+        If two servers claim to lead, the higher epoch wins: the other has not noticed its loss yet. A claim for a
+        recently ended epoch is also stale, even if the successor does not respond. If that claim persists, the ensemble
+        was restored from a backup.
+        """
+        claimants = [server_id for server_id, role in roles.items() if role in ("leading", "standalone")]
+        leader = max(claimants, key=self._epoch_of, default="")
+        if (
+            leader
+            and roles[leader] == "leading"
+            and self._epoch_of(leader) < self._last_epoch
+            and now - self._last_epoch_seen_at < STALE_LEADER_WINDOW_MS
+        ):
+            leader = ""
+        elif leader:
+            self._last_epoch = self._epoch_of(leader)
+            self._last_epoch_seen_at = now
+        for server_id in claimants:
+            if server_id != leader and roles[server_id] == "leading":
+                roles[server_id] = "looking"
+        return leader
+
+    def _lag(self, probe: Probe, leader_probe: Probe | None) -> int | None:
+        """Return how many transactions a learner is behind the leader, or None if that is unknown.
+
+        After an election, a follower reports a zxid of the previous epoch until the next write. If that is the epoch's
+        highest zxid, as confirmed by another server, the follower lacks only the transactions of the new epoch.
+        """
+        if leader_probe is None or leader_probe.zxid is None or probe.zxid is None:
             return None
-        epoch, counter = lead.zxid >> 32, lead.zxid & 0xFFFFFFFF
+        epoch = leader_probe.zxid >> 32
+        counter = leader_probe.zxid & 0xFFFFFFFF
         if probe.zxid >> 32 == epoch:
             return max(0, counter - (probe.zxid & 0xFFFFFFFF))
-        last, showed = max((one for before, one in self._highest.items() if before < epoch), default=(-1, set[str]()))
-        return counter if probe.zxid == last and showed - {probe.member.id} else None
+        last_zxid, reporters = max(
+            (entry for earlier_epoch, entry in self._highest_zxid_by_epoch.items() if earlier_epoch < epoch),
+            default=(-1, set[str]()),
+        )
+        return counter if probe.zxid == last_zxid and reporters - {probe.member.id} else None
 
-    def _epoch_of(self, ident: str) -> int:
-        """Of one that leads. Where it tells none, it is the latest that was led: a later one has another leader."""
-        zxid = self._probes[ident].zxid
-        if ident in self._possible_leaders:
-            return max(self._reign, self._follower_epoch())
-        return zxid >> 32 if zxid is not None else self._reign
+    def _epoch_of(self, server_id: str) -> int:
+        """Return the epoch of a leader. If it reports no zxid, assume the last known epoch."""
+        zxid = self._probes[server_id].zxid
+        if server_id in self._possible_leaders:
+            return max(self._last_epoch, self._follower_epoch())
+        return zxid >> 32 if zxid is not None else self._last_epoch
 
-    def _server(
-        self, ident: str, probe: Probe, lead: Probe | None, decisive: bool, link: tuple[str, Ms | None], now: Ms
+    def _build_server(
+        self,
+        server_id: str,
+        probe: Probe,
+        leader_probe: Probe | None,
+        decisive: bool,
+        link: tuple[str, Ms | None],
+        now: Ms,
     ) -> Server:
-        role, since = self._roles[ident]
-        process = self._processes.get(f"server-{ident}")
-        pace = self.paces.of(ident, now) if role not in {*_SILENT, "looking"} else None
+        role, since = self._roles[server_id]
+        process = self._processes.get(f"server-{server_id}")
+        latency = self.latencies.recent(server_id, now) if role not in {*_UNRESPONSIVE_ROLES, "looking"} else None
         return Server(
-            id=ident,
+            id=server_id,
             address=_address(probe.member),
             guessed=probe.member.address_certainty == "guess",
             role=role,
@@ -523,21 +606,21 @@ class EnsembleState:
             weight=probe.member.weight,
             version=probe.version,
             zxid=format_hex(probe.zxid) if probe.zxid is not None and role != "down" else "",
-            behind=self._behind(probe, lead) if role in ("following", "observing") else None,
+            behind=self._lag(probe, leader_probe) if role in ("following", "observing") else None,
             latency=probe.latency,
             connections=probe.connections,
             outstanding=probe.outstanding,
             znodes=probe.znodes,
             process=process.state if process else "",
             pid=process.pid if process and process.is_running else None,
-            recent=pace.mean if pace is not None else None,
-            requests=pace.requests if pace is not None else None,
-            reason=self._reason(ident, probe, now),
+            recent=latency.mean if latency is not None else None,
+            requests=latency.requests if latency is not None else None,
+            reason=self._describe_status(server_id, probe, now),
             link=link[0],
             link_since=link[1] if link[0] else None,
-            actions=_actions(process),
-            since_or_earlier=ident in self._unwitnessed,
-            contact=self._evidence.contact(ident),
+            actions=_available_actions(process),
+            since_or_earlier=server_id in self._unobserved_role_changes,
+            contact=self._evidence.contact(server_id),
         )
 
 
@@ -545,8 +628,8 @@ def _address(member: Member) -> str:
     return member.address if member.address_certainty != "nowhere" else ""
 
 
-def _actions(process: Process | None) -> list[str]:
+def _available_actions(process: Process | None) -> list[str]:
     if process is None or not process.state:
         return []
-    now = {"running": ["stop", "kill", "pause"], "paused": ["kill", "resume"]}.get(process.state, ["start"])
-    return [*now, "remove", "wipe"]
+    actions = {"running": ["stop", "kill", "pause"], "paused": ["kill", "resume"]}.get(process.state, ["start"])
+    return [*actions, "remove", "wipe"]

@@ -1,4 +1,4 @@
-"""Topic ``status``: how far people can trust a page, from the session and the quorum. Pure."""
+"""The ``status`` topic: how current the displayed data is, based on the bridge's session and the quorum."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ from zkbridge.protocol.ensemble import Quorum
 from zkbridge.protocol.status import SEPARATE_INSTALLATIONS_HINT, Overhead, Status
 from zkbridge.zookeeper.diagnosis import PRECISE_CODES
 
-_WINDOW = 60
+RATE_WINDOW_SECONDS = 60
 
 
-class Rates:
+class ChangeRates:
     """The number of changes in each of the last 60 full seconds."""
 
     def __init__(self) -> None:
@@ -23,59 +23,59 @@ class Rates:
     def add(self, count: int, now: Ms) -> None:
         second = int(now // 1000)
         self._counts[second] = self._counts.get(second, 0) + count
-        for old in [known for known in self._counts if known < second - _WINDOW]:
-            del self._counts[old]
+        for expired in [bucket for bucket in self._counts if bucket < second - RATE_WINDOW_SECONDS]:
+            del self._counts[expired]
 
-    def count(self, now: Ms) -> int:
-        """The changes in the last full second."""
+    def last_second(self, now: Ms) -> int:
+        """Return the number of changes in the last full second."""
         return self._counts.get(int(now // 1000) - 1, 0)
 
-    def last(self, now: Ms) -> list[int]:
-        """The changes in each of the last 60 full seconds, oldest first; empty if there were none."""
+    def recent_counts(self, now: Ms) -> list[int]:
+        """Return the changes in each of the last 60 full seconds, oldest first, or an empty list if there were none."""
         second = int(now // 1000)
-        counts = [self._counts.get(known, 0) for known in range(second - _WINDOW, second)]
+        counts = [self._counts.get(bucket, 0) for bucket in range(second - RATE_WINDOW_SECONDS, second)]
         return counts if any(counts) else []
 
 
-def value(
+def build_status(
     facts: SessionStatus,
     quorum: Quorum | None,
-    quorum_lost: Ms | None,
+    quorum_lost_at: Ms | None,
     cluster: str,
     lab: bool,
     znodes: int,
-    rates: Rates,
-    cost: Overhead | None,
+    rates: ChangeRates,
+    overhead: Overhead | None,
     now: Ms,
 ) -> Status:
-    """``quorum``, and since when it is lost, come from the probes. They are None until a server was asked."""
-    # Before the first connection the session knows better why there is none: a wrong port, no such host. Until it
-    # knows, nothing is known.
-    claimable = facts.epoch > 0 or (facts.problem is not None and facts.problem.code == "no-quorum")
-    lost = (
+    """Compute the topic's value. ``quorum`` and ``quorum_lost_at`` are None until the servers have been polled."""
+    # Before the first connection, failed probes may just mean a wrong host or port, which the session diagnoses better.
+    can_report_no_quorum = facts.epoch > 0 or (facts.problem is not None and facts.problem.code == "no-quorum")
+    is_quorum_lost = (
         facts.state != "read-only"
-        and claimable
+        and can_report_no_quorum
         and quorum is not None
         and quorum.size > 0
         and not quorum.has_quorum
-        and quorum_lost is not None
+        and quorum_lost_at is not None
     )
     problem = facts.problem
     since = facts.since
-    if lost and quorum is not None and quorum_lost is not None:
-        since = quorum_lost
-        text = f"The ensemble has no quorum: it {quorum.message}."
+    if is_quorum_lost and quorum is not None and quorum_lost_at is not None:
+        since = quorum_lost_at
+        message = f"The ensemble has no quorum: it {quorum.message}."
         hint = "It recovers once enough servers are running and have elected a leader."
         if quorum.size == 1:
-            text, hint = "The only server is not serving requests.", "Reads and writes fail until it recovers."
+            message = "The only server is not serving requests."
+            hint = "Reads and writes fail until it recovers."
         elif quorum.up >= quorum.required:
-            text = "Enough servers are up, but there is no leader. Writes fail until one is elected."
+            message = "Enough servers are up, but there is no leader. Writes fail until one is elected."
         # An expired certificate, for example, also fails the probes, and is the more useful thing to report.
         if problem is None or problem.code not in PRECISE_CODES:
-            problem = Problem("no-quorum", text, hint)
-    seconds = rates.last(now)
+            problem = Problem("no-quorum", message, hint)
+    recent_counts = rates.recent_counts(now)
     return Status(
-        state="no-quorum" if lost else facts.state,
+        state="no-quorum" if is_quorum_lost else facts.state,
         since=since,
         cluster=cluster,
         epoch=facts.epoch,
@@ -85,11 +85,11 @@ def value(
         session=format_hex(facts.session) if facts.session else "",
         timeout=facts.timeout_ms,
         znodes=znodes,
-        rate=float(seconds[-1]) if seconds else 0.0,
-        rates=seconds,
+        rate=float(recent_counts[-1]) if recent_counts else 0.0,
+        rates=recent_counts,
         read=facts.znodes_read,
         transactions=facts.uses_transaction_stream,
-        overhead=cost,
+        overhead=overhead,
         problem=problem,
     )
 
@@ -113,35 +113,35 @@ def add_foreign_addresses(problem: Problem | None, addresses: Sequence[str]) -> 
     return Problem(problem.code, f"{problem.message} {message}", problem.hint)
 
 
-SECOND = 1_000.0
+MS_PER_SECOND = 1_000.0
 
 
-class Meter:
-    """What Zooscope costs the ensemble: rates, computed once a second from counts.
-
-    ``value`` belongs to the last full second.
-    """
+class OverheadMeter:
+    """Convert the counters of Zooscope's load on the ensemble into rates for the last full second."""
 
     def __init__(self) -> None:
         self.value: Overhead | None = None
-        self._before: MirrorOverhead | None = None
-        self._since: Ms = 0.0
+        self._previous: MirrorOverhead | None = None
+        self._previous_at: Ms = 0.0
 
-    def take(self, costs: MirrorOverhead, now: Ms) -> bool:
-        """Store the counts at ``now``, a few times a second. True if ``value`` has changed."""
-        before, passed = self._before, now - self._since
-        if before is not None and 0 <= passed < SECOND:
+    def update(self, costs: MirrorOverhead, now: Ms) -> bool:
+        """Sample the counters, at most once per second. Return whether ``value`` has changed."""
+        previous = self._previous
+        elapsed_ms = now - self._previous_at
+        if previous is not None and 0 <= elapsed_ms < MS_PER_SECOND:
             return False
-        self._before, self._since = costs, now
-        if before is None or passed < 0:
+        self._previous = costs
+        self._previous_at = now
+        if previous is None or elapsed_ms < 0:
             return False
         value = Overhead(
             watches=costs.watches,
-            requests=round((costs.requests - before.requests) * SECOND / passed, 1),
-            received_bytes=round((costs.received_bytes - before.received_bytes) * SECOND / passed),
+            requests=round((costs.requests - previous.requests) * MS_PER_SECOND / elapsed_ms, 1),
+            received_bytes=round((costs.received_bytes - previous.received_bytes) * MS_PER_SECOND / elapsed_ms),
             checked=costs.checked,
             mismatches=costs.mismatches,
             last_mismatch_at=costs.last_mismatch,
         )
-        differs, self.value = value != self.value, value
-        return differs
+        changed = value != self.value
+        self.value = value
+        return changed

@@ -1,4 +1,4 @@
-"""Topic ``plots``: values of each second, kept for ten minutes, two hours and a day. Pure."""
+"""Time series for the ``charts`` topic: per-second samples, downsampled for spans of 10 minutes, 2 hours and a day."""
 
 from __future__ import annotations
 
@@ -9,161 +9,163 @@ from math import isfinite
 import msgspec
 
 from zkbridge.protocol.base import Ms, Problem
-from zkbridge.protocol.charts import BUCKET_MS_BY_SPAN, DURATION_MS_BY_SPAN, Line
-from zkbridge.protocol.charts import Charts as Value
+from zkbridge.protocol.charts import BUCKET_MS_BY_SPAN, DURATION_MS_BY_SPAN, Charts, Line
 from zkbridge.protocol.ensemble import Server
 
-Key = tuple[str, str]
-"""A line: (kind, id of the server or '')."""
+# The metric, and the server ID or '' for the whole ensemble.
+SeriesKey = tuple[str, str]
 
-MOST_LINES = 322
-"""Lines that are kept: five for each of 64 servers, and two for the ensemble."""
+MAX_SERIES = 322  # Five for each of 64 servers, and two for the ensemble.
 
 GAP = "-"
 
 
 class Row(msgspec.Struct, frozen=True):
-    """A finished bucket. ``text`` has a cell for each of ``lines``, see `zkbridge.protocol.charts.Plots`."""
+    """A closed bucket. ``text`` has one cell per line, in the format of `zkbridge.protocol.charts.Charts`."""
 
     number: int
-    lines: tuple[Key, ...]
+    lines: tuple[SeriesKey, ...]
     text: str
 
 
-class Sum:
-    """The values of one line in the current bucket."""
+class Aggregate:
+    """The samples of one series in the open bucket."""
 
-    __slots__ = ("count", "least", "most", "total")
+    __slots__ = ("count", "maximum", "minimum", "total")
 
     def __init__(self, value: float) -> None:
-        self.least = self.most = self.total = value
+        self.minimum = self.maximum = self.total = value
         self.count = 1
 
     def add(self, value: float) -> None:
-        self.least, self.most = min(self.least, value), max(self.most, value)
+        self.minimum = min(self.minimum, value)
+        self.maximum = max(self.maximum, value)
         self.total += value
         self.count += 1
 
     def cell(self) -> str:
-        least, most = figure(self.least), figure(self.most)
-        return least if least == most else f"{least}/{figure(self.total / self.count)}/{most}"
+        minimum = format_number(self.minimum)
+        maximum = format_number(self.maximum)
+        return minimum if minimum == maximum else f"{minimum}/{format_number(self.total / self.count)}/{maximum}"
 
 
-class Ring:
-    """The last ``size`` buckets of ``step`` ms. ``stamp`` rises when rows were added or removed.
+class BucketRing:
+    """The last ``size`` buckets of ``step_ms`` each. ``stamp`` increases whenever rows are added or removed.
 
-    A bucket keeps the lowest, mean and highest value, so that no spike is averaged away. If nothing was measured, there
-    is no row: that is a gap.
+    A bucket keeps the minimum, mean and maximum, so that spikes are not averaged away. A bucket without samples has no
+    row, and appears as a gap.
     """
 
-    def __init__(self, step: int, size: int) -> None:
-        self.step, self.size = step, size
+    def __init__(self, step_ms: int, size: int) -> None:
+        self.step_ms = step_ms
+        self.size = size
         self.stamp = 1
-        self.lines: tuple[Key, ...] = ()
-        self._rows: dict[int, Row] = {}
-        """In the order of their numbers."""
-        self._seen: dict[Key, int] = {}
-        """The last row in which a line has a value."""
-        self._number = 0
-        self._open: dict[Key, Sum] = {}
+        self.lines: tuple[SeriesKey, ...] = ()
+        self._rows: dict[int, Row] = {}  # Ordered by bucket number.
+        self._last_bucket_by_series: dict[SeriesKey, int] = {}
+        self._current_bucket = 0
+        self._aggregates: dict[SeriesKey, Aggregate] = {}
 
     def __len__(self) -> int:
         return len(self._rows)
 
-    def add(self, samples: Mapping[Key, float], now: Ms) -> list[Row]:
-        """Add the values of ``now``. Returns the rows that are finished."""
-        over = self.tick(now)
+    def add(self, samples: Mapping[SeriesKey, float], now: Ms) -> list[Row]:
+        """Add samples taken at ``now``, and return the rows that this closes."""
+        closed = self.tick(now)
         for key, value in samples.items():
             if not isfinite(value):
                 continue
-            known = self._open.get(key)
-            if known is not None:
-                known.add(value)
-            elif len(self._open) < MOST_LINES:
-                self._open[key] = Sum(value)
-        return over
+            aggregate = self._aggregates.get(key)
+            if aggregate is not None:
+                aggregate.add(value)
+            elif len(self._aggregates) < MAX_SERIES:
+                self._aggregates[key] = Aggregate(value)
+        return closed
 
     def tick(self, now: Ms) -> list[Row]:
-        """Time passes. Returns the rows that are finished."""
-        number = int(now // self.step)
-        if number == self._number:
+        """Advance to ``now``, and return the rows that this closes."""
+        number = int(now // self.step_ms)
+        if number == self._current_bucket:
             return []
-        over: list[Row] = []
-        if number < self._number:
-            self._forget_from(number)  # the clock was set back: that time has not come
-        elif self._open:
-            over.append(self._close())
-        self._number, self._open = number, {}
-        self._forget_before(number - self.size)
-        return over
+        closed: list[Row] = []
+        if number < self._current_bucket:
+            self._drop_from(number)  # The clock was set back, so these rows are in the future.
+        elif self._aggregates:
+            closed.append(self._close_bucket())
+        self._current_bucket = number
+        self._aggregates = {}
+        self._drop_before(number - self.size)
+        return closed
 
     def load(self, rows: Iterable[Row], now: Ms) -> None:
         """Add rows from an earlier run, in any order. Rows that are too old, or in the future, are ignored."""
-        number = int(now // self.step)
-        kept = {row.number: row for row in rows if number - self.size <= row.number < number}
-        for row in sorted(kept.values(), key=lambda row: row.number):
+        number = int(now // self.step_ms)
+        rows_by_number = {row.number: row for row in rows if number - self.size <= row.number < number}
+        for row in sorted(rows_by_number.values(), key=lambda row: row.number):
             if row.number not in self._rows:
-                self._put(row)
+                self._store(row)
         self._rows = dict(sorted(self._rows.items()))
-        self._number = max(self._number, number)
+        self._current_bucket = max(self._current_bucket, number)
         self.stamp += 1
 
     def rows(self) -> dict[str, str]:
-        """By their numbers as texts, oldest first."""
+        """Return the text of each row by bucket number, oldest first."""
         return {str(number): row.text for number, row in self._rows.items()}
 
-    def _close(self) -> Row:
-        found = self._open
-        row = Row(self._number, tuple(found), " ".join(total.cell() for total in found.values()))
+    def _close_bucket(self) -> Row:
+        text = " ".join(aggregate.cell() for aggregate in self._aggregates.values())
+        row = Row(self._current_bucket, tuple(self._aggregates), text)
         self.stamp += 1
-        return self._put(row)
+        return self._store(row)
 
-    def _put(self, row: Row) -> Row:
-        """Keep a row, its cells in the order of our lines; lines that are new come to the end."""
+    def _store(self, row: Row) -> Row:
+        """Store a row with its cells in the order of ``lines``, appending any new series."""
         cells = dict(zip(row.lines, row.text.split(" "), strict=False))
         for key, cell in cells.items():
-            if cell != GAP and (key in self._seen or len(self._seen) < MOST_LINES):
-                if key not in self._seen:
+            if cell != GAP and (key in self._last_bucket_by_series or len(self._last_bucket_by_series) < MAX_SERIES):
+                if key not in self._last_bucket_by_series:
                     self.lines = (*self.lines, key)
-                self._seen[key] = max(row.number, self._seen.get(key, row.number))
-        self._rows[row.number] = told = Row(row.number, self.lines, _join(cells, self.lines))
-        return told
+                self._last_bucket_by_series[key] = max(row.number, self._last_bucket_by_series.get(key, row.number))
+        self._rows[row.number] = Row(row.number, self.lines, _join_cells(cells, self.lines))
+        return self._rows[row.number]
 
-    def _forget_before(self, number: int) -> None:
-        gone = [known for known in self._rows if known < number]
-        if not gone:
+    def _drop_before(self, number: int) -> None:
+        expired = [bucket for bucket in self._rows if bucket < number]
+        if not expired:
             return
-        for known in gone:
-            del self._rows[known]
-        self._drop({key for key, last in self._seen.items() if last < number})
+        for bucket in expired:
+            del self._rows[bucket]
+        self._drop_series({key for key, last in self._last_bucket_by_series.items() if last < number})
         self.stamp += 1
 
-    def _forget_from(self, number: int) -> None:
-        for known in [known for known in self._rows if known >= number]:
-            del self._rows[known]
-        self._seen = {key: min(last, number) for key, last in self._seen.items()}
+    def _drop_from(self, number: int) -> None:
+        for bucket in [bucket for bucket in self._rows if bucket >= number]:
+            del self._rows[bucket]
+        self._last_bucket_by_series = {key: min(last, number) for key, last in self._last_bucket_by_series.items()}
         self.stamp += 1
 
-    def _drop(self, keys: set[Key]) -> None:
-        """Lines that have no value left: those after them move up in every row."""
+    def _drop_series(self, keys: set[SeriesKey]) -> None:
+        """Remove series that have no samples left, and their cells in every row."""
         if not keys:
             return
-        self._seen = {key: last for key, last in self._seen.items() if key not in keys}
+        self._last_bucket_by_series = {
+            key: last for key, last in self._last_bucket_by_series.items() if key not in keys
+        }
         self.lines = tuple(key for key in self.lines if key not in keys)
         for number, row in self._rows.items():
             cells = dict(zip(row.lines, row.text.split(" "), strict=False))
-            self._rows[number] = Row(number, self.lines, _join(cells, self.lines))
+            self._rows[number] = Row(number, self.lines, _join_cells(cells, self.lines))
 
 
-def _join(cells: Mapping[Key, str], lines: tuple[Key, ...]) -> str:
-    told = [cells.get(key, GAP) for key in lines]
-    while told and told[-1] == GAP:
-        told.pop()
-    return " ".join(told)
+def _join_cells(cells: Mapping[SeriesKey, str], lines: tuple[SeriesKey, ...]) -> str:
+    ordered_cells = [cells.get(key, GAP) for key in lines]
+    while ordered_cells and ordered_cells[-1] == GAP:
+        ordered_cells.pop()
+    return " ".join(ordered_cells)
 
 
-def figure(value: float) -> str:
-    """A number with at most four digits. Whole numbers are not shortened."""
+def format_number(value: float) -> str:
+    """Format a number with four significant digits. Integers are not rounded."""
     if value == int(value) and abs(value) < 1e15:
         return str(int(value))
     return f"{value:.4g}"
@@ -171,76 +173,81 @@ def figure(value: float) -> str:
 
 SPANS = tuple(BUCKET_MS_BY_SPAN)
 
-SILENT = frozenset({"down", "unknown", "looking"})
-"""Roles of servers for which nothing is measured."""
+UNMEASURED_ROLES = frozenset({"down", "unknown", "looking"})
 
-MOST_WAITING = 2_000
-"""Rows that can wait to be written to disk. If there are more, the oldest are not written."""
+MAX_PENDING_ROWS = 2_000  # Beyond this, the oldest rows are never written to disk.
 
 
-class Plots:
-    """Call ``add`` and ``tick`` as time passes. ``take`` gives the rows for the disk."""
+class TimeSeries:
+    """One `BucketRing` per span. If ``is_persisted`` is set, closed rows are queued for `take_pending_rows`."""
 
     def __init__(self) -> None:
         self.rings = {
-            span: Ring(BUCKET_MS_BY_SPAN[span], DURATION_MS_BY_SPAN[span] // BUCKET_MS_BY_SPAN[span]) for span in SPANS
+            span: BucketRing(BUCKET_MS_BY_SPAN[span], DURATION_MS_BY_SPAN[span] // BUCKET_MS_BY_SPAN[span])
+            for span in SPANS
         }
-        self.kept = False
-        """Whether somebody writes down what `take` gives."""
+        self.is_persisted = False
         self.problem: Problem | None = None
-        self._waiting: deque[tuple[str, Row]] = deque(maxlen=MOST_WAITING)
+        self._pending: deque[tuple[str, Row]] = deque(maxlen=MAX_PENDING_ROWS)
         self._stamps: dict[str, int] = {}
 
-    def add(self, samples: Mapping[Key, float], now: Ms) -> list[str]:
-        """Add the values of ``now``. Returns the spans that have changed."""
-        return self._over({span: ring.add(samples, now) for span, ring in self.rings.items()})
+    def add(self, samples: Mapping[SeriesKey, float], now: Ms) -> list[str]:
+        """Add samples taken at ``now``, and return the spans that have changed."""
+        return self._collect({span: ring.add(samples, now) for span, ring in self.rings.items()})
 
     def load(self, rows: Iterable[tuple[str, Row]], now: Ms) -> None:
-        """Add the rows that an earlier run has kept."""
+        """Restore the rows that an earlier run persisted."""
         by_span: dict[str, list[Row]] = {span: [] for span in SPANS}
         for span, row in rows:
             by_span[span].append(row)
-        for span, found in by_span.items():
-            self.rings[span].load(found, now)
+        for span, span_rows in by_span.items():
+            self.rings[span].load(span_rows, now)
 
-    def take(self) -> list[tuple[str, Row]]:
-        """The rows that were finished since the last call."""
-        rows = list(self._waiting)
-        self._waiting.clear()
+    def take_pending_rows(self) -> list[tuple[str, Row]]:
+        """Return the rows that have been closed since the last call."""
+        rows = list(self._pending)
+        self._pending.clear()
         return rows
 
-    def value(self, span: str) -> Value:
+    def value(self, span: str) -> Charts:
         ring = self.rings[span]
         lines = [Line(kind, server) for kind, server in ring.lines]  # type: ignore[arg-type]
-        return Value(span, ring.step, DURATION_MS_BY_SPAN[span], lines, ring.rows(), self.kept, self.problem)  # type: ignore[arg-type]
+        duration_ms = DURATION_MS_BY_SPAN[span]
+        return Charts(span, ring.step_ms, duration_ms, lines, ring.rows(), self.is_persisted, self.problem)  # type: ignore[arg-type]
 
-    def _over(self, over: dict[str, list[Row]]) -> list[str]:
-        if self.kept:
-            self._waiting.extend((span, row) for span, rows in over.items() for row in rows)
+    def _collect(self, closed: dict[str, list[Row]]) -> list[str]:
+        if self.is_persisted:
+            self._pending.extend((span, row) for span, rows in closed.items() for row in rows)
         stamps = {span: ring.stamp for span, ring in self.rings.items()}
-        differ = [span for span, stamp in stamps.items() if stamp != self._stamps.get(span)]
+        changed_spans = [span for span, stamp in stamps.items() if stamp != self._stamps.get(span)]
         self._stamps = stamps
-        return differ
+        return changed_spans
 
 
-def measured(servers: Iterable[Server], untold: Container[str], passing: Container[str] = ()) -> dict[Key, float]:
-    """What each server that answers told of itself. The one that leads lags behind nobody. Of those that are
-    ``untold`` the average since they began is all that is known of latency. Of names that are ``passing`` nothing is
-    kept: they last until the configuration is read."""
-    samples: dict[Key, float] = {}
+def server_samples(
+    servers: Iterable[Server], without_latency_totals: Container[str], provisional_ids: Container[str] = ()
+) -> dict[SeriesKey, float]:
+    """Extract the chart samples of the servers that are responding.
+
+    Args:
+        servers: The current state of the servers.
+        without_latency_totals: Servers for which only the average latency since startup is available.
+        provisional_ids: Servers to skip, because their IDs will change when the configuration has been read.
+    """
+    samples: dict[SeriesKey, float] = {}
     for server in servers:
-        if server.role in SILENT or server.id in passing:
+        if server.role in UNMEASURED_ROLES or server.id in provisional_ids:
             continue
-        behind = 0 if server.role == "leading" else server.behind
-        average = server.latency if server.id in untold else None
-        figures = (
+        lag = 0 if server.role == "leading" else server.behind
+        average = server.latency if server.id in without_latency_totals else None
+        metrics = (
             ("latency", server.recent),
             ("average", average),
-            ("lag", behind),
+            ("lag", lag),
             ("connections", server.connections),
             ("outstanding", server.outstanding),
         )
-        for kind, value in figures:
+        for kind, value in metrics:
             if value is not None:
                 samples[kind, server.id] = float(value)
     return samples

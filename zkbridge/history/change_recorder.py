@@ -57,7 +57,7 @@ from zkbridge.model.znode import TTL_OWNER, PackedZnode, join, kind_of, name_of,
 from zkbridge.protocol.base import CommandError, Ms, Path, Problem
 from zkbridge.protocol.editing import HIDDEN_DIGEST_SUFFIX, OPEN_ACL, AclEntry
 from zkbridge.protocol.znodes import Change, MissingValue
-from zkbridge.sessions.registry import OWN
+from zkbridge.sessions.registry import OWN_SESSION_NAME
 from zkbridge.zookeeper.session import ZooKeeperError
 
 PERIOD = 0.5
@@ -198,7 +198,7 @@ class Recorder:
         if self._kept and session not in self._ours:
             self._ours.add(session)
             # Its changes have the names of people. It is known by its own name, too, once it is gone.
-            self._turns.append(Turn(session, zxid, 0, False, name=OWN))
+            self._turns.append(Turn(session, zxid, 0, False, name=OWN_SESSION_NAME))
         self._people[zxid] = who, session
         if len(self._people) > PEOPLE:
             del self._people[next(iter(self._people))]

@@ -59,7 +59,7 @@ from zkbridge.model.visibility import with_ancestors
 from zkbridge.model.znode import displayed_kind, join, name_of, owner_of, parent_of, unpack
 from zkbridge.protocol.editing import OPEN_ACL
 from zkbridge.protocol.znodes import MissingValue
-from zkbridge.sessions.registry import OWN
+from zkbridge.sessions.registry import OWN_SESSION_NAME
 
 FILE = "changes.duckdb"
 
@@ -905,7 +905,7 @@ class Store:
             ephemerals = []
             if query.sessions:
                 statement = _EPHEMERALS.format(sessions=", ".join(f"{session:d}" for session in query.sessions))
-                ephemerals = self._database.execute(statement, {"own_name": OWN}).fetchall()
+                ephemerals = self._database.execute(statement, {"own_name": OWN_SESSION_NAME}).fetchall()
             lineage = with_ancestors(path for _, path, _ in ephemerals)
             return Protection(self._closed({*query.paths, *lineage}), ephemerals)
 

@@ -56,18 +56,18 @@ class MomentCommand:
             value = await made[topic.name](topic, at)
         except InvalidTopicError as bad:
             raise CommandError("bad-request", bad.problem.message, bad.problem.hint) from None
-        return PastTopic(znode_topic.marked(value, self._rights.hidden))
+        return PastTopic(znode_topic.mark_redacted(value, self._rights.hidden))
 
     async def _children(self, topic: Topic, at: int) -> Message:
-        asked = children_topic.window(topic)
-        question = ReadDirectory(asked.path, at, asked.order, asked.wanted, asked.offset, asked.limit)
+        asked = children_topic.parse_window(topic)
+        question = ReadDirectory(asked.path, at, asked.order, asked.name_filter, asked.offset, asked.limit)
         found = await self._read(question)
         names = [name_of(one.path) for one in found.znodes if one.path != asked.path]
         tree, log, holder = self._tree([found]), ChangeLog(), self._holder(found.log)
         then = children_topic.ChildrenTopic(tree, log, self._groups(tree, at, whole=len(names) == found.total), holder)
         for one in found.log:
-            then.changed(log.append(entry_of(one)))
-        return then.shown(asked, names, found.total)
+            then.on_change(log.append(entry_of(one)))
+        return then.build_value(asked, names, found.total)
 
     async def _znode(self, topic: Topic, at: int) -> Message:
         path = topic.parameters["path"]
@@ -77,7 +77,7 @@ class MomentCommand:
             around.append(await self._read(ReadDirectory(parent_of(path), at, limit=SIBLINGS)))
         tree, holder = self._tree(around[::-1]), self._holder([one for directory in around for one in directory.log])
         groups = self._groups(tree, at, whole=all(one.total <= SIBLINGS for one in around))
-        value = znode_topic.value(path, None, tree, groups, holder)
+        value = znode_topic.build_znode(path, None, tree, groups, holder)
         if not value.exists or value.locked:
             return value
         live = await self._rights.checked([path], CHECK)
@@ -87,18 +87,25 @@ class MomentCommand:
         return msgspec.structs.replace(value, data="", preview=0, missing_reason=unseen) if unseen else value
 
     async def _changes(self, topic: Topic, at: int) -> Message:
-        question = ReadLog(topic.parameters.get("prefix", "/"), at, changes_topic.limit(topic) + changes_topic.FILLED)
+        question = ReadLog(
+            topic.parameters.get("prefix", "/"),
+            at,
+            changes_topic.parse_limit(topic) + changes_topic.BACKFILL_TARGET_ENTRIES,
+        )
         found = await self._recorder.read_log(question)
         rows = [one for one in found.log if one.row.kind != "gap" or one.row.since]
         heard = next((at for at, one in enumerate(rows) if not _is_found(one.row)), len(rows))
         tree = grown({join(one.row.parent, one.row.name): _set(one.row) for one in rows[:heard]})
         entries = [entry_of(one) for one in rows[heard:]]
         writes = sum(entry.writes for entry in entries if entry.kind != "gap")
-        log, authors = ChangeLog(last=found.last - len(entries), writes=found.writes - writes), changes_topic.Authors()
+        log, authors = (
+            ChangeLog(last=found.last - len(entries), writes=found.writes - writes),
+            changes_topic.ChangeAuthors(),
+        )
         for entry in entries:
             log.append(entry)
-        authors.take([transaction_of(one.row) for one in rows[heard:] if one.row.session], "")
-        return changes_topic.value(topic, log, tree, authors, self._holder(found.log))
+        authors.add_transactions([transaction_of(one.row) for one in rows[heard:] if one.row.session], "")
+        return changes_topic.build_changes(topic, log, tree, authors, self._holder(found.log))
 
     async def _read(self, wanted: ReadDirectory) -> PastDirectory:
         found = await self._recorder.read_directory(wanted)

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import duckdb
 
-from zkbridge.sessions.registry import OWN
+from zkbridge.sessions.registry import OWN_SESSION_NAME
 
 _CHANGE_TABLES = ("sorted", "recent")
 
@@ -58,7 +58,7 @@ def open_purged(
 
 def _erase(database: duckdb.DuckDBPyConnection, path: str, *, is_hidden: bool) -> None:
     # Names go first: once the rows are deleted, nothing shows which sessions owned them.
-    owners = {"path": path, "own_name": OWN}
+    owners = {"path": path, "own_name": OWN_SESSION_NAME}
     database.execute(f"UPDATE turns SET name = '' WHERE name <> '' AND session IN ({_OWNERS})", owners)
     for table in _CHANGE_TABLES:
         database.execute(f"UPDATE {table} SET who = '' WHERE who <> '' AND session IN ({_OWNERS})", owners)

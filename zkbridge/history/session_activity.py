@@ -69,7 +69,7 @@ class LifeCommands:
         return SessionActivityDetail(float(found.since), self._life(past, known), places, went[:WENT], len(went) > WENT)
 
     def _life(self, past: PastSession, known: Session | None) -> SessionActivity:
-        exists = True if known is not None else False if past.closed or self._shown.tells == "all" else None
+        exists = True if known is not None else False if past.closed or self._shown.coverage == "all" else None
         cause = "ended" if past.by else "expired" if past.expired else "closed"
         return SessionActivity(
             format_hex(past.session),

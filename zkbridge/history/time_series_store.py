@@ -22,7 +22,7 @@ from urllib.parse import quote
 
 import msgspec
 
-from zkbridge.ensemble.time_series import MOST_LINES, Row
+from zkbridge.ensemble.time_series import MAX_SERIES, Row
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.charts import BUCKET_MS_BY_SPAN, DURATION_MS_BY_SPAN
 
@@ -256,7 +256,7 @@ def _parsed(line: bytes) -> Row | None:
         row = msgspec.json.decode(body, type=Row)
     except (ValueError, msgspec.DecodeError):
         return None
-    return row if len(row.lines) <= MOST_LINES else None
+    return row if len(row.lines) <= MAX_SERIES else None
 
 
 def _count(file: Path) -> int:

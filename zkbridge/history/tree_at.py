@@ -25,7 +25,7 @@ from zkbridge.history.messages import (
 from zkbridge.history.values import DATA_LENGTH, ValueStore
 from zkbridge.model.znode import Znode, join, owner_of, pack, parent_of, unpack
 from zkbridge.protocol.base import Path
-from zkbridge.znodes.children_topic import FADE, numbered
+from zkbridge.znodes.children_topic import TOMBSTONE_TTL_MS, sequence_sort_key
 
 KEPT = 500_000
 """Names of children that are remembered, for whoever scrolls through them."""
@@ -77,7 +77,7 @@ SELECT unnest([made, written, acl]) FROM (
 
 _BEFORE = f"""
 SELECT max({_PLACE}) {_AT} AND kind IN ('created', 'deleted') AND number < {FOUND} GROUP BY parent
-UNION SELECT {_PLACE} {_AT} AND kind = 'deleted' AND number < {FOUND} AND ms > $at - {FADE}
+UNION SELECT {_PLACE} {_AT} AND kind = 'deleted' AND number < {FOUND} AND ms > $at - {TOMBSTONE_TTL_MS}
 """
 
 _COUNTED = f"""
@@ -147,7 +147,7 @@ class Moments:
         if wanted.whole and path in states:
             znodes[0] = self._whole(znodes[0], last_write(states[path]), at)
         deleted = f"SELECT max({_PLACE}) {_AT} AND {_CHILDREN} AND kind = 'deleted' AND number < {FOUND}"
-        gone = self._asked(f"{deleted} AND ms > $at - {FADE} GROUP BY name LIMIT {GONE}", path=path, at=at)
+        gone = self._asked(f"{deleted} AND ms > $at - {TOMBSTONE_TTL_MS} GROUP BY name LIMIT {GONE}", path=path, at=at)
         log = [
             *(row for state in states.values() if (row := last_write(state)).number < FOUND),
             *self._rows(f"above IN ({_keys([path])})", {place for (place,) in gone}),
@@ -205,7 +205,7 @@ class Moments:
             words = f"SELECT name {_AT} AND {where} GROUP BY name HAVING {_THERE} ORDER BY {_SORTED_BY[wanted.order]}"
             names = [name for (name,) in self._asked(words, path=wanted.path, at=wanted.at)]
             if wanted.order == "number":
-                names.sort(key=numbered)
+                names.sort(key=sequence_sort_key)
             found = [name for name in names if wanted.text in name] if wanted.text else names
             self._listings[key] = len(names), found
             while len(self._listings) > 1 and (

@@ -37,7 +37,7 @@ from zkbridge.protocol.tree_playback import ExportScope, ReadTree, RecordedTree
 from zkbridge.protocol.znodes import Change, Changes
 from zkbridge.znodes import changes_topic as changes
 from zkbridge.znodes import znode_topic
-from zkbridge.znodes.children_topic import FADE, ChildrenTopic, Window
+from zkbridge.znodes.children_topic import TOMBSTONE_TTL_MS, ChildrenTopic, Window
 from zkbridge.znodes.commands import Handler, Params, read_params
 from zkbridge.zookeeper.command_client import Answer, CommandClient
 from zkbridge.zookeeper.requests import NO_NODE, ReadAcl
@@ -87,7 +87,7 @@ class PastTreeCommand:
         wanted = read_params(params, ReadTree)
         first, last = (int(min(max(ms, 0.0), END_OF_TIME_MS)) for ms in (wanted.since, wanted.until))
         span = await self._recorder.read_span(
-            ReadSpan(first, last, MOST_ZNODES, MOST_CHANGES, znode_topic.PREVIEW, MOST_DATA)
+            ReadSpan(first, last, MOST_ZNODES, MOST_CHANGES, znode_topic.MAX_PREVIEW_BYTES, MOST_DATA)
         )
         for what, count, most in (
             ("znodes", span.znodes, MOST_ZNODES),
@@ -278,7 +278,7 @@ class _Player:
         self._names, self._counters = names, dict(counters)
         self._tree, self._known, self._log = Tree(), ChangeLog(), ChangeLog()
         """``known`` has earlier changes too, for marks at znodes. The topic ``changes`` is made from ``log``."""
-        self._authors = changes.Authors()
+        self._authors = changes.ChangeAuthors()
         self._finder = lines(self._tree)
         self._children = ChildrenTopic(self._tree, self._known, self._finder, self._holder)
         self._states: dict[Path, dict[str, Row]] = {}
@@ -305,11 +305,13 @@ class _Player:
         heard = {(one.row.zxid, one.row.number): one for one in (*writes, *before)}
         for _, one in sorted(heard.items()):
             self._note(entry_of(one))
-        self._fading.extend(one.row.ms for one in before if one.row.kind == "deleted" and one.row.ms > at - FADE)
+        self._fading.extend(
+            one.row.ms for one in before if one.row.kind == "deleted" and one.row.ms > at - TOMBSTONE_TTL_MS
+        )
         for path in self._states:
             self._tell_znode(path)
             self._tell_children(path, self._tree.names(path))
-        value = changes.value(parse_topic(CHANGES), self._log, self._tree, self._authors, self._holder)
+        value = changes.build_changes(parse_topic(CHANGES), self._log, self._tree, self._authors, self._holder)
         self._tell(CHANGES, {"changes": {}} | msgspec.to_builtins(value))
 
     def make(self, rows: Sequence[Row], ms: int) -> None:
@@ -335,15 +337,15 @@ class _Player:
                 below.setdefault(parent_of(path), set()).add(name_of(path))
         for path, names in below.items():
             self._tell_children(path, names)
-        self._authors.take([transaction_of(row) for row in rows if row.session], "")
+        self._authors.add_transactions([transaction_of(row) for row in rows if row.session], "")
         new = parse_topic(format_topic("changes", limit=min(len(rows), LISTED)))
-        self._tell_changes(changes.value(new, self._log, self._tree, self._authors, self._holder))
+        self._tell_changes(changes.build_changes(new, self._log, self._tree, self._authors, self._holder))
 
     def fade(self, until: int) -> None:
         """Children that were deleted some time ago are not shown any more."""
-        while self._fading and self._fading[0] + FADE <= until:
-            self._at = max(self._at, self._fading.popleft() + FADE)
-            for parent in self._children.fade(self._at):
+        while self._fading and self._fading[0] + TOMBSTONE_TTL_MS <= until:
+            self._at = max(self._at, self._fading.popleft() + TOMBSTONE_TTL_MS)
+            for parent in self._children.expire_deleted(self._at):
                 self._tell_children(parent, ())
 
     def _holder(self, session: int) -> str:
@@ -357,7 +359,7 @@ class _Player:
     def _note(self, entry: Entry) -> Change:
         change = self._known.append(entry)
         if entry.kind != "gap":
-            self._children.changed(change)
+            self._children.on_change(change)
         return change
 
     def _apply(self, row: Row) -> None:
@@ -394,7 +396,7 @@ class _Player:
     # Frames
 
     def _tell_znode(self, path: Path) -> None:
-        value = znode_topic.value(path, None, self._tree, self._finder, self._holder)
+        value = znode_topic.build_znode(path, None, self._tree, self._finder, self._holder)
         if value.exists and (missing := last_write(self._states[path]).missing):
             value = msgspec.structs.replace(value, data="", preview=0, missing_reason=missing)
         self._tell(format_topic("znode", path=path), msgspec.to_builtins(value))
@@ -402,7 +404,7 @@ class _Player:
     def _tell_children(self, path: Path, names: Collection[str]) -> None:
         """Only the children with these ``names`` have changed."""
         window = Window(path, 0, 0, "name", "")
-        value = msgspec.to_builtins(self._children.shown(window, list(names), self._tree.count_children(path)))
+        value = msgspec.to_builtins(self._children.build_value(window, list(names), self._tree.count_children(path)))
         del value["order"]
         known, rows = self._rows.setdefault(path, {}), value.pop("rows")
         changed = create_patch({name: known[name] for name in names if name in known}, rows)

@@ -23,7 +23,7 @@ from zkbridge.protocol.base import Hex, Ms, Path, Sources
 from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom, Phone
 from zkbridge.protocol.events import Lane
 from zkbridge.protocol.groups import Diagram, Failover, Fired, Group, Node, NodeState
-from zkbridge.sessions.registry import FRESH, Known, SessionRegistry
+from zkbridge.sessions.registry import MAX_REPORT_AGE_MS, SessionRegistry, TrackedSession
 from zkbridge.tracing.topic import LensView
 
 FIRED_WATCH_VISIBLE_MS = 10_000
@@ -94,9 +94,9 @@ class DiagramRenderer:
             expiry_high=round(timeout_ms + 1.5 * self._sessions.tick) if timeout_ms else 0,
             blocked_by=queue[0] if is_blocked else "",
             watches_listed_at=self.listed_watches.at
-            if uses_listed_watches and now - self.listed_watches.at > FRESH
+            if uses_listed_watches and now - self.listed_watches.at > MAX_REPORT_AGE_MS
             else None,
-            leaderless=not self._sessions.held,
+            leaderless=not self._sessions.has_quorum,
         )
 
     def leader(self, path: Path) -> str:
@@ -119,7 +119,7 @@ class DiagramRenderer:
         process = self._correlator.get_process(member_id)
         session = parse_hex(process.session)
         ephemerals = sorted(self._tree.owners.get(session, ())) if session else []
-        session_info = self._sessions.sessions.get(session) or Known(session)
+        session_info = self._sessions.sessions.get(session) or TrackedSession(session)
         timeout_ms = process.timeout_ms or session_info.timeout
         joined_at = self._joined_at(slot)
         state, since = self._node_state(process, slot, joined_at, bool(ephemerals), session_info, timeout_ms, now)
@@ -138,8 +138,8 @@ class DiagramRenderer:
             server=""
             if state == "dead"
             else (session_info.server if session_info.connected else "")
-            or self._sessions.addresses.get(process.server, ""),
-            last_seen_at=session_info.heard if state != "dead" else None,
+            or self._sessions.server_ids_by_address.get(process.server, ""),
+            last_seen_at=session_info.last_heard_at if state != "dead" else None,
             group=group,
             znode=slot.path,
             number=slot.member.number if slot.member is not None else None,
@@ -180,7 +180,7 @@ class DiagramRenderer:
         slot: Slot,
         joined_at: Ms | None,
         owns_ephemerals: bool,
-        session_info: Known,
+        session_info: TrackedSession,
         timeout_ms: int,
         now: Ms,
     ) -> tuple[NodeState, Ms]:
@@ -199,12 +199,12 @@ class DiagramRenderer:
             if participant is not None:
                 return ("silent", participant.since) if participant.state == "silent" else ("alive", started_at)
             if (
-                self._sessions.held
-                and session_info.heard is not None
+                self._sessions.has_quorum
+                and session_info.last_heard_at is not None
                 and timeout_ms
-                and session_info.silence > timeout_ms * 2 / 3
+                and session_info.silence_ms > timeout_ms * 2 / 3
             ):
-                return "silent", session_info.heard
+                return "silent", session_info.last_heard_at
             return "alive", started_at
         if slot.departed_at is None or _has_restarted(process, slot):
             return "starting", process.started_at or started_at

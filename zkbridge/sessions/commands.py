@@ -24,7 +24,12 @@ from zkbridge.protocol.sessions import (
     ResolveExpiryOutcome,
     Session,
 )
-from zkbridge.sessions.registry import OWN_SESSION, SessionTopics, since, too_large_to_close
+from zkbridge.sessions.registry import (
+    OWN_SESSION_PROBLEM,
+    SessionTopics,
+    describe_fingerprint_change,
+    too_large_to_close,
+)
 from zkbridge.znodes.commands import Params, read_params
 from zkbridge.znodes.subtree_reader import CatchUp
 from zkbridge.zookeeper.auth import Identity
@@ -78,7 +83,7 @@ class SessionExpiryCommands:
         }
 
     async def preview(self, params: Params) -> ExpiryPreview:
-        return self._registry.parting(format_hex(parse_session_id(read_params(params, PreviewExpiry).id)))
+        return self._registry.expiry_preview(format_hex(parse_session_id(read_params(params, PreviewExpiry).id)))
 
     async def expire(self, params: Params) -> ExpiredSession:
         request = read_params(params, ExpireSession)
@@ -91,7 +96,7 @@ class SessionExpiryCommands:
             )
         self._client.need_live()
         await self._sync_mirror("so the session was not expired")  # Include ephemeral znodes that it has just created.
-        preview = self._registry.parting(format_hex(session))
+        preview = self._registry.expiry_preview(format_hex(session))
         self._validate_expiry(request, session, preview)
         ephemeral_count = len(self._tree.owners.get(session, ()))
         self._expiring.add(session)
@@ -111,7 +116,7 @@ class SessionExpiryCommands:
         self._client.need_live()
         await self._sync_mirror("so the result is not known yet")
         exists = self._exists(session)
-        coverage = self._registry.tells
+        coverage = self._registry.coverage
         is_settled = self._client.clock() - request.at >= CLOSE_SETTLE_MS
         if not exists and (request.owned or coverage == "all"):
             return WriteOutcome(
@@ -134,11 +139,11 @@ class SessionExpiryCommands:
         )
 
     def _exists(self, session: int) -> bool:
-        return self._registry.parting(format_hex(session)).exists or session in self._tree.owners
+        return self._registry.expiry_preview(format_hex(session)).exists or session in self._tree.owners
 
     async def _wait_until_gone(self, session: int, had_ephemerals: bool) -> bool:
         """Return whether the session disappears shortly. A server may disconnect before it acknowledges the close."""
-        if not had_ephemerals and self._registry.tells != "all":
+        if not had_ephemerals and self._registry.coverage != "all":
             return False
         for _ in range(MAX_EXPIRY_POLLS):
             if not self._exists(session):
@@ -155,7 +160,7 @@ class SessionExpiryCommands:
             raise CommandError("invalid-state", message, "Try again in a few seconds.") from None
 
     def _validate_expiry(self, request: ExpireSession, session: int, preview: ExpiryPreview) -> None:
-        refusal = OWN_SESSION if session == self._client.session.id else preview.refusal
+        refusal = OWN_SESSION_PROBLEM if session == self._client.session.id else preview.refusal
         if refusal is not None:
             raise CommandError(refusal.code, refusal.message, refusal.hint)
         if session in self._expiring:
@@ -170,7 +175,9 @@ class SessionExpiryCommands:
                 f"This session owns {protected_path}, which is protected and would be deleted with the session.",
                 "Use ZooKeeper's own tools.",
             )
-        change_description = since(request.mark, preview.mark) if request.mark and preview.exists else ""
+        change_description = (
+            describe_fingerprint_change(request.mark, preview.mark) if request.mark and preview.exists else ""
+        )
         if change_description:
             raise CommandError(
                 "wrong-version",
@@ -263,8 +270,7 @@ class SessionExpiryCommands:
         """Order the servers: first the bridge's own, which is known to be serving, and last the target client's.
 
         On the client's server, attaching to the session closes the client's connection. The client could then reconnect
-        and
-        displace our connection before the close is acknowledged.
+        and displace our connection before the close is acknowledged.
         """
         server_id = server_id or str(session >> 56 & 0xFF)  # The top byte identifies the server that created it.
         client_server_addresses = {member.address for member in self._members() if member.id == server_id}

@@ -92,7 +92,8 @@ def _describe_role_impact(
     application = sanitize_name(group.name)
     if not is_leader:
         leader_note = f" {capitalize_name(leader_label)} stays the {group.role}." if leader_label else ""
-        return f"{capitalize_name(session_label)} is 1 of {format_count(remaining_count + 1, 'member')} of {application}.{leader_note}"
+        members = format_count(remaining_count + 1, "member")
+        return f"{capitalize_name(session_label)} is 1 of {members} of {application}.{leader_note}"
     summary = f"{capitalize_name(session_label)} is the {group.role} of {application}."
     if successor_label:
         return f"{summary} {capitalize_name(successor_label)} {'is next in line' if group.line else 'is on standby'}."

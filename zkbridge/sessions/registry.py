@@ -1,4 +1,4 @@
-"""Topics ``sessions`` and ``session``: which sessions there are, when each ends, and what ends with it. Pure."""
+"""The ``sessions`` and ``session`` topics: which sessions exist, when they expire, and what expiring one affects."""
 
 from __future__ import annotations
 
@@ -37,327 +37,346 @@ from zkbridge.sessions import expiry_impact
 from zkbridge.sessions.churn import ChurnTracker
 
 
-def mark(czxids: Iterable[int], losses: Iterable[GroupImpact]) -> str:
-    """The newest ephemeral znode of a session, and the groups that it leads."""
-    led = "\n".join(sorted(loss.group for loss in losses if loss.led))
-    return f"{max(czxids, default=0):x}-{hashlib.sha256(led.encode()).hexdigest()[:12]}"
+def preview_fingerprint(czxids: Iterable[int], impacts: Iterable[GroupImpact]) -> str:
+    """Summarize a session's newest ephemeral znode and the groups it leads, to detect changes after a preview."""
+    led_groups = "\n".join(sorted(impact.group for impact in impacts if impact.led))
+    return f"{max(czxids, default=0):x}-{hashlib.sha256(led_groups.encode()).hexdigest()[:12]}"
 
 
-def since(seen: str, now: str) -> str:
-    """What has changed since the `mark` ``seen``, in words; '' if it owns nothing newer and leads the same groups."""
-    newest, _, led = seen.partition("-")
-    newest_now, _, led_now = now.partition("-")
-    if led != led_now:
+def describe_fingerprint_change(previous: str, current: str) -> str:
+    """Describe how two `preview_fingerprint` values differ, or return '' if the preview is still valid."""
+    newest, _, led_groups = previous.partition("-")
+    newest_now, _, led_now = current.partition("-")
+    if led_groups != led_now:
         return "Its leader roles have changed since the preview"
     try:
-        newer = int(newest_now, 16) > int(newest, 16)
+        has_newer = int(newest_now, 16) > int(newest, 16)
     except ValueError:
-        newer = True
-    return "It has created ephemeral znodes since the preview" if newer else ""
+        has_newer = True
+    return "It has created ephemeral znodes since the preview" if has_newer else ""
 
 
-FRESH = 5_000.0
-"""ms for which a server's list of sessions counts."""
+MAX_REPORT_AGE_MS = 5_000.0  # How long a server's list of sessions remains valid.
+ENDED_RETENTION_MS = 8_000.0
+MAX_ENDED_SESSIONS = 100
+RATE_WINDOW_MS = 5_000.0
 
-SHOWN = 8_000.0
-"""ms for which an ended session is still shown."""
+# Two readings of the same point in time may differ by this much.
+CLOCK_JITTER_MS = 50.0
 
-MOST_GONE = 100
-
-SAME = 50.0
-"""ms by which two readings of one moment differ, for clocks do."""
-
-_SOON = 1_500.0
-"""ms before its expiry at which a session may be seen for the last time: a round of probes and a half."""
+# A session that disappears at most this long (1.5 polling rounds) before its expiry time is assumed to have expired.
+EXPIRY_MARGIN_MS = 1_500.0
 
 
-COUNTING = 5_000.0
-"""ms over which requests are counted."""
-
-
-class Rate(msgspec.Struct):
-    """The requests on one connection."""
+class RequestRate(msgspec.Struct):
+    """The request rate of one connection, derived from its cumulative request count."""
 
     server: str
     since: Ms
-    count: int
-    """The number at ``since``."""
+    count: int  # The cumulative count at the start of the window.
     last: int
-    second: float | None = None
-    """Requests a second; None until enough time has passed."""
+    per_second: float | None = None  # None until the first window is complete.
 
-    def take(self, count: int, at: Ms) -> None:
-        """A server's answer. It can be the same one again, because `cons` is not asked in each round: so a number that
-        has not changed counts only after twice the time."""
-        passed, fresh, self.last = at - self.since, count != self.last, count
-        if passed >= (COUNTING if fresh else 2 * COUNTING):
-            self.second = round((count - self.count) * 1_000 / passed, 1)
-            self.since, self.count = at, count
+    def update(self, count: int, at: Ms) -> None:
+        """Add a sample.
+
+        ``cons`` is not polled in every round, so an unchanged count may be a repeated sample. It is accepted only after
+        two windows.
+        """
+        elapsed_ms = at - self.since
+        has_changed = count != self.last
+        self.last = count
+        if elapsed_ms >= (RATE_WINDOW_MS if has_changed else 2 * RATE_WINDOW_MS):
+            self.per_second = round((count - self.count) * 1_000 / elapsed_ms, 1)
+            self.since = at
+            self.count = count
 
 
-class Known(msgspec.Struct):
-    """What is known about one session."""
+class TrackedSession(msgspec.Struct):
+    """The state of one live session."""
 
     session: int
-    since: Ms | None = None
-    """When it was first seen; None if it existed before."""
+    since: Ms | None = None  # When it was first seen, or None if it predates the first polling round.
     client: str = ""
     server: str = ""
     timeout: int = 0
-    heard: Ms | None = None
-    silence: float = 0
-    """ms for which its server had not heard it, when that was asked; 0 where it has no connection."""
+    last_heard_at: Ms | None = None
+    silence_ms: float = 0  # Time without contact when its server was polled, or 0 if it is not connected.
     connected: bool | None = None
-    expires: Ms | None = None
-    sure: bool = False
-    owns: bool = False
-    """Whether it owned ephemerals at the last round."""
-    rate: Rate | None = None
+    expires_at: Ms | None = None
+    is_expiry_exact: bool = False
+    has_ephemerals: bool = False  # As of the last polling round.
+    rate: RequestRate | None = None
 
     @property
     def requests(self) -> float | None:
-        """How many it sends in a second."""
-        return None if self.rate is None else self.rate.second
+        """Requests per second."""
+        return None if self.rate is None else self.rate.per_second
 
 
-class Gone(msgspec.Struct, frozen=True):
-    """A session that ended."""
+class EndedRecord(msgspec.Struct, frozen=True):
+    """A session that ended recently."""
 
-    known: Known
+    tracked: TrackedSession
     at: Ms
     cause: SessionEndCause
     by: str = ""
 
 
 class SessionRegistry:
-    """All sessions that the servers report, and those that ended lately.
+    """The sessions that servers report or that own ephemeral znodes, and those that ended recently.
 
-    `SessionTopics` adds what the tree says of them: ephemeral znodes and groups.
+    `SessionTopics` adds their ephemeral znodes and group roles from the tree.
+
+    Attributes:
+        lists_connections: Whether every serving server lists its connections.
+        lists_expiries: Whether the leader reports when sessions expire.
+        missing: Why either of these is unavailable.
+        has_responded: Whether any server has responded yet.
     """
 
-    def __init__(self, ensemble: EnsembleState, chronicle: EventCorrelator) -> None:
-        self.sessions: dict[int, Known] = {}
-        self.gone: dict[int, Gone] = {}
-        self.connections = True
-        """Whether every server that serves tells of its connections."""
-        self.countdowns = False
-        """Whether the ensemble's leader tells when sessions expire."""
+    def __init__(self, ensemble: EnsembleState, correlator: EventCorrelator) -> None:
+        self.sessions: dict[int, TrackedSession] = {}
+        self.ended: dict[int, EndedRecord] = {}
+        self.lists_connections = True
+        self.lists_expiries = False
         self.missing = ""
-        self.addresses: dict[str, str] = {}
-        """host:port to the id of the server."""
-        self._ensemble, self._chronicle = ensemble, chronicle
-        self._on: dict[str, tuple[Ms, tuple[ClientConnection, ...]]] = {}
+        self.server_ids_by_address: dict[str, str] = {}
+        self._ensemble = ensemble
+        self._correlator = correlator
+        self._connections_by_server: dict[str, tuple[Ms, tuple[ClientConnection, ...]]] = {}
         self._expiries: tuple[Ms, dict[int, Ms]] | None = None
-        self._own = 0
-        self.begun = False
-        """Whether any server has answered yet."""
+        self._own_session = 0
+        self.has_responded = False
 
     @property
-    def held(self) -> bool:
-        """Whether the ensemble has a leader. Without one, no session expires."""
-        return self._ensemble.quorum_lost is None
+    def has_quorum(self) -> bool:
+        """Whether the ensemble has a quorum. Without one, sessions do not expire."""
+        return self._ensemble.quorum_lost_at is None
 
     @property
     def tick(self) -> int:
-        """The servers' tickTime in ms, 0 where it is not known."""
+        """The servers' tickTime in ms, or 0 if it is unknown."""
         return self._ensemble.tick
 
     def host(self, session: int) -> str:
-        """Where its client runs; '' where no server tells, or where the client shares a machine with its server."""
-        known = self.sessions.get(session)
-        host = known.client.rpartition(":")[0].strip("[]") if known is not None else ""
+        """Return the host of a session's client, or '' if it is unknown or a loopback address."""
+        tracked = self.sessions.get(session)
+        host = tracked.client.rpartition(":")[0].strip("[]") if tracked is not None else ""
         try:
             return "" if ip_address(host).is_loopback else host
         except ValueError:
             return host
 
-    def expiry(self, known: Known) -> tuple[Ms | None, bool]:
-        """When a session ends unless it is heard, or None, and whether this is from the leader.
+    def expiry(self, tracked: TrackedSession) -> tuple[Ms | None, bool]:
+        """Return when a session expires without further heartbeats, and whether the leader reported that time.
 
-        Otherwise it is estimated from the last time that it was heard and its timeout, rounded up to the next tick,
-        because the leader ends sessions once in a tick.
+        Otherwise, the time is estimated as the last contact plus the timeout. It is rounded up to the next tick,
+        because the leader expires sessions once per tick.
         """
-        if not self.held:
+        if not self.has_quorum:
             return None, False
-        if self._expiries is not None and known.session in self._expiries[1]:
-            return self._expiries[1][known.session], True
-        signs, timeout = [known.heard], known.timeout
-        ident = format_hex(known.session)
-        process = self._chronicle.get_process(self._chronicle.subject_of(ident))
-        if process.session == ident:
-            signs.append(process.paused_at or process.exited_at)
+        if self._expiries is not None and tracked.session in self._expiries[1]:
+            return self._expiries[1][tracked.session], True
+        last_activity_times = [tracked.last_heard_at]
+        timeout = tracked.timeout
+        hex_id = format_hex(tracked.session)
+        process = self._correlator.get_process(self._correlator.subject_of(hex_id))
+        if process.session == hex_id:
+            last_activity_times.append(process.paused_at or process.exited_at)
             timeout = process.timeout_ms or timeout
-        last = max((at for at in signs if at is not None), default=None)
+        last = max((at for at in last_activity_times if at is not None), default=None)
         if last is None or not timeout:
             return None, False
-        # A new leader gives each session its whole timeout.
-        due = max(last, self._ensemble.regained or 0.0) + timeout
-        return (math.ceil(due / self.tick) * self.tick if self.tick else due), False
+        # A new leader restarts the timeout of every session.
+        deadline = max(last, self._ensemble.quorum_regained_at or 0.0) + timeout
+        return (math.ceil(deadline / self.tick) * self.tick if self.tick else deadline), False
 
-    def own(self, session: int, timeout: int, server: str, connected: bool) -> None:
-        """The bridge's own session, which is known without asking anybody."""
-        if self._own and self._own != session:
-            self.sessions.pop(self._own, None)
-        self._own = session
+    def set_own_session(self, session: int, timeout: int, server: str, connected: bool) -> None:
+        """Track the bridge's own session, which is known even if the servers list no sessions."""
+        if self._own_session and self._own_session != session:
+            self.sessions.pop(self._own_session, None)
+        self._own_session = session
         if session:
-            known = self.sessions.setdefault(session, Known(session))
-            known.timeout, known.connected = timeout, connected
-            known.server = self.addresses.get(server, known.server)
+            tracked = self.sessions.setdefault(session, TrackedSession(session))
+            tracked.timeout = timeout
+            tracked.connected = connected
+            tracked.server = self.server_ids_by_address.get(server, tracked.server)
 
-    def take(self, probes: tuple[Probe, ...], owners: Iterable[int], now: Ms) -> None:
-        """The answers of one round. ``owners``: sessions with ephemeral znodes."""
-        self._listen(probes, now)
-        connected = self._connected()
+    def add_probes(self, probes: tuple[Probe, ...], owners: Iterable[int], now: Ms) -> None:
+        """Apply one polling round. ``owners`` are the sessions that own ephemeral znodes."""
+        self._store_reports(probes, now)
+        connected = self._merge_connections()
         expiries = self._expiries[1] if self._expiries is not None else None
-        owning = set(owners)
-        living = connected.keys() | owning | (expiries.keys() if expiries is not None else set())
-        if self._own:
-            living = living | {self._own}
-        for session in living:
-            known = self.sessions.get(session)
-            if known is None:
-                self.gone.pop(session, None)
-                known = self.sessions[session] = Known(session, now if self.begun else None)
-            known.owns = session in owning
-            self._note(known, connected.get(session))
-        for session in self.sessions.keys() - living:
-            self._miss(self.sessions[session], expiries, now)
-        self.begun = self.begun or any(probe.mode for probe in probes)
+        owner_set = set(owners)
+        alive = connected.keys() | owner_set | (expiries.keys() if expiries is not None else set())
+        if self._own_session:
+            alive = alive | {self._own_session}
+        for session in alive:
+            tracked = self.sessions.get(session)
+            if tracked is None:
+                self.ended.pop(session, None)
+                tracked = self.sessions[session] = TrackedSession(session, now if self.has_responded else None)
+            tracked.has_ephemerals = session in owner_set
+            self._update_session(tracked, connected.get(session))
+        for session in self.sessions.keys() - alive:
+            self._handle_unlisted(self.sessions[session], expiries, now)
+        self.has_responded = self.has_responded or any(probe.mode for probe in probes)
 
-    def refresh(self, owners: Iterable[int], now: Ms) -> bool:
-        """Between two rounds: sessions that are known only from the tree. True if one is new."""
+    def add_owners(self, owners: Iterable[int], now: Ms) -> bool:
+        """Add sessions that appeared in the tree since the last polling round. Return whether there were any."""
         new = [session for session in owners if session not in self.sessions]
         for session in new:
-            self.gone.pop(session, None)
-            self.sessions[session] = Known(session, now if self.begun else None, owns=True)
+            self.ended.pop(session, None)
+            self.sessions[session] = TrackedSession(session, now if self.has_responded else None, has_ephemerals=True)
         return bool(new)
 
-    def fade(self, now: Ms) -> bool:
-        """Forget sessions that ended long enough ago; True if there were any."""
-        old = [session for session, gone in self.gone.items() if now - gone.at > SHOWN]
-        for session in old:
-            del self.gone[session]
-        return bool(old)
+    def prune(self, now: Ms) -> bool:
+        """Drop ended sessions after their retention time. Return whether there were any."""
+        expired = [session for session, ended in self.ended.items() if now - ended.at > ENDED_RETENTION_MS]
+        for session in expired:
+            del self.ended[session]
+        return bool(expired)
 
-    # ---- inside ----
-
-    def _listen(self, probes: tuple[Probe, ...], now: Ms) -> None:
-        self.addresses = {probe.member.address: probe.member.id for probe in probes}
-        self._on = {ident: told for ident, told in self._on.items() if ident in self.addresses.values()}
-        serving, told, missing = 0, 0, ""
-        if self._expiries is not None and now - self._expiries[0] > FRESH:
+    def _store_reports(self, probes: tuple[Probe, ...], now: Ms) -> None:
+        self.server_ids_by_address = {probe.member.address: probe.member.id for probe in probes}
+        self._connections_by_server = {
+            server_id: report
+            for server_id, report in self._connections_by_server.items()
+            if server_id in self.server_ids_by_address.values()
+        }
+        serving_count = 0
+        reporting_count = 0
+        missing = ""
+        if self._expiries is not None and now - self._expiries[0] > MAX_REPORT_AGE_MS:
             self._expiries = None
         for probe in probes:
-            serves = probe.mode not in ("", "looking")
+            is_serving = probe.mode not in ("", "looking")
             if probe.sessions is not None and probe.mode:
-                self._on[probe.member.id] = (probe.at, probe.sessions)
-            elif not serves or now - self._on.get(probe.member.id, (0.0, ()))[0] > FRESH:
-                self._on.pop(probe.member.id, None)
+                self._connections_by_server[probe.member.id] = (probe.at, probe.sessions)
+            elif (
+                not is_serving
+                or now - self._connections_by_server.get(probe.member.id, (0.0, ()))[0] > MAX_REPORT_AGE_MS
+            ):
+                self._connections_by_server.pop(probe.member.id, None)
             # A server that Zooscope cannot reach may still have clients.
-            serving += serves or (not probe.mode and self._ensemble.role(probe.member.id) == "unknown")
-            told += serves and probe.member.id in self._on
-            missing = missing or (probe.missing_hint if serves else "")
+            serving_count += is_serving or (not probe.mode and self._ensemble.role(probe.member.id) == "unknown")
+            reporting_count += is_serving and probe.member.id in self._connections_by_server
+            missing = missing or (probe.missing_hint if is_serving else "")
             if probe.expiries is not None and probe.mode in ("leader", "standalone"):
                 self._expiries = (now, probe.expiries)
-        self.connections, self.countdowns = told == serving, self._expiries is not None
-        self.missing = "" if self.connections and self.countdowns else missing
+        self.lists_connections = reporting_count == serving_count
+        self.lists_expiries = self._expiries is not None
+        self.missing = "" if self.lists_connections and self.lists_expiries else missing
 
-    def _connected(self) -> dict[int, tuple[ClientConnection, str, Ms]]:
-        """Session to what its server said of it, which server that is, and when it said so.
+    def _merge_connections(self) -> dict[int, tuple[ClientConnection, str, Ms]]:
+        """Map each connected session to its connection, its server and the time of that server's report.
 
-        It is on two servers at once while it moves: the one that heard it last is taken.
+        A session that is moving appears on two servers. The one that heard from it last wins.
         """
-        found: dict[int, tuple[ClientConnection, str, Ms]] = {}
-        for ident, (said, sessions) in self._on.items():
+        connections: dict[int, tuple[ClientConnection, str, Ms]] = {}
+        for server_id, (reported_at, sessions) in self._connections_by_server.items():
             for seen in sessions:
-                before = found.get(seen.session)
+                before = connections.get(seen.session)
                 if before is None or (before[0].last_seen or 0) <= (seen.last_seen or 0):
-                    found[seen.session] = (seen, ident, said)
-        return found
+                    connections[seen.session] = (seen, server_id, reported_at)
+        return connections
 
-    def _note(self, known: Known, on: tuple[ClientConnection, str, Ms] | None) -> None:
-        known.silence = 0
-        if on is not None:
-            seen, known.server, said = on
-            known.silence = said - seen.last_seen if seen.last_seen is not None else 0
-            known.client, known.timeout = seen.client, seen.timeout_ms or known.timeout
-            known.heard, known.connected = _steady(known.heard, seen.last_seen), True
-            known.rate = _rate(known.rate, seen.requests, known.server, said)
-        elif known.session != self._own:
-            known.connected, known.rate = False if self.connections else None, None
-            if not self.connections:
-                # It may be on a server that does not tell, and be heard there.
-                known.heard = None
-        self._count_down(known)
+    def _update_session(self, tracked: TrackedSession, connection: tuple[ClientConnection, str, Ms] | None) -> None:
+        tracked.silence_ms = 0
+        if connection is not None:
+            seen, tracked.server, reported_at = connection
+            tracked.silence_ms = reported_at - seen.last_seen if seen.last_seen is not None else 0
+            tracked.client = seen.client
+            tracked.timeout = seen.timeout_ms or tracked.timeout
+            tracked.last_heard_at = _suppress_jitter(tracked.last_heard_at, seen.last_seen)
+            tracked.connected = True
+            tracked.rate = _update_rate(tracked.rate, seen.requests, tracked.server, reported_at)
+        elif tracked.session != self._own_session:
+            tracked.connected = False if self.lists_connections else None
+            tracked.rate = None
+            if not self.lists_connections:
+                # It may be active on a server that does not list its connections.
+                tracked.last_heard_at = None
+        self._update_expiry(tracked)
 
-    def _count_down(self, known: Known) -> None:
-        expires, known.sure = self.expiry(known)
-        known.expires = _steady(known.expires, expires)
+    def _update_expiry(self, tracked: TrackedSession) -> None:
+        expires_at, tracked.is_expiry_exact = self.expiry(tracked)
+        tracked.expires_at = _suppress_jitter(tracked.expires_at, expires_at)
 
-    def _miss(self, known: Known, expiries: dict[int, Ms] | None, now: Ms) -> None:
-        """No source says that it is there."""
-        if expiries is None and self._may_live(known, now):
-            known.connected = False if self.connections else None
-            self._count_down(known)
+    def _handle_unlisted(self, tracked: TrackedSession, expiries: dict[int, Ms] | None, now: Ms) -> None:
+        """Handle a session that no source reports any longer."""
+        if expiries is None and self._may_be_alive(tracked, now):
+            tracked.connected = False if self.lists_connections else None
+            self._update_expiry(tracked)
             return
-        del self.sessions[known.session]
-        if known.connected is None and not known.owns:
-            return  # its server lists no sessions any more: nobody knows whether it ended
-        seen = self._cause(known, expiries is not None, now)
-        self.gone[known.session] = Gone(
-            known, now, *self._chronicle.on_session_removed(format_hex(known.session), seen, now)
+        del self.sessions[tracked.session]
+        if tracked.connected is None and not tracked.has_ephemerals:
+            return  # Its server stopped listing sessions, so there is no evidence that it ended.
+        cause = self._infer_end_cause(tracked, expiries is not None, now)
+        self.ended[tracked.session] = EndedRecord(
+            tracked, now, *self._correlator.on_session_removed(format_hex(tracked.session), cause, now)
         )
-        while len(self.gone) > MOST_GONE:
-            del self.gone[next(iter(self.gone))]
+        while len(self.ended) > MAX_ENDED_SESSIONS:
+            del self.ended[next(iter(self.ended))]
 
-    def _may_live(self, known: Known, now: Ms) -> bool:
-        """Whether the session may still exist though no server lists it. Not if its server tells of its sessions."""
-        if known.connected and known.server in self._on or known.connected is not True and known.owns:
+    def _may_be_alive(self, tracked: TrackedSession, now: Ms) -> bool:
+        """Return whether an unlisted session may still exist, for example while it reconnects."""
+        if (
+            tracked.connected
+            and tracked.server in self._connections_by_server
+            or tracked.connected is not True
+            and tracked.has_ephemerals
+        ):
             return False
-        return not self.held or known.expires is not None and now <= known.expires + FRESH
+        return not self.has_quorum or tracked.expires_at is not None and now <= tracked.expires_at + MAX_REPORT_AGE_MS
 
-    def _cause(self, known: Known, told: bool, now: Ms) -> SessionEndCause:
-        """As far as the servers' lists tell. ``told``: the ensemble's leader says that it is gone."""
-        if known.connected:
-            if known.heard is not None and known.timeout and now - known.heard >= known.timeout - SAME:
+    def _infer_end_cause(self, tracked: TrackedSession, confirmed_by_leader: bool, now: Ms) -> SessionEndCause:
+        """Infer why a session ended from the servers' session lists."""
+        if tracked.connected:
+            if (
+                tracked.last_heard_at is not None
+                and tracked.timeout
+                and now - tracked.last_heard_at >= tracked.timeout - CLOCK_JITTER_MS
+            ):
                 return "expired"
-            return "closed" if told or known.owns else "disconnected"
-        return "expired" if known.expires is not None and now >= known.expires - _SOON else ""
+            return "closed" if confirmed_by_leader or tracked.has_ephemerals else "disconnected"
+        return "expired" if tracked.expires_at is not None and now >= tracked.expires_at - EXPIRY_MARGIN_MS else ""
 
 
-def _rate(before: Rate | None, count: int | None, server: str, at: Ms) -> Rate | None:
+def _update_rate(before: RequestRate | None, count: int | None, server: str, at: Ms) -> RequestRate | None:
     if count is None:
         return None
     if before is None or before.server != server or count < before.last:
-        return Rate(server, at, count, count)
-    before.take(count, at)
+        return RequestRate(server, at, count, count)
+    before.update(count, at)
     return before
 
 
-def _steady(before: Ms | None, after: Ms | None) -> Ms | None:
-    """``after`` in whole ms; ``before`` where both are one moment, read twice."""
-    if before is not None and after is not None and abs(after - before) < SAME:
+def _suppress_jitter(before: Ms | None, after: Ms | None) -> Ms | None:
+    """Round ``after`` to whole milliseconds, or keep ``before`` if they differ only by clock jitter."""
+    if before is not None and after is not None and abs(after - before) < CLOCK_JITTER_MS:
         return before
     return None if after is None else round(after)
 
 
-OWNS, PLACES = 3, 3
-"""How many ephemeral znodes and places of a session the list has."""
+# Per session in the list.
+MAX_LISTED_EPHEMERALS = 3
+MAX_LISTED_ROLES = 3
 
-ALL_OWNS, ALL_LOSSES = 200, 50
-"""The same limits for a single session."""
+MAX_PREVIEW_EPHEMERALS = 200
+MAX_PREVIEW_IMPACTS = 50
 
-MARKED = 5_000
-"""Ephemerals of one session beyond which the newest is not sought: then their number alone says what was seen."""
+# Above this, the fingerprint omits the newest czxid, and only the number of ephemeral znodes is compared.
+MAX_FINGERPRINT_EPHEMERALS = 5_000
 
-MANY = 3
-"""A person is warned if a session takes part in this many groups."""
+GROUP_COUNT_WARNING_THRESHOLD = 3
 
 ORDERS = ("name", "server", "client", "requests", "watches", "owned", "expires", "timeout", "newest", "id")
-SHOW = ("all", "unconnected", "owning", "members")
-OWN = "Zooscope"
+FILTERS = ("all", "unconnected", "owning", "members")
+OWN_SESSION_NAME = "Zooscope"
 
-OWN_SESSION = Problem(
+OWN_SESSION_PROBLEM = Problem(
     "invalid-state",
     "This is Zooscope's own session. Expiring it would interrupt live updates for all users.",
     "To close it, stop Zooscope.",
@@ -376,303 +395,321 @@ def too_large_to_close(size_bytes: int, *, is_lower_bound: bool = False) -> Prob
     )
 
 
-class Row(msgspec.Struct, frozen=True):
+class SessionRow(msgspec.Struct, frozen=True):
     """A session, with the values for sorting and searching."""
 
-    known: Known
+    tracked: TrackedSession
     name: str
     node: str
     owned: int
-    places: list[GroupRole]
+    roles: list[GroupRole]
     watches: int | None = None
 
 
 class WatchCounts(msgspec.Struct, frozen=True):
-    """How many watches each session had at ``at``. ``servers``: those that told it."""
+    """The number of watches per session at time ``at``, as reported by ``servers``."""
 
     at: Ms | None = None
     servers: frozenset[str] = frozenset()
     sessions: Mapping[int, int] = {}
 
-    def of(self, known: Known) -> int | None:
-        """None if it is not known."""
-        if self.at is None or known.server not in self.servers or (known.since or 0) > self.at:
+    def count_for(self, tracked: TrackedSession) -> int | None:
+        """Return the number of watches of a session, or None if this snapshot does not cover it."""
+        if self.at is None or tracked.server not in self.servers or (tracked.since or 0) > self.at:
             return None
-        return self.sessions.get(known.session, 0)
+        return self.sessions.get(tracked.session, 0)
 
 
 TOPICS = ("sessions", "session")
 
 
 class SessionTopics:
-    """Makes both topics, and says when their values have to be computed again."""
+    """Compute the ``sessions`` and ``session`` topics, and invalidate them when their inputs change."""
 
     def __init__(
         self,
         tree: TreeReader,
-        session_registry: SessionRegistry,
-        chronicle: EventCorrelator,
-        finder: Finder,
+        registry: SessionRegistry,
+        correlator: EventCorrelator,
+        detector: Finder,
         stamps: Stamps,
         chroot: str = "",
         has_hidden_paths: bool = False,
     ) -> None:
         self._chroot = chroot
         self._has_hidden_paths = has_hidden_paths
-        self._tree, self._session_registry, self._chronicle, self._finder = tree, session_registry, chronicle, finder
+        self._tree = tree
+        self._registry = registry
+        self._correlator = correlator
+        self._detector = detector
         self._stamps = stamps
         self._facts = SessionStatus("connecting", 0)
-        self._other = False
-        """Whether ephemerals came or went, or something was said of sessions, since the last tick."""
-        self._rows: list[Row] = []
-        self._read = -1
+        self._is_dirty = False  # Whether ephemeral znodes or session names changed since the last tick.
+        self._rows: list[SessionRow] = []
+        self._rows_stamp = -1
         self._watches = WatchCounts()
         self.churn = ChurnTracker()
 
     def on_session(self, facts: SessionStatus) -> None:
-        """The bridge's own."""
+        """Apply the state of the bridge's own session."""
         if facts.session != self._facts.session:
             self._stamps.touch(*TOPICS)
         self._facts = facts
-        self._session_registry.own(facts.session, facts.timeout_ms, facts.server, facts.is_serving)
+        self._registry.set_own_session(facts.session, facts.timeout_ms, facts.server, facts.is_serving)
 
     def on_probes(self, probes: tuple[Probe, ...], now: Ms) -> None:
-        self._session_registry.take(probes, self._tree.owners, now)
+        self._registry.add_probes(probes, self._tree.owners, now)
         self.on_session(self._facts)
         self._stamps.touch(*TOPICS)
-        if any(gone.at == now for gone in self._session_registry.gone.values()):
-            self._stamps.touch("timeline")  # why a session ended may be known only now
+        if any(ended.at == now for ended in self._registry.ended.values()):
+            self._stamps.touch("timeline")  # The cause of a session's end may have just become known.
 
     def on_watches(self, counts: WatchCounts) -> None:
-        """Servers were asked who watches what."""
         self._watches = counts
         self._stamps.touch(*TOPICS)
 
-    def changed(self, owner: str = "?") -> None:
-        """A znode was created, deleted or changed. ``owner`` is '' if it is not ephemeral."""
-        self._other = self._other or bool(owner)
+    def on_change(self, owner: str = "?") -> None:
+        """Note a change to a znode. ``owner`` is '' if the znode is not ephemeral."""
+        self._is_dirty = self._is_dirty or bool(owner)
 
     def tick(self, now: Ms) -> None:
-        if self._other:
-            self._other = False
-            self._session_registry.refresh(self._tree.owners, now)
+        if self._is_dirty:
+            self._is_dirty = False
+            self._registry.add_owners(self._tree.owners, now)
             self._stamps.touch(*TOPICS)
-        if self._session_registry.fade(now):
+        if self._registry.prune(now):
             self._stamps.touch("sessions")
 
     def value(self, topic: Topic) -> Sessions | ExpiryPreview:
-        """Raises `InvalidTopicError`."""
-        return self.parting(check_id(topic)) if topic.name == "session" else self._list(topic)
-
-    @property
-    def tells(self) -> SessionCoverage:
-        """How much the servers report about sessions without ephemeral znodes."""
-        session_registry = self._session_registry
+        """Compute the value of either topic. Raise `InvalidTopicError` if its parameters are invalid."""
         return (
-            "all"
-            if session_registry.countdowns
-            else "connected"
-            if session_registry.connections and session_registry.begun
-            else ""
+            self.expiry_preview(parse_session_parameter(topic)) if topic.name == "session" else self._build_list(topic)
         )
 
-    def _list(self, topic: Topic) -> Sessions:
-        """Raises `InvalidTopicError`."""
+    @property
+    def coverage(self) -> SessionCoverage:
+        """How much the servers report about sessions without ephemeral znodes."""
+        if self._registry.lists_expiries:
+            return "all"
+        if self._registry.lists_connections and self._registry.has_responded:
+            return "connected"
+        return ""
+
+    def _build_list(self, topic: Topic) -> Sessions:
         offset = topics.get_int_parameter(topic, "offset", 0, 0, 10_000_000)
         limit = topics.get_int_parameter(topic, "limit", 100, 1, 500)
         order = topics.get_choice_parameter(topic, "order", ORDERS)
-        down = topics.get_choice_parameter(topic, "reverse", ("no", "yes")) == "yes"
-        show = topics.get_choice_parameter(topic, "show", SHOW)
-        rows, session_registry = self._all(), self._session_registry
-        found = [row for row in rows if _passes(row, show)]
-        wanted = topic.parameters.get("filter", "").lower()
-        if wanted:
-            found = [row for row in found if self._fits(row, wanted)]
-        found.sort(key=lambda row: row.known.session)
-        found.sort(key=_KEYS[order], reverse=down)
-        window = found[offset : offset + limit]
+        reverse = topics.get_choice_parameter(topic, "reverse", ("no", "yes")) == "yes"
+        show = topics.get_choice_parameter(topic, "show", FILTERS)
+        rows = self._all_rows()
+        registry = self._registry
+        matches = [row for row in rows if _matches_filter(row, show)]
+        text_filter = topic.parameters.get("filter", "").lower()
+        if text_filter:
+            matches = [row for row in matches if self._matches_text(row, text_filter)]
+        matches.sort(key=lambda row: row.tracked.session)
+        matches.sort(key=_SORT_KEYS[order], reverse=reverse)
+        window = matches[offset : offset + limit]
         return Sessions(
-            {(ident := format_hex(row.known.session)): self._session(row, ident) for row in window},
-            [format_hex(row.known.session) for row in window],
+            {(hex_id := format_hex(row.tracked.session)): self._build_session(row, hex_id) for row in window},
+            [format_hex(row.tracked.session) for row in window],
             offset,
-            len(found),
+            len(matches),
             len(rows),
-            sum(row.known.connected is False for row in rows),
+            sum(row.tracked.connected is False for row in rows),
             sum(row.owned for row in rows),
-            self._gone(),
-            session_registry.held,
-            session_registry.connections,
-            session_registry.countdowns,
-            session_registry.missing,
+            self._build_ended(),
+            registry.has_quorum,
+            registry.lists_connections,
+            registry.lists_expiries,
+            registry.missing,
             self._watches.at,
             churn=self.churn.value,
         )
 
-    def parting(self, ident: str) -> ExpiryPreview:
-        """What would end together with the session ``ident`` (hex)."""
-        session = parse_hex(ident)
-        known = self._session_registry.sessions.get(session)
-        if not session or known is None:
-            return ExpiryPreview(ident, False)
-        ident = format_hex(session)
+    def expiry_preview(self, hex_id: str) -> ExpiryPreview:
+        """Describe what expiring a session would delete and which groups it would affect."""
+        session = parse_hex(hex_id)
+        tracked = self._registry.sessions.get(session)
+        if not session or tracked is None:
+            return ExpiryPreview(hex_id, False)
+        hex_id = format_hex(session)
         owned = self._tree.owners.get(session, ())
-        row = self._row(known, len(owned), expiry_impact.roles_by_session(self._finder.all()).get(session, []))
-        lost = expiry_impact.group_impacts(session, self._finder, self._chronicle.name_of_session)
+        row = self._build_row(
+            tracked, len(owned), expiry_impact.roles_by_session(self._detector.all()).get(session, [])
+        )
+        impacts = expiry_impact.group_impacts(session, self._detector, self._correlator.name_of_session)
         close_bytes = close_session_bytes(owned, self._chroot)
         is_lower_bound = bool(self._chroot or self._has_hidden_paths or self._tree.unreadable)
         refusal = None
         if session == self._facts.session:
-            refusal = OWN_SESSION
+            refusal = OWN_SESSION_PROBLEM
         elif close_bytes > MAX_CLOSE_SESSION_BYTES:
             refusal = too_large_to_close(close_bytes, is_lower_bound=is_lower_bound)
         return ExpiryPreview(
-            ident,
+            hex_id,
             True,
-            self._session(row, ident),
-            sorted(owned)[:ALL_OWNS],
-            lost[:ALL_LOSSES],
-            len(lost),
-            _warnings(len(owned), len(lost), row, is_lower_bound),
+            self._build_session(row, hex_id),
+            sorted(owned)[:MAX_PREVIEW_EPHEMERALS],
+            impacts[:MAX_PREVIEW_IMPACTS],
+            len(impacts),
+            _expiry_warnings(len(owned), len(impacts), row, is_lower_bound),
             refusal,
-            mark(self._made(owned), lost),
+            preview_fingerprint(self._czxids(owned), impacts),
             close_bytes,
             is_lower_bound,
         )
 
-    def _made(self, owned: Collection[str]) -> Iterator[int]:
-        """Their czxids."""
-        znodes = (self._tree.get(path) for path in (owned if len(owned) <= MARKED else ()))
+    def _czxids(self, owned: Collection[str]) -> Iterator[int]:
+        znodes = (self._tree.get(path) for path in (owned if len(owned) <= MAX_FINGERPRINT_EPHEMERALS else ()))
         return (znode.czxid for znode in znodes if znode is not None)
 
     def known_sessions(self, sessions: set[int]) -> dict[int, Session]:
-        """Who these are, as far as they are known."""
-        rows = [row for row in self._all() if row.known.session in sessions]
-        return {row.known.session: self._session(row, format_hex(row.known.session)) for row in rows}
+        """Return the details of those ``sessions`` that are being tracked."""
+        rows = [row for row in self._all_rows() if row.tracked.session in sessions]
+        return {row.tracked.session: self._build_session(row, format_hex(row.tracked.session)) for row in rows}
 
-    def _all(self) -> list[Row]:
+    def _all_rows(self) -> list[SessionRow]:
         stamp = self._stamps.topic("sessions")
-        if self._read != stamp:
-            self._read = stamp
-            places, owners = expiry_impact.roles_by_session(self._finder.all()), self._tree.owners
+        if self._rows_stamp != stamp:
+            self._rows_stamp = stamp
+            roles = expiry_impact.roles_by_session(self._detector.all())
+            owners = self._tree.owners
             self._rows = [
-                self._row(known, len(owners.get(known.session, ())), places.get(known.session, []))
-                for known in self._session_registry.sessions.values()
+                self._build_row(tracked, len(owners.get(tracked.session, ())), roles.get(tracked.session, []))
+                for tracked in self._registry.sessions.values()
             ]
         return self._rows
 
-    def _row(self, known: Known, owned: int, places: list[GroupRole]) -> Row:
-        watches = self._watches.of(known)
-        if known.session == self._facts.session:
-            return Row(known, OWN, "", owned, places, watches)
-        who = self._chronicle.subject_of(format_hex(known.session))
-        return Row(known, self._chronicle.name_of_subject(who), who if is_node(who) else "", owned, places, watches)
-
-    def _session(self, row: Row, ident: str) -> Session:
-        known = row.known
-        process = self._chronicle.get_process(row.node)
-        owned = self._tree.owners.get(known.session, ())
-        timeout, server = known.timeout or process.timeout_ms, known.server
-        own = known.session == self._facts.session
-        return Session(
-            id=ident,
-            name=row.name,
-            node=row.node,
-            client=known.client,
-            server=server,
-            connected=known.connected,
-            timeout=timeout or (self._facts.timeout_ms if own else 0),
-            requested_timeout=process.requested_timeout_ms,
-            last_seen_at=known.heard,
-            expires_at=known.expires,
-            expiry="" if known.expires is None else "server" if known.sure else "estimated",
-            requests=known.requests,
-            watches=row.watches,
-            owned=row.owned,
-            owns=sorted(owned)[:OWNS] if len(owned) <= 1_000 else list(islice(owned, OWNS)),
-            role_count=len(row.places),
-            roles=row.places[:PLACES],
-            own=own,
-            since=known.since,
-            sources=self._chronicle.names.sources(row.node or ident),
+    def _build_row(self, tracked: TrackedSession, owned: int, roles: list[GroupRole]) -> SessionRow:
+        watches = self._watches.count_for(tracked)
+        if tracked.session == self._facts.session:
+            return SessionRow(tracked, OWN_SESSION_NAME, "", owned, roles, watches)
+        subject = self._correlator.subject_of(format_hex(tracked.session))
+        return SessionRow(
+            tracked,
+            self._correlator.name_of_subject(subject),
+            subject if is_node(subject) else "",
+            owned,
+            roles,
+            watches,
         )
 
-    def _gone(self) -> dict[str, EndedSession]:
-        found = {}
-        for session, gone in self._session_registry.gone.items():
-            ident, name = format_hex(session), self._chronicle.name_of_session(session)
-            sources = self._chronicle.names.sources(self._chronicle.subject_of(ident))
-            found[ident] = EndedSession(ident, gone.at, name, gone.known.client, gone.cause, gone.by, sources)
-        return found
+    def _build_session(self, row: SessionRow, hex_id: str) -> Session:
+        tracked = row.tracked
+        process = self._correlator.get_process(row.node)
+        owned = self._tree.owners.get(tracked.session, ())
+        timeout = tracked.timeout or process.timeout_ms
+        is_own = tracked.session == self._facts.session
+        return Session(
+            id=hex_id,
+            name=row.name,
+            node=row.node,
+            client=tracked.client,
+            server=tracked.server,
+            connected=tracked.connected,
+            timeout=timeout or (self._facts.timeout_ms if is_own else 0),
+            requested_timeout=process.requested_timeout_ms,
+            last_seen_at=tracked.last_heard_at,
+            expires_at=tracked.expires_at,
+            expiry="" if tracked.expires_at is None else "server" if tracked.is_expiry_exact else "estimated",
+            requests=tracked.requests,
+            watches=row.watches,
+            owned=row.owned,
+            owns=sorted(owned)[:MAX_LISTED_EPHEMERALS]
+            if len(owned) <= 1_000
+            else list(islice(owned, MAX_LISTED_EPHEMERALS)),
+            role_count=len(row.roles),
+            roles=row.roles[:MAX_LISTED_ROLES],
+            own=is_own,
+            since=tracked.since,
+            sources=self._correlator.names.sources(row.node or hex_id),
+        )
 
-    def _fits(self, row: Row, wanted: str) -> bool:
-        known = row.known
-        if wanted in row.name.lower() or wanted in known.client.lower() or wanted in format_hex(known.session):
+    def _build_ended(self) -> dict[str, EndedSession]:
+        ended_sessions = {}
+        for session, ended in self._registry.ended.items():
+            hex_id = format_hex(session)
+            name = self._correlator.name_of_session(session)
+            sources = self._correlator.names.sources(self._correlator.subject_of(hex_id))
+            ended_sessions[hex_id] = EndedSession(
+                hex_id, ended.at, name, ended.tracked.client, ended.cause, ended.by, sources
+            )
+        return ended_sessions
+
+    def _matches_text(self, row: SessionRow, text_filter: str) -> bool:
+        tracked = row.tracked
+        if (
+            text_filter in row.name.lower()
+            or text_filter in tracked.client.lower()
+            or text_filter in format_hex(tracked.session)
+        ):
             return True
-        if wanted.startswith("/") or "/" in wanted:
-            return any(wanted in path.lower() for path in self._tree.owners.get(known.session, ()))
-        return any(wanted in place.group.lower() for place in row.places)
+        if "/" in text_filter:
+            return any(text_filter in path.lower() for path in self._tree.owners.get(tracked.session, ()))
+        return any(text_filter in role.group.lower() for role in row.roles)
 
 
-def check_id(topic: Topic) -> str:
-    """The parameter ``id`` of topic ``session``. Raise `InvalidTopicError` if it is not valid."""
-    ident = topic.parameters.get("id", "")
-    if not parse_hex(ident):
+def parse_session_parameter(topic: Topic) -> str:
+    """Return the ``id`` parameter of a ``session`` topic. Raise `InvalidTopicError` if it is invalid."""
+    hex_id = topic.parameters.get("id", "")
+    if not parse_hex(hex_id):
         raise InvalidTopicError(
             Problem(
                 "bad-topic",
-                f"The parameter 'id' of topic 'session' must be a session ID, not {ident[:80]!r}.",
+                f"The parameter 'id' of topic 'session' must be a session ID, not {hex_id[:80]!r}.",
                 "For example session?id=0x100a2b3c4d50001",
             )
         )
-    return ident
+    return hex_id
 
 
-def _passes(row: Row, show: str) -> bool:
+def _matches_filter(row: SessionRow, show: str) -> bool:
     if show == "unconnected":
-        return row.known.connected is False
-    return show == "all" or bool(row.owned if show == "owning" else row.places)
+        return row.tracked.connected is False
+    return show == "all" or bool(row.owned if show == "owning" else row.roles)
 
 
-_KEYS: dict[str, Callable[[Row], Any]] = {
-    "name": lambda row: (not row.node, not row.name, _natural(row.name)),
-    "server": lambda row: (not row.known.server, _natural(row.known.server)),
-    "client": lambda row: (not row.known.client, _natural(row.known.client)),
-    "requests": lambda row: (row.known.requests is None, -(row.known.requests or 0)),
+_SORT_KEYS: dict[str, Callable[[SessionRow], Any]] = {
+    "name": lambda row: (not row.node, not row.name, _natural_sort_key(row.name)),
+    "server": lambda row: (not row.tracked.server, _natural_sort_key(row.tracked.server)),
+    "client": lambda row: (not row.tracked.client, _natural_sort_key(row.tracked.client)),
+    "requests": lambda row: (row.tracked.requests is None, -(row.tracked.requests or 0)),
     "watches": lambda row: (row.watches is None, -(row.watches or 0)),
     "owned": lambda row: -row.owned,
-    "expires": lambda row: (row.known.expires is None, row.known.expires or 0),
-    "timeout": lambda row: row.known.timeout,
-    "newest": lambda row: -(row.known.since or 0),
-    "id": lambda row: row.known.session,
+    "expires": lambda row: (row.tracked.expires_at is None, row.tracked.expires_at or 0),
+    "timeout": lambda row: row.tracked.timeout,
+    "newest": lambda row: -(row.tracked.since or 0),
+    "id": lambda row: row.tracked.session,
 }
 
 
-def _natural(text: str) -> list[tuple[int, int, str]]:
-    """'node-9' before 'node-10'."""
-    found: list[tuple[int, int, str]] = []
+def _natural_sort_key(text: str) -> list[tuple[int, int, str]]:
+    """Return a key that sorts 'node-9' before 'node-10'."""
+    key: list[tuple[int, int, str]] = []
     digits = ""
-    for letter in text.lower() + "\0":
-        if letter.isascii() and letter.isdigit():
-            digits += letter
+    for character in text.lower() + "\0":
+        if character.isascii() and character.isdigit():
+            digits += character
             continue
         if digits:
-            found.append((0, int(digits[:18]), ""))
+            key.append((0, int(digits[:18]), ""))
             digits = ""
-        found.append((1, 0, letter))
-    return found
+        key.append((1, 0, character))
+    return key
 
 
-def _warnings(owned: int, groups: int, row: Row, is_partial_view: bool) -> list[str]:
-    found = []
-    if owned:
-        found.append(f"{format_count(owned, 'ephemeral znode')} will be deleted in one transaction.")
+def _expiry_warnings(ephemeral_count: int, group_count: int, row: SessionRow, is_partial_view: bool) -> list[str]:
+    warnings = []
+    if ephemeral_count:
+        warnings.append(f"{format_count(ephemeral_count, 'ephemeral znode')} will be deleted in one transaction.")
     elif is_partial_view:
-        found.append("It owns no visible ephemeral znode. Part of the tree is not visible.")
+        warnings.append("It owns no visible ephemeral znode. Part of the tree is not visible.")
     else:
-        found.append("It owns no visible ephemeral znodes.")
-    if groups >= MANY:
-        found.append(f"It is a member of {groups} groups.")
-    if row.known.connected is not False:
-        found.append("Its client receives a session-expired event and usually opens a new session.")
-    found.append("Its watches are removed too.")
-    return found
+        warnings.append("It owns no visible ephemeral znodes.")
+    if group_count >= GROUP_COUNT_WARNING_THRESHOLD:
+        warnings.append(f"It is a member of {group_count} groups.")
+    if row.tracked.connected is not False:
+        warnings.append("Its client receives a session-expired event and usually opens a new session.")
+    warnings.append("Its watches are removed too.")
+    return warnings

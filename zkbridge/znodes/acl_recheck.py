@@ -23,8 +23,7 @@ class AclRecheck:
     """A topic source that withholds znode data until its readability has been verified.
 
     The owner reads the paths returned by `due_paths` and then calls `finish_check`. It calls `release` when a topic
-    loses its
-    last subscriber.
+    loses its last subscriber.
 
     Args:
         source: The wrapped topic source.

@@ -1,9 +1,10 @@
-"""Topic ``changes``: the latest entries of the change log. Pure."""
+"""The ``changes`` topic: the most recent entries of the change log."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from heapq import nlargest
+from typing import NamedTuple
 
 import msgspec
 
@@ -16,99 +17,111 @@ from zkbridge.protocol.base import Path, Problem
 from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.znodes import Change, Changes
 
-FILLED = 50
-"""So many entries there are at least, those of before the bridge's start included."""
+# A short change log is padded to this length with changes from before the bridge started, derived from mzxids.
+BACKFILL_TARGET_ENTRIES = 50
+MAX_BACKFILL_TREE_ZNODES = 10_000  # Backfilling scans the whole tree.
 
-_SMALL = 10_000
-"""Znodes of a tree that is searched for them."""
-
-
-_REMEMBERED = 10_000
-"""Changes whose author is known, at least."""
+GENERATION_SIZE_WRITES = 10_000
 
 
-_Made = dict[Path, list[tuple[int, str, int]]]
-"""By path: zxid, kind and session of its changes."""
+class _Write(NamedTuple):
+    zxid: int
+    kind: str
+    session: int
 
 
-class Authors:
-    """Who made the latest changes, as far as the leader told it."""
+_WritesByPath = dict[Path, list[_Write]]
+
+
+class ChangeAuthors:
+    """Attribute recent changes to sessions, using the transaction stream.
+
+    Writes are kept in two generations. When the current one is full, it replaces the previous one.
+    """
 
     def __init__(self) -> None:
-        self.problem: Problem | None = None
-        """Why the leader tells nothing."""
-        self._last = self._since = 0
-        """The last transaction, and the last one that was missed."""
-        self._new: _Made = {}
-        self._old: _Made = {}
-        self._count = 0
-        """Of the new ones. When they are many, they take the place of the old."""
+        self.problem: Problem | None = None  # Why the transaction stream is unavailable.
+        self._last_zxid = 0
+        self._gap_end_zxid = 0  # The last transaction that was missed.
+        self._current: _WritesByPath = {}
+        self._previous: _WritesByPath = {}
+        self._current_count = 0
 
-    def take(self, heard: Iterable[Transaction | TransactionGap], chroot: Path) -> None:
-        for one in heard:
-            if isinstance(one, TransactionGap):
-                self._last = self._since = one.until_zxid
-                if one.is_restore:
-                    self._new, self._old = {}, {}
+    def add_transactions(self, transactions: Iterable[Transaction | TransactionGap], chroot: Path) -> None:
+        for transaction in transactions:
+            if isinstance(transaction, TransactionGap):
+                self._last_zxid = self._gap_end_zxid = transaction.until_zxid
+                if transaction.is_restore:
+                    self._current = {}
+                    self._previous = {}
                 continue
-            self._last = one.zxid
-            for write in one.writes:
+            self._last_zxid = transaction.zxid
+            for write in transaction.writes:
                 path = write.path[len(chroot) :] or "/"
-                self._new.setdefault(path, []).append((one.zxid, write.kind, one.session))
-            self._count += len(one.writes)
-        if self._count > _REMEMBERED:
-            self._old, self._new, self._count = self._new, {}, 0
+                self._current.setdefault(path, []).append(_Write(transaction.zxid, write.kind, transaction.session))
+            self._current_count += len(transaction.writes)
+        if self._current_count > GENERATION_SIZE_WRITES:
+            self._previous = self._current
+            self._current = {}
+            self._current_count = 0
 
-    def sign(self, change: Change) -> Change:
-        """The same change with its author. For a deletion this also gives the exact zxid."""
+    def attribute(self, change: Change) -> Change:
+        """Return ``change`` with the session that made it and, for a deletion, its exact zxid."""
         zxid = parse_hex(change.zxid)
-        if change.kind in ("children", "gap") or not zxid or zxid > self._last:
+        if change.kind in ("children", "gap") or not zxid or zxid > self._last_zxid:
             return change
-        made = [*self._old.get(change.path, ()), *self._new.get(change.path, ())]
-        exact = [one for one in made if one[0] == zxid]
-        if not exact and not change.certain:
-            exact = [one for one in made if self._since < one[0] < zxid and one[1] == change.kind]
-        if not exact:
+        writes = [*self._previous.get(change.path, ()), *self._current.get(change.path, ())]
+        matches = [write for write in writes if write.zxid == zxid]
+        if not matches and not change.certain:
+            matches = [
+                write for write in writes if self._gap_end_zxid < write.zxid < zxid and write.kind == change.kind
+            ]
+        if not matches:
             return change
-        found, _, session = exact[-1]
-        # Servers themselves delete containers and znodes whose TTL is over.
+        exact_zxid, _, session = matches[-1]
+        # Servers delete empty containers and expired TTL znodes without a session.
         author = format_hex(session) if session else ""
-        return msgspec.structs.replace(change, zxid=format_hex(found), certain=True, session=author)
+        return msgspec.structs.replace(change, zxid=format_hex(exact_zxid), certain=True, session=author)
 
 
-def limit(topic: Topic) -> int:
-    """How many changes it has at most. Raises `BadTopic`."""
+def parse_limit(topic: Topic) -> int:
+    """Return the topic's ``limit`` parameter. Raise `InvalidTopicError` if it is invalid."""
     return topics.get_int_parameter(topic, "limit", 200, 1, 1_000)
 
 
-def value(topic: Topic, log: LogReader, tree: TreeReader, authors: Authors, holder: Callable[[int], str]) -> Changes:
-    """``holder`` names the owner of a session, '' where that is not known. Raises `BadTopic`."""
-    most, under = limit(topic), topic.parameters.get("prefix", "/")
-    latest = log.latest(most, under)
-    missing = min(most, FILLED) - len(latest)
-    earlier = _earlier(tree, under, {change.path for change in latest}, missing) if missing > 0 else []
+def build_changes(
+    topic: Topic, log: LogReader, tree: TreeReader, authors: ChangeAuthors, node_name_of: Callable[[int], str]
+) -> Changes:
+    """Compute the topic's value. ``node_name_of`` returns the name of a session's owner, or '' if it is unknown."""
+    max_entries = parse_limit(topic)
+    prefix = topic.parameters.get("prefix", "/")
+    latest = log.latest(max_entries, prefix)
+    missing_count = min(max_entries, BACKFILL_TARGET_ENTRIES) - len(latest)
+    earlier = _backfill(tree, prefix, {change.path for change in latest}, missing_count) if missing_count > 0 else []
     named = (
         msgspec.structs.replace(
-            change, owner_name=holder(parse_hex(change.owner)), session_name=holder(parse_hex(change.session))
+            change,
+            owner_name=node_name_of(parse_hex(change.owner)),
+            session_name=node_name_of(parse_hex(change.session)),
         )
         if change.owner or change.session
         else change
-        for change in map(authors.sign, latest)
+        for change in map(authors.attribute, latest)
     )
     changes = {str(change.id): change for change in named}
     return Changes(changes, log.last, log.writes, earlier, authors.problem)
 
 
-def _earlier(tree: TreeReader, under: str, seen: set[str], most: int) -> list[Change]:
-    """When znodes were set last of which no change was ``seen``."""
-    if len(tree) > _SMALL:
+def _backfill(tree: TreeReader, prefix: str, logged_paths: set[str], max_entries: int) -> list[Change]:
+    """Reconstruct the most recent writes to znodes that are not in ``logged_paths`` from their Stat."""
+    if len(tree) > MAX_BACKFILL_TREE_ZNODES:
         return []
-    set_at = (
+    candidates = (
         (mzxid_of(packed), path, packed)
         for parent in tree.parents()
-        if prefixes.covers(under, parent) and not prefixes.covers("/zookeeper", parent)
+        if prefixes.covers(prefix, parent) and not prefixes.covers("/zookeeper", parent)
         for name, packed in tree.children(parent).items()
-        if (path := join(parent, name)) not in seen
+        if (path := join(parent, name)) not in logged_paths
     )
     return [
         Change(
@@ -119,6 +132,6 @@ def _earlier(tree: TreeReader, under: str, seen: set[str], most: int) -> list[Ch
             format_hex(mzxid),
             version=znode.version,
         )
-        for mzxid, path, packed in nlargest(most, set_at)
-        if mzxid and (znode := unpack(packed))  # of one that may not be read nothing is known
+        for mzxid, path, packed in nlargest(max_entries, candidates)
+        if mzxid and (znode := unpack(packed))  # An unreadable znode has no mzxid.
     ]

@@ -1,4 +1,4 @@
-"""Topic ``children``: some of the children of a znode. Pure."""
+"""The ``children`` topic: a sorted and filtered window of the children of a znode."""
 
 from __future__ import annotations
 
@@ -18,64 +18,62 @@ from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.znodes import Change, Children, DeletedChild, Row, get_sequence_number
 
-FADE = 10_000
-_MOST = 2_000
-_MOST_OF_ONE = 50
+TOMBSTONE_TTL_MS = 10_000
+MAX_TOMBSTONES = 2_000
+MAX_TOMBSTONES_PER_PARENT = 50
 
 
 class RecentlyDeleted:
-    """Children that were deleted within the last ten seconds. They are shown struck through."""
+    """Tombstones for recently deleted children, which the tree view shows struck through."""
 
     def __init__(self) -> None:
         self._by_parent: dict[str, dict[str, DeletedChild]] = {}
         self._queue: deque[tuple[Ms, str, str]] = deque()
 
-    def add(self, parent: str, ghost: DeletedChild) -> None:
-        kept = self._by_parent.setdefault(parent, {})
-        if len(self._queue) >= _MOST or len(kept) >= _MOST_OF_ONE:
+    def add(self, parent: str, tombstone: DeletedChild) -> None:
+        tombstones = self._by_parent.setdefault(parent, {})
+        if len(self._queue) >= MAX_TOMBSTONES or len(tombstones) >= MAX_TOMBSTONES_PER_PARENT:
             return
-        kept[ghost.name] = ghost
-        self._queue.append((ghost.at, parent, ghost.name))
+        tombstones[tombstone.name] = tombstone
+        self._queue.append((tombstone.at, parent, tombstone.name))
 
-    def drop(self, parent: str, name: str) -> None:
-        """It was created again."""
+    def discard(self, parent: str, name: str) -> None:
+        """Remove the tombstone of a child that was re-created."""
         self._by_parent.get(parent, {}).pop(name, None)
 
-    def fade(self, now: Ms) -> set[str]:
-        """Remove znodes that are older than `FADE`. Returns their parents."""
-        faded: set[str] = set()
-        while self._queue and now - self._queue[0][0] >= FADE:
-            at, parent, name = self._queue.popleft()
-            kept = self._by_parent.get(parent, {})
-            if name in kept and kept[name].at == at:
-                del kept[name]
-                faded.add(parent)
-            if not kept:
+    def expire(self, now: Ms) -> set[str]:
+        """Remove expired tombstones, and return the paths of their parents."""
+        parents: set[str] = set()
+        while self._queue and now - self._queue[0][0] >= TOMBSTONE_TTL_MS:
+            deleted_at, parent, name = self._queue.popleft()
+            tombstones = self._by_parent.get(parent, {})
+            if name in tombstones and tombstones[name].at == deleted_at:
+                del tombstones[name]
+                parents.add(parent)
+            if not tombstones:
                 self._by_parent.pop(parent, None)
-        return faded
+        return parents
 
-    def of(self, parent: str) -> dict[str, DeletedChild]:
+    def children_of(self, parent: str) -> dict[str, DeletedChild]:
         return dict(self._by_parent.get(parent, {}))
 
 
 ORDERS = ("name", "number", "newest", "size")
-_KEPT = 32
-_UNNUMBERED = 1 << 32
-"""Above every number that a name can end in."""
+MAX_CACHED_LISTS = 32
+_UNNUMBERED = 1 << 32  # Sorts after every sequence number.
 
-Key = str | tuple[int, str]
-"""Sorts in the requested order, and then by name."""
+SortKey = str | tuple[int, str]
 
 
-def numbered(name: str) -> Key:
-    """Sorts by the numbers at the end of names, and puts names without one last."""
+def sequence_sort_key(name: str) -> SortKey:
+    """Return a key that sorts by sequence number, with non-sequential names last."""
     number = get_sequence_number(name)
     return (_UNNUMBERED if number is None else number, name)
 
 
-def _key(order: str, name: str, packed: PackedZnode) -> Key:
+def _sort_key(order: str, name: str, packed: PackedZnode) -> SortKey:
     if order == "number":
-        return numbered(name)
+        return sequence_sort_key(name)
     if order == "newest":
         return (-czxid_of(packed), name)
     if order == "size":
@@ -83,105 +81,110 @@ def _key(order: str, name: str, packed: PackedZnode) -> Key:
     return name
 
 
-def _name(key: Key) -> str:
+def _name_from_key(key: SortKey) -> str:
     return key if isinstance(key, str) else key[1]
 
 
-class SortedList:
-    """The children of one parent in one order, if their names contain ``wanted``.
+class SortedChildren:
+    """The children of one znode whose names contain ``name_filter``, in one sort order.
 
-    They are sorted once. After that each change of a child costs a bisection, also with 100,000 children.
+    After the initial sort, each changed child costs one bisection, even with 100,000 children.
     """
 
-    def __init__(self, tree: TreeReader, path: str, order: str, wanted: str) -> None:
-        self._tree, self._path, self._order, self._wanted = tree, path, order, wanted
+    def __init__(self, tree: TreeReader, path: str, order: str, name_filter: str) -> None:
+        self._tree = tree
+        self._path = path
+        self._order = order
+        self._name_filter = name_filter
         self._keys: list[Any] = []
-        self._key_of: dict[str, Key] = {}
+        self._key_of: dict[str, SortKey] = {}
         self._pending: set[str] | None = None
 
-    def touch(self, name: str) -> None:
-        """A child was created, deleted or changed. Nothing is computed until somebody asks."""
+    def invalidate(self, name: str) -> None:
+        """Mark a child as created, deleted or changed. The list is updated lazily."""
         if self._pending is not None:
             self._pending.add(name)
 
     @property
     def total(self) -> int:
-        self._settle()
+        self._apply_pending()
         return len(self._keys)
 
     def window(self, offset: int, limit: int) -> list[str]:
-        self._settle()
-        return [_name(key) for key in self._keys[offset : offset + limit]]
+        self._apply_pending()
+        return [_name_from_key(key) for key in self._keys[offset : offset + limit]]
 
-    def _settle(self) -> None:
+    def _apply_pending(self) -> None:
         if self._pending is None or len(self._pending) > 1000 + len(self._keys) // 20:
             self._rebuild()
             return
         children = self._tree.children(self._path)
         for name in self._pending:
-            old = self._key_of.pop(name, None)
-            if old is not None:
-                del self._keys[bisect_left(self._keys, old)]
-            packed = children.get(name) if self._wanted in name else None
+            old_key = self._key_of.pop(name, None)
+            if old_key is not None:
+                del self._keys[bisect_left(self._keys, old_key)]
+            packed = children.get(name) if self._name_filter in name else None
             if packed is not None:
-                self._key_of[name] = key = _key(self._order, name, packed)
+                self._key_of[name] = key = _sort_key(self._order, name, packed)
                 insort(self._keys, key)
         self._pending.clear()
 
     def _rebuild(self) -> None:
-        order, wanted, children = self._order, self._wanted, self._tree.children(self._path)
-        if order == "name":  # the first look at every parent, and each name is its own key
-            self._keys = sorted(name for name in children if wanted in name) if wanted else sorted(children)
+        order = self._order
+        name_filter = self._name_filter
+        children = self._tree.children(self._path)
+        if order == "name":  # Fast path for the default order, in which each name is its own key.
+            self._keys = sorted(name for name in children if name_filter in name) if name_filter else sorted(children)
             self._key_of = dict(zip(self._keys, self._keys, strict=True))
         else:
-            self._key_of = {name: _key(order, name, packed) for name, packed in children.items() if wanted in name}
+            self._key_of = {
+                name: _sort_key(order, name, packed) for name, packed in children.items() if name_filter in name
+            }
             self._keys = sorted(self._key_of.values())
         self._pending = set()
 
 
-class SortedLists:
-    """The lists that were used recently."""
+class SortedChildrenCache:
+    """An LRU cache of `SortedChildren`."""
 
     def __init__(self, tree: TreeReader) -> None:
         self._tree = tree
-        self._kept: OrderedDict[tuple[str, str, str], SortedList] = OrderedDict()
+        self._lists: OrderedDict[tuple[str, str, str], SortedChildren] = OrderedDict()
 
-    def get(self, path: str, order: str, wanted: str) -> SortedList:
-        key = (path, order, wanted)
-        found = self._kept.get(key)
-        if found is None:
-            self._kept[key] = found = SortedList(self._tree, path, order, wanted)
-            while len(self._kept) > _KEPT:
-                self._kept.popitem(last=False)
-        self._kept.move_to_end(key)
-        return found
+    def get(self, path: str, order: str, name_filter: str) -> SortedChildren:
+        key = (path, order, name_filter)
+        sorted_children = self._lists.get(key)
+        if sorted_children is None:
+            self._lists[key] = sorted_children = SortedChildren(self._tree, path, order, name_filter)
+            while len(self._lists) > MAX_CACHED_LISTS:
+                self._lists.popitem(last=False)
+        self._lists.move_to_end(key)
+        return sorted_children
 
-    def touch(self, parent: str, name: str) -> None:
-        for (path, _, _), found in self._kept.items():
+    def invalidate(self, parent: str, name: str) -> None:
+        for (path, _, _), sorted_children in self._lists.items():
             if path == parent:
-                found.touch(name)
+                sorted_children.invalidate(name)
 
-    def forget(self) -> None:
-        """The whole tree was read again."""
-        self._kept.clear()
+    def clear(self) -> None:
+        self._lists.clear()
 
 
-_SHOWN = ("created", "data", "children")
+_HIGHLIGHTED_KINDS = ("created", "data", "children")
 
 
 class Window(msgspec.Struct, frozen=True):
-    """The part of the children that a topic has."""
+    """The parameters of a ``children`` topic."""
 
     path: Path
     offset: int
     limit: int
     order: str
-    wanted: str
-    """A part of their names."""
+    name_filter: str
 
 
-def window(topic: Topic) -> Window:
-    """Raises `BadTopic`."""
+def parse_window(topic: Topic) -> Window:
+    """Parse the topic's parameters. Raise `InvalidTopicError` if they are invalid."""
     return Window(
         topic.parameters["path"],
         topics.get_int_parameter(topic, "offset", 0, 0, 10_000_000),
@@ -192,49 +195,61 @@ def window(topic: Topic) -> Window:
 
 
 class ChildrenTopic:
-    """Keeps the lists, and makes the values. ``holder`` gives the name of the node that owns a session, or ''."""
+    """Compute ``children`` values. ``node_name_of`` returns the name of a session's owner, or '' if it is unknown."""
 
-    def __init__(self, tree: TreeReader, log: LogReader, finder: Finder, holder: Callable[[int], str]) -> None:
-        self._tree, self._log, self._finder, self._holder = tree, log, finder, holder
-        self._ghosts, self._sorted = RecentlyDeleted(), SortedLists(tree)
+    def __init__(self, tree: TreeReader, log: LogReader, detector: Finder, node_name_of: Callable[[int], str]) -> None:
+        self._tree = tree
+        self._log = log
+        self._detector = detector
+        self._node_name_of = node_name_of
+        self._deleted = RecentlyDeleted()
+        self._sorted_cache = SortedChildrenCache(tree)
 
-    def changed(self, change: Change) -> None:
-        path, parent, name = change.path, parent_of(change.path), name_of(change.path)
-        self._sorted.touch(parent, name)
+    def on_change(self, change: Change) -> None:
+        path = change.path
+        parent = parent_of(path)
+        name = name_of(path)
+        self._sorted_cache.invalidate(parent, name)
         if change.kind == "created":
-            self._ghosts.drop(parent, name)
+            self._deleted.discard(parent, name)
         elif change.kind == "deleted" and self._tree.get(path) is None and not change.inferred:
             kind = "ephemeral" if change.owner else "unknown"
             owner = parse_hex(change.owner)
-            ghost = DeletedChild(name, kind, change.at, self._holder(owner) if owner else "")  # type: ignore[arg-type]
-            self._ghosts.add(parent, ghost)
+            tombstone = DeletedChild(name, kind, change.at, self._node_name_of(owner) if owner else "")  # type: ignore[arg-type]
+            self._deleted.add(parent, tombstone)
 
-    def forget(self) -> None:
-        """The whole tree was read again."""
-        self._sorted.forget()
+    def clear_cache(self) -> None:
+        """Discard the sorted lists after the tree has been reloaded."""
+        self._sorted_cache.clear()
 
-    def forget_deleted(self) -> None:
-        self._ghosts = RecentlyDeleted()
+    def clear_deleted(self) -> None:
+        self._deleted = RecentlyDeleted()
 
-    def fade(self, now: Ms) -> list[str]:
-        """The parents of children that were deleted long enough ago."""
-        return list(self._ghosts.fade(now))
+    def expire_deleted(self, now: Ms) -> list[str]:
+        """Remove expired tombstones, and return the paths of their parents."""
+        return list(self._deleted.expire(now))
 
     def value(self, topic: Topic) -> Children:
-        """Raises `BadTopic`."""
-        asked = window(topic)
-        found = self._sorted.get(asked.path, asked.order, asked.wanted)
-        return self.shown(asked, found.window(asked.offset, asked.limit), found.total)
+        """Compute the topic's value. Raise `InvalidTopicError` if its parameters are invalid."""
+        requested = parse_window(topic)
+        sorted_children = self._sorted_cache.get(requested.path, requested.order, requested.name_filter)
+        return self.build_value(
+            requested, sorted_children.window(requested.offset, requested.limit), sorted_children.total
+        )
 
-    def shown(self, asked: Window, names: Sequence[str], total: int) -> Children:
-        """The value with these children, of ``total`` ones."""
-        path = asked.path
-        gone = {name: ghost for name, ghost in self._ghosts.of(path).items() if asked.wanted in name}
+    def build_value(self, requested: Window, names: Sequence[str], total: int) -> Children:
+        """Build the value for the children in ``names``, out of ``total`` that match the filter."""
+        path = requested.path
+        deleted = {
+            name: tombstone
+            for name, tombstone in self._deleted.children_of(path).items()
+            if requested.name_filter in name
+        }
         parent = self._tree.get(path)
         if parent is None:
-            return Children(path, False, 0, asked.offset, [], {}, gone)
+            return Children(path, False, 0, requested.offset, [], {}, deleted)
         unlisted = max(0, parent.num_children - len(self._tree.names(path))) if parent.is_unreadable else 0
-        group = self._finder.of(path)
+        group = self._detector.of(path)
         leader = group.leader if group is not None else ""
         rows: dict[str, Row] = {}
         for name in names:
@@ -242,8 +257,8 @@ class ChildrenTopic:
             znode = self._tree.get(child)
             if znode is None:
                 continue
-            touched = self._log.touched(child)
-            changed = touched if touched is not None and touched[1] in _SHOWN else None
+            last_change = self._log.touched(child)
+            highlight = last_change if last_change is not None and last_change[1] in _HIGHLIGHTED_KINDS else None
             ephemeral = znode.kind == "ephemeral"
             rows[name] = Row(
                 name=name,
@@ -254,11 +269,11 @@ class ChildrenTopic:
                 czxid=format_hex(znode.czxid),
                 sequential=get_sequence_number(name) is not None,
                 owner=format_hex(znode.owner) if ephemeral else "",
-                owner_name=self._holder(znode.owner) if ephemeral else "",
+                owner_name=self._node_name_of(znode.owner) if ephemeral else "",
                 is_leader=child == leader,
-                changed_at=changed[0] if changed else None,
-                change=changed[1] if changed else "",  # type: ignore[arg-type]
+                changed_at=highlight[0] if highlight else None,
+                change=highlight[1] if highlight else "",  # type: ignore[arg-type]
                 locked=znode.is_unreadable,
             )
         names = [name for name in names if name in rows]
-        return Children(path, True, total, asked.offset, names, rows, gone, unlisted)
+        return Children(path, True, total, requested.offset, names, rows, deleted, unlisted)

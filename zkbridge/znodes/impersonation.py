@@ -1,8 +1,7 @@
 """Handle ``identity.use``, which shows a znode as another ZooKeeper identity sees it.
 
 Each call opens and closes its own session. Data that only the other identity can read therefore never enters the
-mirror,
-and the password is never stored.
+mirror, and the password is never stored.
 """
 
 from __future__ import annotations

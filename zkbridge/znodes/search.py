@@ -1,7 +1,7 @@
-"""The searches of people. Each looks at a few znodes at a time, and stays live afterwards. Pure.
+"""The ``search`` topic: incremental searches of the mirror whose results stay up to date.
 
-It is between the other topics and the stream. The bridge asks for the next `Look` again and again, and does other work
-in between.
+`SearchTopics` wraps the topic source. The bridge repeatedly asks it for the next `SearchStep`, and does other work
+between steps. This module performs no I/O.
 """
 
 from __future__ import annotations
@@ -24,144 +24,151 @@ from zkbridge.protocol.topics import InvalidTopicError, Topic
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.topics import TopicSource
 
-Where = Literal["path", "data"]
-How = Literal["substring", "glob", "regex"]
+SearchTarget = Literal["path", "data"]
+SearchMode = Literal["substring", "glob", "regex"]
 
-LONGEST = 1_000
-"""Characters of the longest query."""
+MAX_QUERY_CHARACTERS = 1_000
+MAX_REGEX_INSTRUCTIONS = 5_000
+MAX_REGEX_MEMORY_BYTES = 2 << 20
 
-LARGEST = 5_000
-"""Instructions that a regular expression can have when it is compiled."""
+SYNTAX_HINTS = {"regular expression": "Use RE2 syntax.", "glob": "Globs support *, **, ?, [a-c] and [!a-c]."}
 
-MEMORY = 2 << 20
-"""Bytes of memory that RE2 can use for one."""
-
-HINTS = {"regular expression": "Use RE2 syntax.", "glob": "Globs support *, **, ?, [a-c] and [!a-c]."}
-
-_TOKEN = re.compile(r"\\Q.*?(?:\\E|$)|\\.|\[\^?\]?(?:\\.|\[:\w*:\]|[^\]\\])*\]|\(\?[a-zA-Z-]*|.", re.DOTALL)
-_ENDS = {"\\A": "^", "\\z": "$"}
+_REGEX_TOKEN = re.compile(r"\\Q.*?(?:\\E|$)|\\.|\[\^?\]?(?:\\.|\[:\w*:\]|[^\]\\])*\]|\(\?[a-zA-Z-]*|.", re.DOTALL)
+_LINE_ANCHORS = {"\\A": "^", "\\z": "$"}
 
 
 class Query:
-    """A compiled query, for `find`: a substring, a glob or a regular expression. Raises `InvalidTopicError` with the code
-    ``bad-query``.
+    """A compiled substring, glob or regular expression.
 
-    It is matched against many lines at once, as one text. So no match may go beyond its line, and ``^`` and ``$`` stand
-    for the ends of a line. Regular expressions run in RE2, which takes linear time.
+    A query is matched against many lines joined into one buffer, so a match never spans lines, and ``^`` and ``$``
+    match at line boundaries. Regular expressions use RE2, which runs in linear time.
+
+    Raises:
+        InvalidTopicError: The query is invalid (code ``bad-query``).
     """
 
-    def __init__(self, text: str, where: Where = "path", how: How = "substring") -> None:
+    def __init__(self, text: str, target: SearchTarget = "path", mode: SearchMode = "substring") -> None:
         if not text:
-            raise bad("The query is empty.")
-        if len(text) > LONGEST:
-            raise bad(f"The query has {len(text)} characters. The limit is {LONGEST:,}.")
+            raise _bad_query("The query is empty.")
+        if len(text) > MAX_QUERY_CHARACTERS:
+            raise _bad_query(f"The query has {len(text)} characters. The limit is {MAX_QUERY_CHARACTERS:,}.")
         if "\n" in text:
-            raise bad("The query cannot contain a line break. Data is searched one line at a time.")
-        self.where: Where = where
-        self._needle = text.encode(errors="surrogatepass") if how == "substring" else None
-        self._after_slash = how == "glob" and where == "path" and not text.startswith("/")
-        if how == "glob":
-            self._pattern = _compile(_from_glob(text, where), "glob")
-        elif how == "regex":
-            _compile(text)  # as it was written, so that what is wrong with it is said of that
-            self._pattern = _compile(f"(?m:{_by_line(text)})")
+            raise _bad_query("The query cannot contain a line break. Data is searched one line at a time.")
+        self.target: SearchTarget = target
+        self._needle = text.encode(errors="surrogatepass") if mode == "substring" else None
+        self._skips_leading_slash = mode == "glob" and target == "path" and not text.startswith("/")
+        if mode == "glob":
+            self._pattern = _compile(_glob_to_regex(text, target), "glob")
+        elif mode == "regex":
+            _compile(text)  # Validate the original first, so that errors quote what the user typed.
+            self._pattern = _compile(f"(?m:{_to_line_pattern(text)})")
 
     def find(self, lines: bytes, start: int) -> tuple[int, int] | None:
-        """Where the first match at or after ``start`` begins and ends. ``start`` is the beginning of a line."""
+        """Return the span of the first match at or after ``start``, which must be the beginning of a line."""
         if self._needle is not None:
-            at = lines.find(self._needle, start)
-            return None if at < 0 else (at, at + len(self._needle))
-        found = self._pattern.search(lines, start)
-        if found is None:
+            position = lines.find(self._needle, start)
+            return None if position < 0 else (position, position + len(self._needle))
+        match = self._pattern.search(lines, start)
+        if match is None:
             return None
-        begin, end = found.span()
-        return begin + self._after_slash, end
+        begin, end = match.span()
+        return begin + self._skips_leading_slash, end
 
 
-def bad(text: str, hint: str = "") -> InvalidTopicError:
-    return InvalidTopicError(Problem("bad-query", text, hint))
+def _bad_query(message: str, hint: str = "") -> InvalidTopicError:
+    return InvalidTopicError(Problem("bad-query", message, hint))
 
 
-def _compile(pattern: str, what: str = "regular expression") -> re2._Regexp:
+def _compile(pattern: str, syntax: str = "regular expression") -> re2._Regexp:
     options = re2.Options()
     options.log_errors = False
     options.never_capture = options.never_nl = True
-    options.max_mem = MEMORY
+    options.max_mem = MAX_REGEX_MEMORY_BYTES
     try:
         compiled = re2.compile(pattern.encode(errors="surrogatepass"), options)
     except re2.error as error:
         reason = error.args[0] if error.args else b""
-        words = reason.decode(errors="replace") if isinstance(reason, bytes) else str(reason)
-        raise bad(f"The {what} is not valid: {words}.", HINTS[what]) from None
+        detail = reason.decode(errors="replace") if isinstance(reason, bytes) else str(reason)
+        raise _bad_query(f"The {syntax} is not valid: {detail}.", SYNTAX_HINTS[syntax]) from None
     finally:
-        re2.purge()  # the module would keep the last 128, with all their memory
-    if compiled.programsize > LARGEST:
-        raise bad(
-            f"The {what} is too complex: it compiles to {compiled.programsize:,} instructions, and the limit is "
-            f"{LARGEST:,}."
+        re2.purge()  # The module caches the last 128 patterns, with all their memory.
+    if compiled.programsize > MAX_REGEX_INSTRUCTIONS:
+        raise _bad_query(
+            f"The {syntax} is too complex: it compiles to {compiled.programsize:,} instructions, and the limit is "
+            f"{MAX_REGEX_INSTRUCTIONS:,}."
         )
     return compiled
 
 
-def _by_line(pattern: str) -> str:
-    """The same pattern where each line is a text of its own. Raises `InvalidTopicError` for what could not keep to one."""
-    parts = _TOKEN.findall(pattern)
+def _to_line_pattern(pattern: str) -> str:
+    """Rewrite a pattern to match each line separately. Raise `InvalidTopicError` if it could span lines."""
+    parts = _REGEX_TOKEN.findall(pattern)
     for part in parts:
         if part == "\\C":
-            raise bad("\\C (match a single byte) is not supported.")
+            raise _bad_query("\\C (match a single byte) is not supported.")
         if part.startswith("(?") and "m" in part:
-            raise bad(
+            raise _bad_query(
                 "The regular expression flag m is not supported.", "Remove it: ^ and $ always match at line boundaries."
             )
-    return "".join(_ENDS.get(part, part) for part in parts)
+    return "".join(_LINE_ANCHORS.get(part, part) for part in parts)
 
 
-def _from_glob(glob: str, where: Where) -> str:
-    """A regular expression for a whole path, the last segments of one, or a whole line of data."""
-    one, begin = ("[^/]", "^" if glob.startswith("/") else "/") if where == "path" else (".", "^")
-    parts, at = [begin], 0
-    while at < len(glob):
-        character = glob[at]
-        if glob.startswith("**/", at) and where == "path" and glob[at - 1 : at] in ("", "/"):
+def _glob_to_regex(glob: str, target: SearchTarget) -> str:
+    """Translate a glob into a regular expression for a full path, its trailing segments, or a full line of data."""
+    if target == "path":
+        any_character = "[^/]"
+        anchor = "^" if glob.startswith("/") else "/"
+    else:
+        any_character = "."
+        anchor = "^"
+    parts = [anchor]
+    position = 0
+    while position < len(glob):
+        character = glob[position]
+        if glob.startswith("**/", position) and target == "path" and glob[position - 1 : position] in ("", "/"):
             parts.append("(?:.*/)?")
-            at += 3
-        elif glob.startswith("**", at):
+            position += 3
+        elif glob.startswith("**", position):
             parts.append(".*")
-            at += 2
+            position += 2
         elif character == "[":
-            at, found = _class(glob, at, where)
-            parts.append(found)
+            position, character_class = _parse_glob_class(glob, position, target)
+            parts.append(character_class)
         elif character == "\\":
-            if at + 1 == len(glob):
-                raise bad("The glob ends with a '\\', and nothing follows it.", "Write \\\\ for the character itself.")
-            parts.append(re2.escape(glob[at + 1]))
-            at += 2
+            if position + 1 == len(glob):
+                raise _bad_query(
+                    "The glob ends with a '\\', and nothing follows it.", "Write \\\\ for the character itself."
+                )
+            parts.append(re2.escape(glob[position + 1]))
+            position += 2
         else:
-            parts.append({"*": f"{one}*", "?": one}.get(character) or re2.escape(character))
-            at += 1
+            parts.append({"*": f"{any_character}*", "?": any_character}.get(character) or re2.escape(character))
+            position += 1
     return f"(?m:{''.join(parts)}$)"
 
 
-def _class(glob: str, at: int, where: Where) -> tuple[int, str]:
-    """Read '[a-c]' or '[!a-c]' at ``at``; where it ends, and what it is as a regular expression."""
-    found = re.compile(r"\[([!^]?)(\]?[^\]]*)\]").match(glob, at)
-    if found is None or not found[2]:
-        raise bad(f"The glob has a '[' at position {at + 1} without a ']'.", "Write \\[ for the character itself.")
-    inside = re.sub(r"[\\\[\]^&~]", r"\\\g<0>", found[2])
-    if found[1]:
-        return found.end(), f"[^{inside}{'/' if where == 'path' else ''}]"
-    return found.end(), f"[{inside}]"
+def _parse_glob_class(glob: str, position: int, target: SearchTarget) -> tuple[int, str]:
+    """Parse a class such as '[a-c]' or '[!a-c]'. Return its end position and the equivalent regular expression."""
+    match = re.compile(r"\[([!^]?)(\]?[^\]]*)\]").match(glob, position)
+    if match is None or not match[2]:
+        raise _bad_query(
+            f"The glob has a '[' at position {position + 1} without a ']'.", "Write \\[ for the character itself."
+        )
+    members = re.sub(r"[\\\[\]^&~]", r"\\\g<0>", match[2])
+    if match[1]:
+        return match.end(), f"[^{members}{'/' if target == 'path' else ''}]"
+    return match.end(), f"[{members}]"
 
 
-LIGHT = 256
-"""Bytes of data that count as one znode when a search is divided into steps. For example, a step of 1,000 znodes ends
-after 256,000 bytes, even if these are the data of ten znodes."""
+# This much data counts as one znode toward the size of a step, so a step of 1,000 znodes ends after 256,000 bytes.
+DATA_BYTES_PER_ZNODE = 256
 
-BEFORE, AFTER = 40, 120
-"""Bytes of data that are shown before a match, and from its beginning on."""
+# Both are measured from the start of the match.
+EXCERPT_BEFORE_BYTES = 40
+EXCERPT_AFTER_BYTES = 120
 
 
-class Found(msgspec.Struct, frozen=True):
+class Match(msgspec.Struct, frozen=True):
     """The first match in a znode: characters ``start`` to ``end`` of ``text``, or of ``path`` if ``text`` is ''."""
 
     path: str
@@ -171,378 +178,408 @@ class Found(msgspec.Struct, frozen=True):
 
 
 class Scan:
-    """Goes through the tree once, a step at a time, while the tree changes.
+    """One incremental pass over a tree that may change between steps.
 
-    Looks once at each znode that is in the tree the whole time. Znodes that are created or deleted meanwhile may be
+    Every znode that exists throughout the scan is visited once. Znodes created or deleted during the scan may be
     missed.
 
-    A step puts some hundreds of paths, or previews of data, into one text and searches that, because a call for each
-    znode would take seconds. The search itself needs nothing of the tree, and can run in another thread.
+    A step joins hundreds of paths or data previews into one buffer, because one regex call per znode would take
+    seconds. Matching does not access the tree, so it can run in another thread.
     """
 
     def __init__(self, tree: TreeReader, query: Query) -> None:
         self.searched = 0
         self.done = False
-        self._tree, self._query = tree, query
+        self._tree = tree
+        self._query = query
         self._parents = iter(tree.parents())
         self._parent = ""
         self._names: list[str] = []
-        self._at = 0
-        self._root = ["/"] if tree.get("/") is not None else []
+        self._position = 0
+        self._pending_root = ["/"] if tree.get("/") is not None else []
 
-    def step(self, most: int) -> Iterator[Found]:
-        """The matches in the next ``most`` znodes, or in fewer if their data are long."""
-        found = look_at(self._query, self._tree, self._root)
-        self.searched += len(self._root)
-        self._root = []
-        return chain(found, self._paths(most) if self._query.where == "path" else self._data(most))
+    def step(self, budget: int) -> Iterator[Match]:
+        """Return a lazy iterator over the matches in the next ``budget`` znodes, or fewer if their data is large."""
+        root_matches = search_paths(self._query, self._tree, self._pending_root)
+        self.searched += len(self._pending_root)
+        self._pending_root = []
+        return chain(
+            root_matches, self._step_paths(budget) if self._query.target == "path" else self._step_data(budget)
+        )
 
-    def _next(self) -> None:
+    def _next_parent(self) -> None:
         parent = next(self._parents, None)
         if parent is None:
             self.done = True
         else:
-            self._parent, self._at, self._names = parent, 0, list(self._tree.children(parent))
+            self._parent = parent
+            self._position = 0
+            self._names = list(self._tree.children(parent))
 
-    def _went(self, count: int) -> None:
-        self._at += count
+    def _advance(self, count: int) -> None:
+        self._position += count
         self.searched += count
 
-    def _paths(self, most: int) -> Iterator[Found]:
+    def _step_paths(self, budget: int) -> Iterator[Match]:
         parts = []
-        while most > 0 and not self.done:
-            names = self._names[self._at : self._at + most]
-            most -= len(names) or 1
+        while budget > 0 and not self.done:
+            names = self._names[self._position : self._position + budget]
+            budget -= len(names) or 1
             if names:
                 prefix = "/" if self._parent == "/" else f"{self._parent}/"
                 parts.append(prefix + f"\n{prefix}".join(names))
-                self._went(len(names))
+                self._advance(len(names))
             else:
-                self._next()
-        return _in_paths(self._query, "\n".join(parts).encode(errors="surrogatepass"))
+                self._next_parent()
+        return _match_paths(self._query, "\n".join(parts).encode(errors="surrogatepass"))
 
-    def _data(self, most: int) -> Iterator[Found]:
+    def _step_data(self, budget: int) -> Iterator[Match]:
         data: list[bytes] = []
-        chosen: list[tuple[str, list[str]]] = []
-        while most > 0 and not self.done:
-            names = self._names[self._at : self._at + most]
+        batches: list[tuple[str, list[str]]] = []
+        while budget > 0 and not self.done:
+            names = self._names[self._position : self._position + budget]
             if not names:
-                self._next()
-                most -= 1
+                self._next_parent()
+                budget -= 1
                 continue
             packed = list(map(self._tree.children(self._parent).get, names, repeat(b"")))
-            weight = sum(map(len, packed)) // LIGHT
-            if weight > most:
+            weight = sum(map(len, packed)) // DATA_BYTES_PER_ZNODE
+            if weight > budget:
                 weights = list(accumulate(map(len, packed)))
-                fitting = bisect_right(weights, most * LIGHT) or 1
-                names, packed, weight = names[:fitting], packed[:fitting], weights[fitting - 1] // LIGHT
-            most -= max(len(names), weight)
-            data += [one[: -STAT.size] for one in packed]
-            chosen.append((self._parent, names))
-            self._went(len(names))
-        firsts = list(accumulate((len(names) for _, names in chosen), initial=0))
+                fit_count = bisect_right(weights, budget * DATA_BYTES_PER_ZNODE) or 1
+                names = names[:fit_count]
+                packed = packed[:fit_count]
+                weight = weights[fit_count - 1] // DATA_BYTES_PER_ZNODE
+            budget -= max(len(names), weight)
+            data += [znode[: -STAT.size] for znode in packed]
+            batches.append((self._parent, names))
+            self._advance(len(names))
+        batch_starts = list(accumulate((len(names) for _, names in batches), initial=0))
 
         def path(index: int) -> str:
-            at = bisect_right(firsts, index) - 1
-            parent, names = chosen[at]
-            return join(parent, names[index - firsts[at]])
+            batch_index = bisect_right(batch_starts, index) - 1
+            parent, names = batches[batch_index]
+            return join(parent, names[index - batch_starts[batch_index]])
 
-        return (Found(path(index), start, end, text) for index, start, end, text in in_data(self._query, data))
+        return (Match(path(index), start, end, text) for index, start, end, text in match_data(self._query, data))
 
 
-def look_at(query: Query, tree: TreeReader, paths: Sequence[str]) -> Iterator[Found]:
-    """The matches in a few znodes, which must all be in the tree."""
-    if query.where == "path":
-        return _in_paths(query, "\n".join(paths).encode(errors="surrogatepass"))
+def search_paths(query: Query, tree: TreeReader, paths: Sequence[str]) -> Iterator[Match]:
+    """Return the matches among ``paths``, which must all exist in the tree."""
+    if query.target == "path":
+        return _match_paths(query, "\n".join(paths).encode(errors="surrogatepass"))
     znodes = map(tree.get, paths)
     data = [znode.data if znode is not None else b"" for znode in znodes]
-    return (Found(paths[index], start, end, text) for index, start, end, text in in_data(query, data))
+    return (Match(paths[index], start, end, text) for index, start, end, text in match_data(query, data))
 
 
-def _in_paths(query: Query, lines: bytes) -> Iterator[Found]:
+def _match_paths(query: Query, lines: bytes) -> Iterator[Match]:
     for line, _, start, end in _matches(query, lines):
         path = line.decode(errors="surrogatepass")
         first = len(line[:start].decode(errors="surrogatepass"))
-        yield Found(path, first, first + len(line[start:end].decode(errors="surrogatepass")))
+        yield Match(path, first, first + len(line[start:end].decode(errors="surrogatepass")))
 
 
-def in_data(query: Query, data: Sequence[bytes]) -> Iterator[tuple[int, int, int, str]]:
-    """The index in ``data`` of each that has a match, and the match in the text round it: characters ``start`` to
-    ``end`` of a text."""
+def match_data(query: Query, data: Sequence[bytes]) -> Iterator[tuple[int, int, int, str]]:
+    """Yield ``(index, start, end, excerpt)`` for each matching item of ``data``. Offsets refer to the excerpt."""
     ends: list[int] = []
     last = -1
-    for line, at, start, end in _matches(query, b"\n".join(data)):
-        ends = ends or list(accumulate(len(one) + 1 for one in data))
-        index = bisect_right(ends, at)
+    for line, line_start, start, end in _matches(query, b"\n".join(data)):
+        ends = ends or list(accumulate(len(value) + 1 for value in data))
+        index = bisect_right(ends, line_start)
         if index != last and data[index]:
             yield index, *_excerpt(line, start, end)
         last = index
 
 
 def _matches(query: Query, lines: bytes) -> Iterator[tuple[bytes, int, int, int]]:
-    """Each line with a match, where it begins, and where in it the first match is."""
-    at = 0
-    while at <= len(lines) and lines:
-        found = query.find(lines, at)
-        if found is None:
+    """Yield ``(line, line_start, start, end)`` for the first match in each line. The span is relative to the line."""
+    position = 0
+    while position <= len(lines) and lines:
+        span = query.find(lines, position)
+        if span is None:
             return
-        begin = lines.rfind(b"\n", 0, found[0]) + 1
-        end = lines.find(b"\n", found[1])
+        begin = lines.rfind(b"\n", 0, span[0]) + 1
+        end = lines.find(b"\n", span[1])
         end = len(lines) if end < 0 else end
-        yield lines[begin:end], begin, found[0] - begin, found[1] - begin
-        at = end + 1
+        yield lines[begin:end], begin, span[0] - begin, span[1] - begin
+        position = end + 1
 
 
 def _excerpt(line: bytes, start: int, end: int) -> tuple[int, int, str]:
-    """The match with some of its line on both sides; bytes that are no characters as U+FFFD."""
-    before = line[max(0, start - BEFORE) : start].decode(errors="replace")
-    match = line[start : min(end, start + AFTER)].decode(errors="replace")
-    after = line[min(end, start + AFTER) : start + AFTER].decode(errors="replace")
-    if start > BEFORE:
-        before = before.lstrip("\ufffd")  # half of a character
+    """Return ``(start, end, excerpt)`` for a match and its context. Invalid UTF-8 is replaced with U+FFFD."""
+    before = line[max(0, start - EXCERPT_BEFORE_BYTES) : start].decode(errors="replace")
+    match = line[start : min(end, start + EXCERPT_AFTER_BYTES)].decode(errors="replace")
+    after = line[min(end, start + EXCERPT_AFTER_BYTES) : start + EXCERPT_AFTER_BYTES].decode(errors="replace")
+    if start > EXCERPT_BEFORE_BYTES:
+        before = before.lstrip("\ufffd")  # The excerpt may begin inside a multibyte character.
     return len(before), len(before) + len(match), before + match + after
 
 
-SLICE = 0.002
-"""Approximate seconds for a `Look`. A single znode can take a hundred times as long."""
-
-TURN = 0.1
-"""Seconds after which a search lets others go first that have taken less."""
-
-BEHIND = 10_000
-"""Changes that a search can be behind. If there are more, it starts again."""
-
-COUNTED = 1_000
-"""The highest count of znodes that could not be searched."""
-
-_MOST = 2_048
-"""Znodes of one look."""
+TARGET_STEP_SECONDS = 0.002  # A single znode can take 100 times as long.
+MAX_STEP_ZNODES = 2_048
+FAIRNESS_QUANTUM_SECONDS = 0.1  # After using this much time, a search yields to those that have used less.
+MAX_LAG_CHANGES = 10_000  # A search that falls further behind restarts its scan.
+MAX_OMITTED_COUNT = 1_000
 
 
-class _Log:
-    """The paths of znodes as they changed, once for all searches: so a change costs the same however many are open."""
+class _ChangedPathLog:
+    """The paths of changed znodes. Searches share one log, so a change costs the same however many are open."""
 
     def __init__(self) -> None:
-        self.end = 0
-        """How many there were so far."""
+        self.end = 0  # The position after the last path.
         self._paths: list[str] = []
 
     def add(self, paths: Sequence[str]) -> None:
         self._paths += paths
         self.end += len(paths)
-        if len(self._paths) > 2 * BEHIND:
-            del self._paths[:-BEHIND]
+        if len(self._paths) > 2 * MAX_LAG_CHANGES:
+            del self._paths[:-MAX_LAG_CHANGES]
 
-    def since(self, at: int, most: int) -> list[str]:
-        """The next ones after the first ``at``, of which no more than `BEHIND` are missing."""
-        start = len(self._paths) - (self.end - at)
-        return self._paths[start : start + most]
+    def since(self, position: int, limit: int) -> list[str]:
+        """Return up to ``limit`` paths from ``position``, which must be within `MAX_LAG_CHANGES` of the end."""
+        start = len(self._paths) - (self.end - position)
+        return self._paths[start : start + limit]
 
 
-class _Results:
-    """One search: its scan, what it found, and how far it has followed ``log``. ``stamps`` are all searches' own."""
+class _LiveSearch:
+    """One open search: its scan, its hits, and its position in the shared ``log``."""
 
-    def __init__(self, topic: Topic, tree: TreeReader, preview: int, stamps: Iterator[int], log: _Log) -> None:
-        where = topics.get_choice_parameter(topic, "in", ("path", "data"))
-        how = topics.get_choice_parameter(topic, "mode", ("substring", "glob", "regex"))
+    def __init__(
+        self, topic: Topic, tree: TreeReader, preview_bytes: int, stamps: Iterator[int], log: _ChangedPathLog
+    ) -> None:
+        target = topics.get_choice_parameter(topic, "in", ("path", "data"))
+        mode = topics.get_choice_parameter(topic, "mode", ("substring", "glob", "regex"))
         self._limit = topics.get_int_parameter(topic, "limit", 200, 1, 1_000)
-        self._preview = preview if where == "data" else 0
-        self._tree, self._stamps, self._log = tree, stamps, log
-        self.query = Query(topic.parameters["q"], where, how)  # type: ignore[arg-type]
-        self.begin()
+        self._preview_bytes = preview_bytes if target == "data" else 0
+        self._tree = tree
+        self._stamps = stamps
+        self._log = log
+        self.query = Query(topic.parameters["q"], target, mode)  # type: ignore[arg-type]
+        self.restart()
 
-    def begin(self) -> None:
-        """Search the tree as it is now, from the start."""
-        self.reading = self._tree.readings
-        self.spent = 0.0
-        """Seconds that it has taken since it last was done."""
+    def restart(self) -> None:
+        """Discard the results and scan the tree from the beginning."""
+        self.tree_generation = self._tree.readings
+        self.busy_seconds = 0.0  # Time spent since the search was last caught up.
         self._scan = Scan(self._tree, self.query)
-        self._followed = self._log.end
+        self._log_position = self._log.end
         self._changed: dict[str, None] = {}
-        self._most = 1
-        self._numbers: dict[str, str] = {}
+        self._step_size = 1
+        self._hit_ids: dict[str, str] = {}
         self._hits: dict[str, Hit] = {}
-        self._found = self._searched = 0
-        self._more = False
-        self.unread: dict[str, None] = {}
-        """Znodes whose data match as the tree has them. They are hits if they still match once they were read anew."""
-        self._tell()
+        self._next_hit_id = 0
+        self._searched = 0
+        self._truncated = False
+        # Data matches in the mirror. They become hits only after a fresh read shows that they are still readable.
+        self.unverified: dict[str, None] = {}
+        self._publish()
 
     @property
-    def outdated(self) -> bool:
-        """To begin anew is less work than to go on, or the only way."""
-        return self.reading != self._tree.readings or self._log.end - self._followed > BEHIND
+    def needs_restart(self) -> bool:
+        """Whether the tree was reloaded, or the search is so far behind that rescanning is cheaper."""
+        return self.tree_generation != self._tree.readings or self._log.end - self._log_position > MAX_LAG_CHANGES
 
     @property
-    def looked(self) -> bool:
-        """Every znode was looked at as the tree has it now, or there are more hits than are shown."""
-        return self._followed == self._log.end and not self._changed and (self._scan.done or self._more)
+    def is_caught_up(self) -> bool:
+        """Whether all changes have been processed, and the scan has finished or reached the limit."""
+        return self._log_position == self._log.end and not self._changed and (self._scan.done or self._truncated)
 
     @property
-    def shown(self) -> list[str]:
-        """Znodes of whose data something is shown."""
-        return list(self._numbers) if self.query.where == "data" else []
+    def displayed_paths(self) -> list[str]:
+        """The znodes whose data appears in the results."""
+        return list(self._hit_ids) if self.query.target == "data" else []
 
-    def read(self, paths: Collection[str]) -> None:
-        """The tree has these znodes as they are now."""
-        read = [path for path in self.unread if path in paths]
-        for path in read:
-            del self.unread[path]
-        self._changed.update(dict.fromkeys(read[::-1]))  # the last is looked at first
+    def mark_verified(self, paths: Collection[str]) -> None:
+        """Queue the unverified matches among ``paths``, which have just been reread, to be matched again."""
+        verified = [path for path in self.unverified if path in paths]
+        for path in verified:
+            del self.unverified[path]
+        self._changed.update(dict.fromkeys(verified[::-1]))  # Reversed because popitem() takes the last entry.
 
-    def look(self) -> Look:
-        """At so many znodes as take about a slice; first at those that have changed."""
-        most = max(1, self._most * LIGHT // max(LIGHT, self._preview))
+    def next_step(self) -> SearchStep:
+        """Return about `TARGET_STEP_SECONDS` of work. Changed znodes take priority over the scan."""
+        budget = max(1, self._step_size * DATA_BYTES_PER_ZNODE // max(DATA_BYTES_PER_ZNODE, self._preview_bytes))
         if not self._changed:
-            paths = self._log.since(self._followed, most)
-            self._followed += len(paths)
+            paths = self._log.since(self._log_position, budget)
+            self._log_position += len(paths)
             self._changed.update(dict.fromkeys(paths))
         if not self._changed:
-            return Look(self, self._scan, self._scan.step(self._most), ())
-        paths = [self._changed.popitem()[0] for _ in range(min(most, len(self._changed)))]
-        there = [path for path in paths if self._tree.get(path) is not None]
-        return Look(self, self._scan, look_at(self.query, self._tree, there), paths)
+            return SearchStep(self, self._scan, self._scan.step(self._step_size), ())
+        paths = [self._changed.popitem()[0] for _ in range(min(budget, len(self._changed)))]
+        existing = [path for path in paths if self._tree.get(path) is not None]
+        return SearchStep(self, self._scan, search_paths(self.query, self._tree, existing), paths)
 
-    def take(self, ended: Look) -> None:
-        """Take in what was found."""
-        if ended.scan is not self._scan:
-            return  # it began anew meanwhile
-        hits = {found.path: found for found in ended.found}
-        differs = not ended.paths
-        for path in ended.paths:
-            number = self._numbers.get(path)
-            if number is not None and path not in hits:
-                del self._hits[self._numbers.pop(path)]
-                differs = True
-            elif number is not None:
-                before, self._hits[number] = self._hits[number], self._hit(hits.pop(path))
-                differs |= before != self._hits[number]
-        for found in hits.values():
-            if ended.paths or self.query.where == "path":
-                self._add(found)
-            elif len(self._hits) + len(self.unread) < self._limit:
-                self.unread[found.path] = None
+    def finish_step(self, step: SearchStep) -> None:
+        """Merge the matches of a step into the results, and adapt the step size to its duration."""
+        if step.scan is not self._scan:
+            return  # The search restarted while the step was running.
+        hits = {match.path: match for match in step.matches}
+        changed = not step.paths
+        for path in step.paths:
+            hit_id = self._hit_ids.get(path)
+            if hit_id is not None and path not in hits:
+                del self._hits[self._hit_ids.pop(path)]
+                changed = True
+            elif hit_id is not None:
+                before = self._hits[hit_id]
+                self._hits[hit_id] = self._build_hit(hits.pop(path))
+                changed |= before != self._hits[hit_id]
+        for match in hits.values():
+            if step.paths or self.query.target == "path":
+                self._add(match)
+            elif len(self._hits) + len(self.unverified) < self._limit:
+                self.unverified[match.path] = None
             else:
-                self._more = True
-            differs = True
+                self._truncated = True
+            changed = True
         self._searched = self._scan.searched
-        self._most = min(self._most * 2, _MOST) if ended.took < SLICE / 2 else max(self._most // 2, 1)
-        self.spent = 0.0 if self.looked else self.spent + ended.took
-        if differs or self._done != self._told:
-            self._tell()
+        self._step_size = (
+            min(self._step_size * 2, MAX_STEP_ZNODES)
+            if step.duration_seconds < TARGET_STEP_SECONDS / 2
+            else max(self._step_size // 2, 1)
+        )
+        self.busy_seconds = 0.0 if self.is_caught_up else self.busy_seconds + step.duration_seconds
+        if changed or self._is_done != self._published_done:
+            self._publish()
 
     def value(self) -> Search:
-        of = self._searched if self._told and not self._more else max(len(self._tree), self._searched)
-        left_out = self._left_out() if self._told else 0
-        return Search(dict(self._hits), self._searched, of, self._told, self._more, self._preview, left_out)
+        total = self._searched if self._published_done and not self._truncated else max(len(self._tree), self._searched)
+        omitted_count = self._count_omitted() if self._published_done else 0
+        return Search(
+            dict(self._hits),
+            self._searched,
+            total,
+            self._published_done,
+            self._truncated,
+            self._preview_bytes,
+            omitted_count,
+        )
 
-    def _left_out(self) -> int:
-        """Znodes that may not be read, up to `COUNTED`; in a search for paths those that have children not known."""
-        locked = list(islice(self._tree.unreadable, COUNTED))
-        if self.query.where == "data":
-            return len(locked)
-        znodes = ((self._tree.get(path), len(self._tree.children(path))) for path in locked)
-        return sum(znode is not None and znode.num_children > known for znode, known in znodes)
+    def _count_omitted(self) -> int:
+        """Count unreadable znodes, up to a limit. For a path search, count only those with unknown children."""
+        unreadable = list(islice(self._tree.unreadable, MAX_OMITTED_COUNT))
+        if self.query.target == "data":
+            return len(unreadable)
+        znodes = ((self._tree.get(path), len(self._tree.children(path))) for path in unreadable)
+        return sum(znode is not None and znode.num_children > mirrored_count for znode, mirrored_count in znodes)
 
     @property
-    def _done(self) -> bool:
-        return self.looked and not self.unread
+    def _is_done(self) -> bool:
+        return self.is_caught_up and not self.unverified
 
-    def _tell(self) -> None:
-        self.stamp, self._told = next(self._stamps), self._done
+    def _publish(self) -> None:
+        self.stamp = next(self._stamps)
+        self._published_done = self._is_done
 
-    def _add(self, found: Found) -> None:
-        if found.path in self._numbers:
+    def _add(self, match: Match) -> None:
+        if match.path in self._hit_ids:
             return
         if len(self._hits) >= self._limit:
-            self._more = True
+            self._truncated = True
         else:
-            number = self._numbers[found.path] = str(self._found)
-            self._hits[number] = self._hit(found)
-            self._found += 1
+            hit_id = self._hit_ids[match.path] = str(self._next_hit_id)
+            self._hits[hit_id] = self._build_hit(match)
+            self._next_hit_id += 1
 
-    def _hit(self, found: Found) -> Hit:
-        znode = self._tree.get(found.path)
+    def _build_hit(self, match: Match) -> Hit:
+        znode = self._tree.get(match.path)
         kind = displayed_kind(znode, self._tree.kinds) if znode is not None else "unknown"
-        return Hit(found.path, kind, found.start, found.end, found.text)
+        return Hit(match.path, kind, match.start, match.end, match.text)
 
 
-class Look:
-    """Some znodes for a search. `run` may take long, and can run in another thread. Then call `end`."""
+class SearchStep:
+    """A unit of search work. Call `run`, which may be slow and can run in another thread, and then `finish`."""
 
-    def __init__(self, results: _Results, scan: Scan, matches: Iterator[Found], paths: Sequence[str]) -> None:
-        self.scan, self.paths = scan, paths
-        self.found: list[Found] = []
-        self.took = 0.0
-        self._results, self._matches = results, matches
+    def __init__(self, search: _LiveSearch, scan: Scan, matches: Iterator[Match], paths: Sequence[str]) -> None:
+        self.scan = scan
+        self.paths = paths
+        self.matches: list[Match] = []
+        self.duration_seconds = 0.0
+        self._search = search
+        self._lazy_matches = matches
 
     def run(self, clock: Callable[[], float]) -> None:
-        """``clock`` counts seconds. Use the clock of the thread, which does not include other work."""
-        began = clock()
-        self.found = list(self._matches)
-        self.took = clock() - began
+        """Do the matching. ``clock`` should return the thread's CPU time in seconds, to exclude other work."""
+        started = clock()
+        self.matches = list(self._lazy_matches)
+        self.duration_seconds = clock() - started
 
-    def end(self) -> None:
-        self._results.take(self)
+    def finish(self) -> None:
+        self._search.finish_step(self)
 
 
-class Searches:
-    """Gives the topics of searches. Call `release` when nobody has one any more. ``preview`` is how many bytes of data
-    the tree keeps. ``begun`` is called when `next` has something. Also call `next` after the tree was read again."""
+class SearchTopics:
+    """A topic source that adds the ``search`` topic.
 
-    def __init__(self, source: TopicSource, tree: TreeReader, preview: int, begun: Callable[[], None]) -> None:
-        self._source, self._tree, self._preview, self._begun = source, tree, preview, begun
-        self._open: dict[str, _Results] = {}
-        self._stamps, self._log = count(1), _Log()
+    Call `release` when a topic loses its last subscriber. Call `next_step` after ``on_work`` fires and after the tree
+    is reloaded.
+
+    Args:
+        source: The source of all other topics.
+        tree: The mirrored tree.
+        preview_bytes: How much of each znode's data the mirror holds.
+        on_work: Called when `next_step` has work to return.
+    """
+
+    def __init__(self, source: TopicSource, tree: TreeReader, preview_bytes: int, on_work: Callable[[], None]) -> None:
+        self._source = source
+        self._tree = tree
+        self._preview_bytes = preview_bytes
+        self._on_work = on_work
+        self._searches: dict[str, _LiveSearch] = {}
+        self._stamps = count(1)
+        self._log = _ChangedPathLog()
 
     def stamp(self, topic: Topic) -> int:
         if topic.name != "search":
             return self._source.stamp(topic)
-        results = self._open.get(topic.key)
-        return results.stamp if results is not None else 0
+        search = self._searches.get(topic.key)
+        return search.stamp if search is not None else 0
 
     def value(self, topic: Topic, now: Ms) -> Message:
         if topic.name != "search":
             return self._source.value(topic, now)
-        results = self._open.get(topic.key)
-        if results is None:
-            results = self._open[topic.key] = _Results(topic, self._tree, self._preview, self._stamps, self._log)
-            self._begun()
-        return results.value()
+        search = self._searches.get(topic.key)
+        if search is None:
+            search = self._searches[topic.key] = _LiveSearch(
+                topic, self._tree, self._preview_bytes, self._stamps, self._log
+            )
+            self._on_work()
+        return search.value()
 
     def release(self, topic: Topic) -> None:
-        """Nobody has this search any more, so end it."""
-        self._open.pop(topic.key, None)
+        """Close a search that has no subscribers left."""
+        self._searches.pop(topic.key, None)
 
-    def shown(self, topic: Topic) -> list[str]:
-        """Znodes of whose data a search shows something."""
-        results = self._open.get(topic.key)
-        return results.shown if results is not None else []
+    def displayed_paths(self, topic: Topic) -> list[str]:
+        """Return the znodes whose data appears in the results of a search."""
+        search = self._searches.get(topic.key)
+        return search.displayed_paths if search is not None else []
 
     @property
-    def unread(self) -> set[str]:
-        """Znodes that must be read before they are shown. Then give them to `read`."""
-        return {path for results in self._open.values() for path in results.unread}
+    def unverified(self) -> set[str]:
+        """The znodes that must be reread, and passed to `mark_verified`, before they can be displayed."""
+        return {path for search in self._searches.values() for path in search.unverified}
 
-    def read(self, paths: Collection[str]) -> None:
-        """These znodes in the tree are up to date."""
-        for results in self._open.values():
-            results.read(paths)
-        self._begun()
+    def mark_verified(self, paths: Collection[str]) -> None:
+        """Record that ``paths`` have just been reread from the ensemble."""
+        for search in self._searches.values():
+            search.mark_verified(paths)
+        self._on_work()
 
     def on_changes(self, changes: Sequence[Change]) -> None:
-        """The tree changed, as ``changes`` say."""
         paths = [change.path for change in changes if change.kind not in ("children", "gap")]
-        if paths and self._open:
+        if paths and self._searches:
             self._log.add(paths)
-            self._begun()
+            self._on_work()
 
-    def next(self) -> Look | None:
-        """What to search next. Searches that have taken long come later, so that nobody waits for them."""
-        for results in self._open.values():
-            if results.outdated:
-                results.begin()
-        waiting = [results for results in self._open.values() if not results.looked]
-        if not waiting or not self._tree.readings:
+    def next_step(self) -> SearchStep | None:
+        """Return the next unit of work, if any. Expensive searches go last, so that they do not delay others."""
+        for search in self._searches.values():
+            if search.needs_restart:
+                search.restart()
+        pending = [search for search in self._searches.values() if not search.is_caught_up]
+        if not pending or not self._tree.readings:
             return None
-        return min(waiting, key=lambda results: results.spent // TURN).look()
+        return min(pending, key=lambda search: search.busy_seconds // FAIRNESS_QUANTUM_SECONDS).next_step()

@@ -1,4 +1,4 @@
-"""The call ``search.read``: finds znodes by name and data, once. Pages follow the topic ``search`` instead."""
+"""Handle ``search.read``, a one-off search by path and data. The UI uses the live ``search`` topic instead."""
 
 from __future__ import annotations
 
@@ -13,115 +13,130 @@ from zkbridge.protocol.search import MAX_SEARCH_LIMIT, ReadSearch, SearchResult,
 from zkbridge.protocol.topics import InvalidTopicError
 from zkbridge.protocol.znodes import ReportedZnodeKind
 from zkbridge.znodes.commands import Handler, Params, read_params
-from zkbridge.znodes.search import COUNTED, Found, Query, Scan, in_data
+from zkbridge.znodes.search import MAX_OMITTED_COUNT, Match, Query, Scan, match_data
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.requests import MultiRead
 
-STEP = 1_000
-"""Znodes of the tree that are searched before other work has its turn."""
-
-BATCH = 400_000
-"""Bytes of paths and data that are read at a time, unless a single znode has more."""
-
-ENOUGH = 20.0
-"""Seconds after which no more data are read."""
-
-WHOLE = 1 << 30
+SCAN_STEP_ZNODES = 1_000
+READ_BATCH_BYTES = 400_000  # Paths and data. A larger znode is read on its own.
+READ_DEADLINE_SECONDS = 20.0  # After this time, only znodes that already match in the mirror are read.
+FULL_DATA_BYTES = 1 << 30  # A preview size that exceeds any znode.
 
 
 class SearchCommand:
-    """``preview``: how many bytes of each znode's data the tree has. Data that match there are read again from the
-    ensemble, because no event says that a znode can no longer be read."""
+    """Search the mirror, which holds the first ``preview_bytes`` of each znode's data.
 
-    def __init__(self, asker: CommandClient, tree: Tree, preview: int, catch_up: Callable[[], Awaitable[None]]) -> None:
-        self._asker, self._tree, self._preview, self._catch_up = asker, tree, preview, catch_up
-        self._turn = asyncio.Lock()
+    Matching data is reread from the ensemble, because no watch event reports that a znode has become unreadable.
+    """
+
+    def __init__(
+        self, client: CommandClient, tree: Tree, preview_bytes: int, catch_up: Callable[[], Awaitable[None]]
+    ) -> None:
+        self._client = client
+        self._tree = tree
+        self._preview_bytes = preview_bytes
+        self._catch_up = catch_up
+        self._thread_lock = asyncio.Lock()
         self.calls: dict[str, Handler] = {"search.read": self.read}
 
     async def read(self, params: Params) -> SearchResults:
-        asked = read_params(params, ReadSearch)
-        if not 0 < asked.limit <= MAX_SEARCH_LIMIT:
+        request = read_params(params, ReadSearch)
+        if not 0 < request.limit <= MAX_SEARCH_LIMIT:
             raise CommandError("bad-request", f"The limit must be from 1 to {MAX_SEARCH_LIMIT:,}.")
         try:
-            names, data = Query(asked.q, "path", asked.mode), Query(asked.q, "data", asked.mode)
-        except InvalidTopicError as bad:
-            raise CommandError("bad-request", bad.problem.message, bad.problem.hint) from None
+            path_query = Query(request.q, "path", request.mode)
+            data_query = Query(request.q, "data", request.mode)
+        except InvalidTopicError as error:
+            raise CommandError("bad-request", error.problem.message, error.problem.hint) from None
         await self._catch_up()
-        until = asyncio.get_running_loop().time() + ENOUGH
-        enough = asked.limit + 1
+        deadline = asyncio.get_running_loop().time() + READ_DEADLINE_SECONDS
+        max_matches = request.limit + 1
         by_name = [
-            SearchResult(one.path, self._kind(one.path), "name", one.start, one.end)
-            for one in await self._scan(names, enough)
+            SearchResult(match.path, self._kind(match.path), "name", match.start, match.end)
+            for match in await self._scan(path_query, max_matches)
         ]
-        likely = dict.fromkeys(one.path for one in await self._scan(data, enough))
-        longer = await self._longer()
+        preview_matches = dict.fromkeys(match.path for match in await self._scan(data_query, max_matches))
+        truncated_paths = await self._find_truncated()
         by_data: list[SearchResult] = []
-        for paths in self._parts(likely | longer if asked.full_data else likely, whole=asked.full_data):
-            late = paths[0] not in likely and asyncio.get_running_loop().time() > until
-            if late or len(by_data) >= enough:
+        for paths in self._split_into_batches(
+            preview_matches | truncated_paths if request.full_data else preview_matches, full_data=request.full_data
+        ):
+            is_past_deadline = paths[0] not in preview_matches and asyncio.get_running_loop().time() > deadline
+            if is_past_deadline or len(by_data) >= max_matches:
                 break
-            by_data += await self._read(data, paths, WHOLE if asked.full_data else self._preview)
-            if asked.full_data:
+            by_data += await self._read_and_match(
+                data_query, paths, FULL_DATA_BYTES if request.full_data else self._preview_bytes
+            )
+            if request.full_data:
                 for path in paths:
-                    longer.pop(path, None)
+                    truncated_paths.pop(path, None)
         return SearchResults(
-            [*by_name[: asked.limit], *by_data[: asked.limit]],
-            truncated=max(len(by_name), len(by_data)) > asked.limit,
-            preview=self._preview,
-            partial_count=len(longer),
-            omitted_count=len(list(islice(self._tree.unreadable, COUNTED))),
+            [*by_name[: request.limit], *by_data[: request.limit]],
+            truncated=max(len(by_name), len(by_data)) > request.limit,
+            preview=self._preview_bytes,
+            partial_count=len(truncated_paths),
+            omitted_count=len(list(islice(self._tree.unreadable, MAX_OMITTED_COUNT))),
         )
 
-    async def _scan(self, query: Query, enough: int) -> list[Found]:
-        """The first matches in what the tree has."""
-        scan, found = Scan(self._tree, query), list[Found]()
-        while not scan.done and len(found) < enough:
-            async with self._turn:  # many may search at once
-                found += await asyncio.to_thread(list, islice(scan.step(STEP), enough - len(found)))
-        return found
+    async def _scan(self, query: Query, max_matches: int) -> list[Match]:
+        """Return the first matches in the mirror."""
+        scan = Scan(self._tree, query)
+        matches: list[Match] = []
+        while not scan.done and len(matches) < max_matches:
+            async with self._thread_lock:  # Concurrent searches share one worker thread.
+                matches += await asyncio.to_thread(
+                    list, islice(scan.step(SCAN_STEP_ZNODES), max_matches - len(matches))
+                )
+        return matches
 
-    async def _longer(self) -> dict[str, None]:
-        """Znodes that have more data than the tree."""
-        found, seen = list[str](), 0
+    async def _find_truncated(self) -> dict[str, None]:
+        """Return the paths of the znodes whose data is truncated in the mirror, as an ordered set."""
+        paths: list[str] = []
+        visited_count = 0
         for parent in self._tree.parents():
             children = self._tree.children(parent)
-            full = self._preview + STAT.size
-            cut = [name for name, one in children.items() if len(one) >= full and length_of(one) > self._preview]
-            found += [join(parent, name) for name in cut]
-            seen += len(children)
-            if seen > STEP:
-                seen = 0
+            packed_limit = self._preview_bytes + STAT.size
+            truncated_names = [
+                name
+                for name, packed in children.items()
+                if len(packed) >= packed_limit and length_of(packed) > self._preview_bytes
+            ]
+            paths += [join(parent, name) for name in truncated_names]
+            visited_count += len(children)
+            if visited_count > SCAN_STEP_ZNODES:
+                visited_count = 0
                 await asyncio.sleep(0)
-        return dict.fromkeys(found)
+        return dict.fromkeys(paths)
 
-    def _parts(self, paths: Collection[str], *, whole: bool) -> Iterator[Sequence[str]]:
-        """As many as are read at a time."""
-        part, weight = list[str](), 0
+    def _split_into_batches(self, paths: Collection[str], *, full_data: bool) -> Iterator[Sequence[str]]:
+        batch: list[str] = []
+        batch_bytes = 0
         for path in paths:
             znode = self._tree.get(path)
             if znode is None:
                 continue
-            added = len(path) + (znode.data_length if whole else self._preview)
-            if part and weight + added > BATCH:
-                yield part
-                part, weight = [], 0
-            part.append(path)
-            weight += added
-        if part:
-            yield part
+            size_bytes = len(path) + (znode.data_length if full_data else self._preview_bytes)
+            if batch and batch_bytes + size_bytes > READ_BATCH_BYTES:
+                yield batch
+                batch = []
+                batch_bytes = 0
+            batch.append(path)
+            batch_bytes += size_bytes
+        if batch:
+            yield batch
 
-    async def _read(self, query: Query, paths: Sequence[str], preview: int) -> list[SearchResult]:
-        """The matches in these znodes' data, as far as they may be read now."""
-        absolute = self._asker.session.hosts.to_absolute
-        (reply,) = await self._asker.read(MultiRead([absolute(path) for path in paths], preview=preview))
+    async def _read_and_match(self, query: Query, paths: Sequence[str], preview_bytes: int) -> list[SearchResult]:
+        """Read ``paths`` from the ensemble, and return the matches in those that are readable."""
+        absolute = self._client.session.hosts.to_absolute
+        (reply,) = await self._client.read(MultiRead([absolute(path) for path in paths], preview=preview_bytes))
         if isinstance(reply, Exception):
             raise CommandError("failed", "Could not read the data from the ensemble.", "Try again in a few seconds.")
-        data = [unpack(one).data if isinstance(one, bytes) else b"" for one in reply.value]
-        async with self._turn:
-            found = await asyncio.to_thread(list, in_data(query, data))
+        data = [unpack(result).data if isinstance(result, bytes) else b"" for result in reply.value]
+        async with self._thread_lock:
+            matches = await asyncio.to_thread(list, match_data(query, data))
         return [
             SearchResult(paths[index], self._kind(paths[index]), "data", start, end, text)
-            for index, start, end, text in found
+            for index, start, end, text in matches
         ]
 
     def _kind(self, path: str) -> ReportedZnodeKind:

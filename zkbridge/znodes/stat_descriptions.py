@@ -1,4 +1,4 @@
-"""Explains each field of a znode's stat: what it means for this znode. Pure."""
+"""Describe what each field of a Stat means for a particular znode."""
 
 from __future__ import annotations
 
@@ -12,31 +12,31 @@ from zkbridge.model.znode import Znode
 from zkbridge.protocol.znodes import ReportedZnodeKind, StatField, get_sequence_number
 from zkbridge.zookeeper.requests import CONFIG
 
-_TTL_BITS = (1 << 40) - 1
+_TTL_MASK = (1 << 40) - 1
 
 OVERFLOWED = "This 32-bit counter has overflowed."
 
 
-def explain(path: str, znode: Znode, holder: str, kind: ReportedZnodeKind) -> list[StatField]:
-    """``holder`` is the name of the node that owns it, or ''."""
-    explanations = [
-        StatField("czxid", format_hex(znode.czxid), _transaction(znode.czxid, "created this znode")),
-        StatField("ctime", _moment(znode.ctime), "Creation time, by the leader's clock."),
-        StatField("mzxid", format_hex(znode.mzxid), _modified(znode)),
-        StatField("mtime", _moment(znode.mtime), _written(znode)),
-        StatField("pzxid", format_hex(znode.pzxid), _parented(znode)),
-        StatField("version", str(znode.version), _version(znode)),
-        StatField("cversion", str(znode.cversion), _children_version(znode)),
-        StatField("aversion", str(znode.aversion), _acl_version(znode)),
-        StatField("ephemeralOwner", format_hex(znode.owner), _owner(znode, holder, kind)),
-        StatField("dataLength", f"{znode.data_length:,}", _length(znode)),
-        StatField("numChildren", f"{znode.num_children:,}", _children(path, znode)),
+def describe_stat(path: str, znode: Znode, owner_name: str, kind: ReportedZnodeKind) -> list[StatField]:
+    """Describe every Stat field. ``owner_name`` is the node that owns an ephemeral znode, or '' if it is unknown."""
+    fields = [
+        StatField("czxid", format_hex(znode.czxid), _describe_transaction(znode.czxid, "created this znode")),
+        StatField("ctime", _format_time(znode.ctime), "Creation time, by the leader's clock."),
+        StatField("mzxid", format_hex(znode.mzxid), _describe_mzxid(znode)),
+        StatField("mtime", _format_time(znode.mtime), _describe_mtime(znode)),
+        StatField("pzxid", format_hex(znode.pzxid), _describe_pzxid(znode)),
+        StatField("version", str(znode.version), _describe_version(znode)),
+        StatField("cversion", str(znode.cversion), _describe_cversion(znode)),
+        StatField("aversion", str(znode.aversion), _describe_aversion(znode)),
+        StatField("ephemeralOwner", format_hex(znode.owner), _describe_owner(znode, owner_name, kind)),
+        StatField("dataLength", f"{znode.data_length:,}", _describe_data_length(znode)),
+        StatField("numChildren", f"{znode.num_children:,}", _describe_num_children(path, znode)),
     ]
-    overrides = _explain_builtin(path, znode)
-    return [replace(entry, description=overrides.get(entry.field, entry.description)) for entry in explanations]
+    overrides = _describe_builtin(path, znode)
+    return [replace(entry, description=overrides.get(entry.field, entry.description)) for entry in fields]
 
 
-def _explain_builtin(path: str, znode: Znode) -> dict[str, str]:
+def _describe_builtin(path: str, znode: Znode) -> dict[str, str]:
     """Explain the placeholder values of the znodes that ZooKeeper creates itself, without a transaction."""
     overrides = {}
     if znode.ctime == 0:
@@ -50,13 +50,13 @@ def _explain_builtin(path: str, znode: Znode) -> dict[str, str]:
     return overrides
 
 
-def _transaction(zxid: int, did: str) -> str:
+def _describe_transaction(zxid: int, action: str) -> str:
     if zxid == 0:
         return "ZooKeeper created it before any transaction."
-    return f"Transaction {zxid & 4294967295:,} of epoch {zxid >> 32} {did}."
+    return f"Transaction {zxid & 0xFFFFFFFF:,} of epoch {zxid >> 32} {action}."
 
 
-def _moment(ms: int) -> str:
+def _format_time(ms: int) -> str:
     if ms == 0:
         return "not set"
     try:
@@ -65,46 +65,46 @@ def _moment(ms: int) -> str:
         return f"{ms} ms"
 
 
-def _modified(znode: Znode) -> str:
+def _describe_mzxid(znode: Znode) -> str:
     if znode.mzxid == znode.czxid:
         return "Same as czxid: the data has not changed since creation."
-    return _transaction(znode.mzxid, "last modified the data")
+    return _describe_transaction(znode.mzxid, "last modified the data")
 
 
-def _written(znode: Znode) -> str:
+def _describe_mtime(znode: Znode) -> str:
     if znode.mzxid == znode.czxid:
         return "Same as ctime: the data has not changed since creation."
-    return f"Time of the last data change, {_after(znode.mtime - znode.ctime)} creation."
+    return f"Time of the last data change, {_format_time_after(znode.mtime - znode.ctime)} creation."
 
 
-def _after(ms: int) -> str:
+def _format_time_after(ms: int) -> str:
     if ms < 0:
         return "which clock skew places before"
-    for size, word in ((86_400_000, "day"), (3_600_000, "hour"), (60_000, "minute"), (1000, "second")):
-        if ms >= size:
-            return format_count(ms // size, word) + " after"
+    for unit_ms, unit in ((86_400_000, "day"), (3_600_000, "hour"), (60_000, "minute"), (1000, "second")):
+        if ms >= unit_ms:
+            return format_count(ms // unit_ms, unit) + " after"
     return f"{ms} ms after"
 
 
-def _parented(znode: Znode) -> str:
+def _describe_pzxid(znode: Znode) -> str:
     if znode.pzxid == znode.czxid:
         return "Same as czxid: this znode has never had children."
-    return _transaction(znode.pzxid, "last created or deleted a child")
+    return _describe_transaction(znode.pzxid, "last created or deleted a child")
 
 
-def _version(znode: Znode) -> str:
+def _describe_version(znode: Znode) -> str:
     if znode.version == 0:
         return "The data has not changed since creation."
     if znode.version < 0:
         return OVERFLOWED
-    return f"The data has been written {_times(znode.version)} since creation."
+    return f"The data has been written {_format_times(znode.version)} since creation."
 
 
-def _times(number: int) -> str:
+def _format_times(number: int) -> str:
     return {1: "once", 2: "twice"}.get(number, f"{number:,} times")
 
 
-def _children_version(znode: Znode) -> str:
+def _describe_cversion(znode: Znode) -> str:
     if znode.kind == "ephemeral":
         return "Always 0: an ephemeral znode has no children."
     if znode.cversion + znode.num_children < 0:
@@ -112,42 +112,42 @@ def _children_version(znode: Znode) -> str:
     if znode.cversion <= 0:
         return "No child has ever been created or deleted."
     created, odd = divmod(znode.cversion + znode.num_children, 2)
-    words = f"Children have been created or deleted {_times(znode.cversion)}"
+    text = f"Children have been created or deleted {_format_times(znode.cversion)}"
     if odd or created < znode.num_children:
-        return words + "."
-    return f"{words}: {created:,} created, {created - znode.num_children:,} deleted."
+        return text + "."
+    return f"{text}: {created:,} created, {created - znode.num_children:,} deleted."
 
 
-def _acl_version(znode: Znode) -> str:
+def _describe_aversion(znode: Znode) -> str:
     if znode.aversion == 0:
         return "The ACL has not changed since creation."
     if znode.aversion < 0:
         return OVERFLOWED
-    return f"The ACL has been set {_times(znode.aversion)} since creation."
+    return f"The ACL has been set {_format_times(znode.aversion)} since creation."
 
 
-def _owner(znode: Znode, holder: str, kind: ReportedZnodeKind) -> str:
+def _describe_owner(znode: Znode, owner_name: str, kind: ReportedZnodeKind) -> str:
     if znode.kind == "ephemeral":
-        whose = holder or "unknown client"
+        owner = owner_name or "unknown client"
         return (
-            f"Ephemeral: owned by session {format_hex(znode.owner)} ({whose}), and deleted when that session "
+            f"Ephemeral: owned by session {format_hex(znode.owner)} ({owner}), and deleted when that session "
             "closes or expires."
         )
     if znode.kind == "container":
         return "Container: ZooKeeper deletes it some time after its last child is deleted."
     if znode.kind == "ttl":
-        seconds = (znode.owner & _TTL_BITS) / 1000
+        seconds = (znode.owner & _TTL_MASK) / 1000
         return f"TTL: ZooKeeper deletes it after {seconds:g} s without children or writes."
     if kind == "persistent":
         return "0: not owned by a session. It exists until it is deleted."
     return "0: not owned by a session. It is a persistent, container or TTL znode; ZooKeeper does not report which."
 
 
-def _length(znode: Znode) -> str:
+def _describe_data_length(znode: Znode) -> str:
     return "It has no data." if znode.data_length == 0 else f"It has {format_count(znode.data_length, 'byte')}."
 
 
-def _children(path: str, znode: Znode) -> str:
+def _describe_num_children(path: str, znode: Znode) -> str:
     if znode.kind == "ephemeral":
         return "An ephemeral znode cannot have children."
     if znode.num_children == 0:
@@ -155,14 +155,16 @@ def _children(path: str, znode: Znode) -> str:
     return f"It has {format_count(znode.num_children, 'child', 'children')}."
 
 
-def kind_words(name: str, znode: Znode) -> str:
-    """'An ephemeral sequential znode'. A znode without an owner may also be a container or have a TTL, which ZooKeeper
-    does not show."""
-    known = {"persistent": "", "ephemeral": "ephemeral", "container": "container", "ttl": "TTL"}[znode.kind]
-    number = "sequential" if get_sequence_number(name) is not None else ""
-    words = " ".join(word for word in (known, number, "znode") if word)
-    return f"{'An' if words[0] == 'e' else 'A'} {words}"
+def format_kind(name: str, znode: Znode) -> str:
+    """Return a phrase such as 'An ephemeral sequential znode'.
+
+    The word 'persistent' is omitted, because ZooKeeper reports container and TTL znodes as persistent too.
+    """
+    kind = {"persistent": "", "ephemeral": "ephemeral", "container": "container", "ttl": "TTL"}[znode.kind]
+    sequential = "sequential" if get_sequence_number(name) is not None else ""
+    text = " ".join(word for word in (kind, sequential, "znode") if word)
+    return f"{'An' if text[0] == 'e' else 'A'} {text}"
 
 
-def session_words(session: int) -> str:
+def format_session(session: int) -> str:
     return f"session {format_hex(session)}"

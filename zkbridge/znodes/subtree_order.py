@@ -1,8 +1,7 @@
 """Traverse a subtree in a stable order: sorted by path segment with parents first, or the reverse.
 
 Every path has a position in this order even if its znode has been deleted, so any path can serve as a pagination
-cursor.
-Names are compared by code point.
+cursor. Names are compared by code point.
 """
 
 from __future__ import annotations

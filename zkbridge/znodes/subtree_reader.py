@@ -163,7 +163,7 @@ class SubtreeReadCommands:
         return SubtreePage(entries, items[-1].path if has_more else "", zxid)
 
     async def catch_up(self, *paths: str) -> None:
-        """Wait until the mirror is current and has reread ``paths``. Raise `CommandError` if that fails or times out."""
+        """Wait until the mirror is current and has reread ``paths``. Raise `CommandError` on failure."""
         self._client.need_live(reading=True)
         server = self._client.session.server
         try:

@@ -1,9 +1,8 @@
 """Determine whether a write was applied after its reply was lost, from the current state of the ensemble.
 
-Every effect of the write has a higher zxid than the `WriteBaseline` taken before it. A znode keeps its czxid until it is
-deleted,
-and each write increments its version by one. If the state would be the same with and without the write, the outcome is
-undetermined.
+Every effect of the write has a higher zxid than the `WriteBaseline` taken before it. A znode keeps its czxid until it
+is deleted, and each write increments its version by one. If the state would be the same with and without the write, the
+outcome is undetermined.
 """
 
 from __future__ import annotations
@@ -329,8 +328,8 @@ class WriteOutcomeCommand:
         """Raise `CommandError` while the write may still take effect.
 
         Requests of one session are ordered, so a write from the current session has settled. A write from an earlier
-        session may
-        remain queued in a server until that session expires, at most two session timeouts after it was sent.
+        session may remain queued in a server until that session expires, at most two session timeouts after it was
+        sent.
         """
         session = self._client.session
         if mark.session == format_hex(session.id):
@@ -392,7 +391,7 @@ class WriteOutcomeCommand:
 
 
 def _parse_stat(reply: Answer | ZooKeeperError) -> Znode | None:
-    """Parse the reply to an exists request. Return None for a missing znode, and raise `CommandError` for other errors."""
+    """Parse an exists reply. Return None for a missing znode, and raise `CommandError` for other errors."""
     return unpack(_require_success(reply).value) if _exists(reply) else None
 
 

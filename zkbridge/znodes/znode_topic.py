@@ -1,4 +1,4 @@
-"""Topic ``znode``: one znode with everything about it, its stat in words, and its purpose. Pure."""
+"""The ``znode`` topic: the data and Stat of one znode, with a summary of its purpose."""
 
 from __future__ import annotations
 
@@ -12,21 +12,23 @@ from zkbridge.applications.detector import Finder
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.text import format_count, format_ordinal, sanitize_name
-from zkbridge.model.znode import Znode as Kept
+from zkbridge.model.znode import Znode as MirroredZnode
 from zkbridge.model.znode import displayed_kind, join, name_of, parent_of, to_stat
 from zkbridge.protocol.base import Message, Ms, Path
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.znodes import Children, Row, Znode, get_sequence_number
 from zkbridge.runtime.topics import TopicSource
-from zkbridge.znodes.stat_descriptions import explain, kind_words, session_words
+from zkbridge.znodes.stat_descriptions import describe_stat, format_kind, format_session
 
-PREVIEW = 65_536
-"""Bytes of the data that are shown."""
+MAX_PREVIEW_BYTES = 65_536
+MAX_CACHED_PREVIEWS = 200
 
 
-def value(path: str, data: bytes | None, tree: TreeReader, finder: Finder, holder: Callable[[int], str]) -> Znode:
-    """``data`` was read on request. None means the first bytes, which the tree keeps."""
+def build_znode(
+    path: str, data: bytes | None, tree: TreeReader, detector: Finder, node_name_of: Callable[[int], str]
+) -> Znode:
+    """Compute the topic's value. If ``data`` is None, use the truncated data that the mirror holds."""
     znode = tree.get(path)
     if znode is None:
         return Znode(path, False)
@@ -38,109 +40,119 @@ def value(path: str, data: bytes | None, tree: TreeReader, finder: Finder, holde
             sequential=get_sequence_number(name_of(path)) is not None,
             summary="This znode exists, but Zooscope has no read access to it.",
         )
-    shown = (znode.data if data is None else data)[:PREVIEW]
-    name = holder(znode.owner) if znode.kind == "ephemeral" else ""
-    inside = finder.of(parent_of(path)) if path != "/" else None
-    member = inside is not None and bool(inside.kind) and any(one.path == path for one in inside.members)
-    itself = finder.get(path)
+    preview = (znode.data if data is None else data)[:MAX_PREVIEW_BYTES]
+    owner_name = node_name_of(znode.owner) if znode.kind == "ephemeral" else ""
+    parent_group = detector.of(parent_of(path)) if path != "/" else None
+    is_member = (
+        parent_group is not None
+        and bool(parent_group.kind)
+        and any(member.path == path for member in parent_group.members)
+    )
+    own_group = detector.get(path)
     return Znode(
         path=path,
         exists=True,
         kind=displayed_kind(znode, tree.kinds),
         sequential=get_sequence_number(name_of(path)) is not None,
-        data=b64encode(shown).decode(),
-        preview=len(shown),
+        data=b64encode(preview).decode(),
+        preview=len(preview),
         stat=to_stat(znode),
-        stat_fields=explain(path, znode, name, displayed_kind(znode, tree.kinds)),
-        owner_name=name,
-        group=inside.path if inside is not None and member else path if itself is not None else "",
-        is_leader=inside is not None and inside.leader == path,
-        summary=_summary(path, znode, name, inside if member else None, itself),
+        stat_fields=describe_stat(path, znode, owner_name, displayed_kind(znode, tree.kinds)),
+        owner_name=owner_name,
+        group=parent_group.path if parent_group is not None and is_member else path if own_group is not None else "",
+        is_leader=parent_group is not None and parent_group.leader == path,
+        summary=_summarize(path, znode, owner_name, parent_group if is_member else None, own_group),
     )
 
 
-def _summary(path: str, znode: Kept, holder: str, inside: Group | None, itself: Group | None) -> str:
-    if inside is not None:
-        return _member(path, znode, holder, inside)
-    if itself is not None:
-        return _meeting(itself)
+def _summarize(
+    path: str, znode: MirroredZnode, owner_name: str, parent_group: Group | None, own_group: Group | None
+) -> str:
+    if parent_group is not None:
+        return _summarize_member(path, znode, owner_name, parent_group)
+    if own_group is not None:
+        return _summarize_group(own_group)
     if path == "/":
         return f"The root of the tree, with {format_count(znode.num_children, 'child', 'children')}."
     if path == "/zookeeper" or path.startswith("/zookeeper/"):
         return "Managed by ZooKeeper, which stores its configuration and quotas under /zookeeper."
-    words = kind_words(name_of(path), znode)
+    summary = format_kind(name_of(path), znode)
     if znode.kind == "ephemeral":
-        words += f" owned by {sanitize_name(holder) or session_words(znode.owner)}"
+        summary += f" owned by {sanitize_name(owner_name) or format_session(znode.owner)}"
     if znode.num_children:
-        words += f" with {format_count(znode.num_children, 'child', 'children')}"
+        summary += f" with {format_count(znode.num_children, 'child', 'children')}"
     if znode.data_length:
-        words += f"{' and' if znode.num_children else ' with'} {format_count(znode.data_length, 'byte')} of data"
-    return words + "."
+        summary += f"{' and' if znode.num_children else ' with'} {format_count(znode.data_length, 'byte')} of data"
+    return summary + "."
 
 
-def _member(path: str, znode: Kept, holder: str, group: Group) -> str:
-    who = sanitize_name(holder) or session_words(znode.owner)
-    where = sanitize_name(group.path)
-    order = [member.path for member in group.members]
-    place = order.index(path) + 1
+def _summarize_member(path: str, znode: MirroredZnode, owner_name: str, group: Group) -> str:
+    owner = sanitize_name(owner_name) or format_session(znode.owner)
+    group_path = sanitize_name(group.path)
+    member_paths = [member.path for member in group.members]
+    position = member_paths.index(path) + 1
     if group.kind == "registry":
-        label = sanitize_name(group.members[place - 1].label)
-        return f"{who}'s entry in the registry at {where}" + (f", with the address {label}." if label else ".")
+        label = sanitize_name(group.members[position - 1].label)
+        return f"{owner}'s entry in the registry at {group_path}" + (f", with the address {label}." if label else ".")
     if group.kind == "membership":
-        return f"{who}'s membership in the group at {where} ({format_count(len(order), 'member')})."
+        return f"{owner}'s membership in the group at {group_path} ({format_count(len(member_paths), 'member')})."
     if not group.line:
-        leads = f" It is the {group.role}." if group.role and group.leader == path else ""
+        leader_note = f" It is the {group.role}." if group.role and group.leader == path else ""
         return (
-            f"{who}'s entry in {sanitize_name(group.layout)} at {where} ({format_count(len(order), 'member')}).{leads}"
+            f"{owner}'s entry in {sanitize_name(group.layout)} at {group_path} "
+            f"({format_count(len(member_paths), 'member')}).{leader_note}"
         )
     if not znode.owner:
-        line = "the election" if group.kind == "election" else "the lock queue"
+        recipe = "the election" if group.kind == "election" else "the lock queue"
         return (
-            f"{format_ordinal(place)} in line in {line} at {where}. "
+            f"{format_ordinal(position)} in line in {recipe} at {group_path}. "
             "It is not ephemeral, so it remains after its client exits."
         )
-    word = "candidacy in the election" if group.kind == "election" else "entry in the lock queue"
-    doubt = "" if group.certain else " It could be an election or a lock; the tree does not show which."
+    noun = "candidacy in the election" if group.kind == "election" else "entry in the lock queue"
+    ambiguity_note = "" if group.certain else " It could be an election or a lock; the tree does not show which."
     if group.leader == path:
-        stands = "it is the leader" if group.kind == "election" else "it holds the lock"
-    elif place == 1:
-        stands = "1st in line"
+        standing = "it is the leader" if group.kind == "election" else "it holds the lock"
+    elif position == 1:
+        standing = "1st in line"
     else:
-        stands = f"{format_ordinal(place)} in line"
-    return f"{who}'s {word} at {where}; {stands}.{doubt}"
+        standing = f"{format_ordinal(position)} in line"
+    return f"{owner}'s {noun} at {group_path}; {standing}.{ambiguity_note}"
 
 
-def _meeting(group: Group) -> str:
+def _summarize_group(group: Group) -> str:
     if not group.kind:
         return group.reason
-    what, one, many = {
+    subject, singular, plural = {
         "election": ("An election", "candidate", "candidates"),
         "lock": ("A lock", "contender", "contenders"),
         "membership": ("A group", "member", "members"),
         "registry": ("A registry", "entry", "entries"),
     }[group.kind]
-    what = f"{what} ({sanitize_name(group.layout)})"
+    subject = f"{subject} ({sanitize_name(group.layout)})"
     if group.kind in ("election", "lock") and not group.line:
-        what, one, many = sanitize_name(group.layout), "member", "members"
-    members = format_count(len(group.members), one, many) if group.members else f"no {many} now"
-    return f"{what} with {members}. {group.reason}"
+        subject = sanitize_name(group.layout)
+        singular = "member"
+        plural = "members"
+    members = format_count(len(group.members), singular, plural) if group.members else f"no {plural} now"
+    return f"{subject} with {members}. {group.reason}"
 
 
-class Redacted:
-    """Marks znodes, and rows of lists, whose data the configuration hides."""
+class RedactionMarker:
+    """A topic source that flags the znodes and rows whose data is redacted by the configuration."""
 
     def __init__(self, source: TopicSource, hidden: PathFilter) -> None:
-        self._source, self._hidden = source, hidden
+        self._source = source
+        self._hidden = hidden
 
     def stamp(self, topic: Topic) -> int:
         return self._source.stamp(topic)
 
     def value(self, topic: Topic, now: Ms) -> Message:
-        return marked(self._source.value(topic, now), self._hidden)
+        return mark_redacted(self._source.value(topic, now), self._hidden)
 
 
-def marked(value: Message, hidden: PathFilter) -> Message:
-    """The value of a topic, with marks where the configuration hides data."""
+def mark_redacted(value: Message, hidden: PathFilter) -> Message:
+    """Return a topic value with its ``redacted`` flags set."""
 
     def mark(path: Path, row: Row) -> Row:
         return msgspec.structs.replace(row, redacted=True) if hidden.redacts(path) else row
@@ -153,48 +165,41 @@ def marked(value: Message, hidden: PathFilter) -> Message:
     return value
 
 
-LARGEST = 65_536
-"""Bytes of one znode's data that can be shown."""
+class PreviewLoader:
+    """A topic source that adds a longer data preview to ``znode`` topics, because the mirror truncates data.
 
-KEPT = 200
-"""Znodes whose data are kept. The ones that were read longest ago are dropped."""
-
-
-class Previews:
-    """Gives topics, with the whole data of znodes that somebody looks at. The tree keeps only the first bytes.
-
-    ``want(path)`` is called to read data. Give these to `arrived`. Until then the value has what the tree keeps, so a
-    slow read delays no other topic.
+    ``request_read(path)`` must start a read and pass the result to `store`. Until then the value has the truncated
+    data, so a slow read does not delay other topics.
     """
 
-    def __init__(self, cluster_state: TopicSource, want: Callable[[Path], None]) -> None:
-        self._cluster_state = cluster_state
-        self._want = want
-        self._kept: OrderedDict[Path, tuple[int, bytes]] = OrderedDict()
-        self._arrivals = 0
+    def __init__(self, source: TopicSource, request_read: Callable[[Path], None]) -> None:
+        self._source = source
+        self._request_read = request_read
+        self._cache: OrderedDict[Path, tuple[int, bytes]] = OrderedDict()
+        self._cache_version = 0
 
     def stamp(self, topic: Topic) -> int:
-        stamp = self._cluster_state.stamp(topic)
-        return stamp + self._arrivals if topic.name == "znode" else stamp
+        stamp = self._source.stamp(topic)
+        return stamp + self._cache_version if topic.name == "znode" else stamp
 
     def value(self, topic: Topic, now: Ms) -> Message:
-        value = self._cluster_state.value(topic, now)
+        value = self._source.value(topic, now)
         if not isinstance(value, Znode) or value.stat is None or value.redacted:
             return value
-        if value.preview >= min(value.stat.data_length, LARGEST):
+        if value.preview >= min(value.stat.data_length, MAX_PREVIEW_BYTES):
             return value
-        mzxid, data = self._kept.get(value.path, (0, b""))
-        now_at = int(value.stat.mzxid, 16)
-        if mzxid == now_at:
+        mzxid, data = self._cache.get(value.path, (0, b""))
+        current_mzxid = int(value.stat.mzxid, 16)
+        if mzxid == current_mzxid:
             return msgspec.structs.replace(value, data=b64encode(data).decode(), preview=len(data))
-        if mzxid < now_at:
-            self._want(value.path)
+        if mzxid < current_mzxid:
+            self._request_read(value.path)
         return value
 
-    def arrived(self, path: Path, mzxid: int, data: bytes) -> None:
-        """Data were read. ``mzxid`` is the transaction that wrote them."""
-        self._kept[path] = (mzxid, data[:LARGEST])
-        self._kept.move_to_end(path)
-        while len(self._kept) > KEPT:
-            self._kept.popitem(last=False)
-        self._arrivals += 1
+    def store(self, path: Path, mzxid: int, data: bytes) -> None:
+        """Cache the data of a znode, as written by the transaction ``mzxid``."""
+        self._cache[path] = (mzxid, data[:MAX_PREVIEW_BYTES])
+        self._cache.move_to_end(path)
+        while len(self._cache) > MAX_CACHED_PREVIEWS:
+            self._cache.popitem(last=False)
+        self._cache_version += 1

@@ -51,7 +51,7 @@ class Bridge:
         self._server_probes = ServerProbes(lambda: mirroring.mirror.members, clock, hurry=lambda: True)
 
     async def run(self) -> None:
-        await self._server_probes.run(lambda probes: self.room.take(probes, clock()))
+        await self._server_probes.run(lambda probes: self.room.add_probes(probes, clock()))
 
     def _standing(self) -> Status:
         facts = self.mirroring.mirror.facts

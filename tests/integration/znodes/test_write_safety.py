@@ -56,7 +56,7 @@ class Commands:
 
     async def call(self, method: str, **params: Any) -> Any:
         await self._mirrored.mirror.catch_up()
-        self._sessions.changed()
+        self._sessions.on_change()
         self._sessions.tick(clock())
         return await self._calls[method](msgspec.to_builtins(params))
 
